@@ -28,9 +28,9 @@ static const fact of_superblock[] = {
 	ALL, F(plan), F(lock), F(waking), F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
 	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
-	F(entries_used), F(free_slot), F(objects), F(name_buckets), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(hand_returned), F(expiring), F(expiry_cursor), F(expiry_next), F(expiry_reserved),
-	F(drop_head), F(drop_tail), F(clock), F(order), F(event_head), F(event_tail), F(event_next), F(sealed_total),
-	F(evicted_total), F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
+	F(name_buckets), F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
+	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
+	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
 	F(promise_lists), F(tombstones), F(queue)
 };
 #undef T

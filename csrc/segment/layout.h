@@ -37,6 +37,7 @@
 #define PM_SEGMENT_LAYOUT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/heap_records.h"
@@ -398,25 +399,28 @@ typedef struct pm_superblock {
 	uint32_t touched;   /* granules below were written to before, so their pages are warm (only a hint) */
 	uint32_t trims;     /* grows with each trim, so that a concurrent growth starts again */
 	uint32_t queued;    /* some thread waits for space: see object/space_queue.h */
+	/* The number of heads in use is derived: see object/name_index.c. Every read by name needs it, so it is not among
+	 * the words that every put changes. */
+	uint32_t name_buckets;
 
-	/* derived, under the lock */
-	uint32_t entries_used __attribute__((aligned(64))); /* high-water mark of slots */
-	uint32_t free_slot;                                 /* free list of slots below it, through free_next */
-	uint32_t objects;                                   /* slots in use */
-	uint32_t name_buckets;              /* linear hashing: number of heads in use, see object/name_index.c */
-	uint32_t names;                     /* bound names */
-	uint32_t newest, oldest, evictable; /* the list of evictable objects; see object/eviction/policy.h */
-	uint32_t hand, behind_hand;         /* of the SIEVE policy: its position, and the number of older objects */
-	uint64_t hand_returned;             /* evicted_total when the hand was last at the old end */
-	uint32_t expiring;                  /* some object expires; see object/eviction/expiry.h */
-	uint32_t expiry_cursor;             /* the next slot of a search for expired objects; 0: there is none */
-	uint32_t expiry_next;               /* no object expires earlier */
-	uint32_t expiry_reserved;
+	/* These words are derived, and change under the lock. A put into a full store writes only their first cache line. */
+	uint32_t free_slot __attribute__((aligned(64))); /* free list of slots below entries_used, through free_next */
+	uint32_t objects;                                /* slots in use */
+	uint32_t names;                                  /* bound names */
+	uint32_t newest, oldest, evictable;              /* the list of evictable objects; see object/eviction/policy.h */
+	uint32_t hand, behind_hand; /* of the SIEVE policy: its position, and the number of older objects */
+	uint64_t clock;             /* recency; grows with each use */
+	uint64_t order;             /* the last name_order */
+	uint64_t sealed_total, evicted_total;
+
+	uint32_t entries_used;                       /* high-water mark of slots */
+	uint32_t expiring;                           /* some object expires; see object/eviction/expiry.h */
+	uint32_t expiry_cursor;                      /* the next slot of a search for expired objects; 0: there is none */
+	uint32_t expiry_next;                        /* no object expires earlier */
 	uint32_t drop_head, drop_tail;               /* containers that release their references, a few per call */
-	uint64_t clock;                              /* recency; grows with each use */
-	uint64_t order;                              /* the last name_order */
+	uint64_t hand_returned;                      /* evicted_total when the hand was last at the old end */
 	uint64_t event_head, event_tail, event_next; /* see object/event_log.h */
-	uint64_t sealed_total, evicted_total, freed_total;
+	uint64_t freed_total;
 	pm_heap heap;
 
 	/* promised objects; see object/promise.h */
@@ -432,6 +436,7 @@ typedef struct pm_superblock {
 } pm_superblock;
 
 _Static_assert(sizeof(pm_plan) == 272, "plan");
+_Static_assert(offsetof(pm_superblock, entries_used) - offsetof(pm_superblock, free_slot) == 64, "one cache line");
 _Static_assert(sizeof(pm_client_record) == 192, "client record");
 _Static_assert(sizeof(pm_entry) == 128, "entry");
 _Static_assert(sizeof(pm_reference) == 24, "reference");
