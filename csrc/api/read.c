@@ -78,7 +78,7 @@ static inline __attribute__((always_inline)) int32_t peek(plasmid_store *store, 
 	int32_t r;
 	/* The loop repeats only if the object was removed, spilled or restored meanwhile. */
 	do {
-		r = pm_lookup(client, slot, id, snapshot);
+		r = pm_lookup_inline(client, slot, id, snapshot);
 		/* The copy uses the same length as this check: that of the snapshot. */
 		if (r == 0 && space < PLASMID_DATA_BYTES && !needs_lease(snapshot) && snapshot->bytes > space)
 			return NO_SPACE;
@@ -175,7 +175,7 @@ PLASMID_API int32_t plasmid_states(plasmid_store *store, const plasmid_ref *refs
 	int32_t ready = 0;
 	for (uint32_t i = 0; i < count; i++) {
 		pm_snapshot snapshot;
-		states[i] = pm_lookup(store->client, refs[i].slot, refs[i].id, &snapshot);
+		states[i] = pm_lookup_inline(store->client, refs[i].slot, refs[i].id, &snapshot);
 		if (states[i] == PLASMID_E_SPILLED)
 			states[i] = 0;
 		ready += states[i] != PLASMID_E_NOT_SEALED;

@@ -25,12 +25,6 @@ static uint32_t bits(const uint64_t *words, uint32_t count) {
 	return sum;
 }
 
-void pm_held_block_use(pm_client *client, uint32_t slot) {
-	uint8_t *block = &client->held_blocks[slot >> client->held_shift];
-	if (pm_load_relaxed(block) == 0)
-		pm_store_relaxed(block, 1);
-}
-
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
 	/* A put from a reservation counts its handle without the lock, before it ends the reservation. Its block stays in use until then. */
 	bool all_counted = pm_load(&client->records[client->slot].preallocated) == 0;

@@ -22,7 +22,11 @@ bool pm_lease_drop(pm_client *client, uint32_t slot);
 bool pm_handle_drop(pm_client *client, uint32_t slot);
 
 /* Notes that this process gets a lease or handle on the slot, so that pm_held_objects looks there. */
-void pm_held_block_use(pm_client *client, uint32_t slot);
+static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
+	uint8_t *block = &client->held_blocks[slot >> client->held_shift];
+	if (pm_load_relaxed(block) == 0)
+		pm_store_relaxed(block, 1);
+}
 
 /* Counts the objects that this process leases, and those that it has handles on. */
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled);

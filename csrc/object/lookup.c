@@ -30,27 +30,6 @@ static bool is_there(const pm_client *client, uint32_t slot, const uint32_t id[4
 	return pm_state_of(entry) != PLASMID_ABSENT && pm_id_equal(entry->id, id);
 }
 
-/* Reads the entry in the slot. Returns false if it has another object, or changed during the read. */
-static inline __attribute__((always_inline)) bool read_entry(const pm_client *client, uint32_t slot, const uint32_t *id,
-                                                             pm_snapshot *snapshot) {
-	const pm_entry *entry = pm_entry_at(client, slot);
-	uint64_t word = pm_load(&entry->word);
-	if (id != NULL && !pm_id_equal(entry->id, id))
-		return false;
-	snapshot->slot = slot;
-	snapshot->word = word;
-	snapshot->bytes = pm_load_relaxed(&entry->bytes);
-	uint64_t extent = pm_load_relaxed(&entry->extent), parts = pm_load_relaxed(&entry->parts);
-	snapshot->start = (uint32_t)extent;
-	snapshot->inband = (uint32_t)parts;
-	snapshot->buffers = (uint32_t)(parts >> 32);
-	snapshot->references = pm_load_relaxed(&entry->references);
-	snapshot->good = (uint16_t)pm_load_relaxed(&entry->check) ==
-	                 pm_entry_location_checksum(snapshot->bytes, extent, parts, snapshot->references);
-	pm_fence_acquire();
-	return pm_load_relaxed(&entry->word) == word && pm_word_state(word) != PLASMID_ABSENT;
-}
-
 /* Handles a sealed entry with a wrong checksum: a rebuild quarantines the object. Returns 0 if the caller should look
  * it up again. */
 static __attribute__((noinline, cold)) int32_t handle_damage(pm_client *client, uint32_t slot) {
@@ -88,14 +67,11 @@ static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, 
 	return r;
 }
 
-/* Slow path: missing, damaged, or changed during the read. Kept out of line so that a hit stays fast. `slot` is 0 if the
- * ref has no valid one. */
-static __attribute__((noinline)) int32_t lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4],
-                                                     pm_snapshot *snapshot) {
+int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot) {
 	for (;;) {
 		/* Each further attempt means that the object changed its state during the read. That happens a few times in its
 		 * life. */
-		while (slot == 0 || !read_entry(client, slot, id, snapshot)) {
+		while (slot == 0 || !pm_snapshot_take(client, slot, id, snapshot)) {
 			if (slot != 0 && is_there(client, slot, id))
 				continue;
 			int32_t missing = find_promised(client, id, &slot);
@@ -112,11 +88,7 @@ static __attribute__((noinline)) int32_t lookup_slow(pm_client *client, uint32_t
 }
 
 int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot) {
-	if (slot == 0 || slot > pm_load_relaxed(&client->super->entries_reserved) || slot > client->plan.max_objects)
-		return lookup_slow(client, 0, id, snapshot);
-	if (read_entry(client, slot, id, snapshot) && snapshot->good && pm_word_state(snapshot->word) == PLASMID_SEALED)
-		return 0;
-	return lookup_slow(client, slot, id, snapshot);
+	return pm_lookup_inline(client, slot, id, snapshot);
 }
 
 int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_snapshot *snapshot) {
@@ -131,7 +103,7 @@ static __attribute__((noinline)) int32_t lookup_name_locked(pm_client *client, c
 		return r;
 	uint32_t slot = pm_index_find_name(client, name, bytes, hash);
 	r = PLASMID_E_NOT_FOUND;
-	if (slot != 0 && read_entry(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word))) {
+	if (slot != 0 && pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word))) {
 		PM_VERIFY(snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
 		r = pm_state_code(pm_word_state(snapshot->word));
 	}
@@ -142,18 +114,13 @@ static __attribute__((noinline)) int32_t lookup_name_locked(pm_client *client, c
 int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t bytes, uint64_t timeout_ns,
                               pm_snapshot *snapshot) {
 	uint32_t hash = pm_name_hash(client, name, bytes);
-	uint32_t slot = pm_index_find_name_optimistic(client, name, bytes, hash);
-	/* The name was compared before the word was read, so it is compared again between two equal words. */
-	if (slot != 0 && read_entry(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
+	uint32_t slot = pm_index_guess_name(client, bytes, hash);
+	/* Only a comparison of the name between two equal words proves that it is this object's. */
+	if (slot != 0 && pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
 	    (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED) &&
 	    pm_index_find_name_optimistic(client, name, bytes, hash) == slot && pm_snapshot_valid(client, snapshot))
 		return pm_state_code(pm_word_state(snapshot->word));
 	return lookup_name_locked(client, name, bytes, hash, timeout_ns, snapshot);
-}
-
-bool pm_snapshot_valid(const pm_client *client, const pm_snapshot *snapshot) {
-	pm_fence_acquire();
-	return pm_load_relaxed(&pm_entry_at(client, snapshot->slot)->word) == snapshot->word;
 }
 
 /* Kept out of line so that a hit needs no stack frame. */

@@ -6,7 +6,10 @@
 #ifndef PM_OBJECT_LOOKUP_H
 #define PM_OBJECT_LOOKUP_H
 
+#include "object/object_table.h"
+#include "platform/atomic.h"
 #include "segment/client.h"
+#include "segment/entry.h"
 
 /* A snapshot of an object's entry. */
 typedef struct pm_snapshot {
@@ -17,9 +20,43 @@ typedef struct pm_snapshot {
 	bool good; /* the checksum of the location of its bytes is right */
 } pm_snapshot;
 
+/* Reads the entry in the slot. Returns false if it has another object, or changed during the read. */
+static inline __attribute__((always_inline)) bool pm_snapshot_take(const pm_client *client, uint32_t slot,
+                                                                   const uint32_t *id, pm_snapshot *snapshot) {
+	const pm_entry *entry = pm_entry_at(client, slot);
+	uint64_t word = pm_load(&entry->word);
+	if (id != NULL && !pm_id_equal(entry->id, id))
+		return false;
+	snapshot->slot = slot;
+	snapshot->word = word;
+	snapshot->bytes = pm_load_relaxed(&entry->bytes);
+	uint64_t extent = pm_load_relaxed(&entry->extent), parts = pm_load_relaxed(&entry->parts);
+	snapshot->start = (uint32_t)extent;
+	snapshot->inband = (uint32_t)parts;
+	snapshot->buffers = (uint32_t)(parts >> 32);
+	snapshot->references = pm_load_relaxed(&entry->references);
+	snapshot->good = (uint16_t)pm_load_relaxed(&entry->check) ==
+	                 pm_entry_location_checksum(snapshot->bytes, extent, parts, snapshot->references);
+	pm_fence_acquire();
+	return pm_load_relaxed(&entry->word) == word && pm_word_state(word) != PLASMID_ABSENT;
+}
+
 /* Looks up a ref without the lock; only an object that is not in the ref's slot may need it. Returns 0 with a snapshot if the object is SEALED; NOT_SEALED or SPILLED, with
  * snapshot->slot; FREED or LOST. */
 int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
+
+/* Slow path of pm_lookup: missing, damaged, or changed during the read. `slot` is 0 if the ref has no valid one. */
+int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
+
+/* Like pm_lookup, for callers that do little else. */
+static inline __attribute__((always_inline)) int32_t pm_lookup_inline(pm_client *client, uint32_t slot,
+                                                                      const uint32_t id[4], pm_snapshot *snapshot) {
+	if (slot == 0 || slot > pm_load_relaxed(&client->super->entries_reserved) || slot > client->plan.max_objects)
+		return pm_lookup_slow(client, 0, id, snapshot);
+	if (pm_snapshot_take(client, slot, id, snapshot) && snapshot->good && pm_word_state(snapshot->word) == PLASMID_SEALED)
+		return 0;
+	return pm_lookup_slow(client, slot, id, snapshot);
+}
 
 /* Like pm_lookup, for a name. Returns NOT_FOUND if no sealed object has it, or LOCK_TIMEOUT. */
 int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_snapshot *snapshot);
@@ -29,7 +66,10 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
                               pm_snapshot *snapshot);
 
 /* Is the snapshot still valid? Called after reading the bytes to which it refers. */
-bool pm_snapshot_valid(const pm_client *client, const pm_snapshot *snapshot);
+static inline bool pm_snapshot_valid(const pm_client *client, const pm_snapshot *snapshot) {
+	pm_fence_acquire();
+	return pm_load_relaxed(&pm_entry_at(client, snapshot->slot)->word) == snapshot->word;
+}
 
 /* Returns the slot of a ref's object in any state, or 0 with the reason in *code. Under the lock. */
 uint32_t pm_locate(const pm_client *client, uint32_t slot, const uint32_t id[4], int32_t *code);

@@ -31,7 +31,7 @@ void pm_index_clear(pm_client *client) {
 }
 
 /* Packs the last bytes, up to eight, into one word. Most names are not longer, so this avoids a call. */
-static uint64_t tail_of(const uint8_t *at, uint32_t bytes) {
+static inline uint64_t tail_of(const uint8_t *at, uint32_t bytes) {
 	uint32_t first, last;
 	if (bytes >= sizeof first) {
 		memcpy(&first, at, sizeof first);
@@ -43,7 +43,8 @@ static uint64_t tail_of(const uint8_t *at, uint32_t bytes) {
 
 /* Hashes eight bytes per multiplication. The store's random number is the key, so nobody can prepare names that share a
  * chain. */
-uint64_t pm_text_hash(const pm_client *client, const uint8_t *name, uint32_t bytes) {
+static inline __attribute__((always_inline)) uint64_t hash_of(const pm_client *client, const uint8_t *name,
+                                                              uint32_t bytes) {
 	uint64_t key = client->plan.generation, hash = key ^ (bytes + 0x9e3779b97f4a7c15ull), word;
 	for (; bytes > sizeof word; bytes -= (uint32_t)sizeof word, name += sizeof word) {
 		memcpy(&word, name, sizeof word);
@@ -53,8 +54,12 @@ uint64_t pm_text_hash(const pm_client *client, const uint8_t *name, uint32_t byt
 	return hash;
 }
 
+uint64_t pm_text_hash(const pm_client *client, const uint8_t *text, uint32_t bytes) {
+	return hash_of(client, text, bytes);
+}
+
 uint32_t pm_name_hash(const pm_client *client, const uint8_t *name, uint32_t bytes) {
-	uint64_t hash = pm_text_hash(client, name, bytes);
+	uint64_t hash = hash_of(client, name, bytes);
 	return (uint32_t)(hash ^ hash >> 32);
 }
 
@@ -113,9 +118,10 @@ void pm_index_remove_name(pm_client *client, uint32_t slot) {
 	client->super->names--;
 }
 
-/* Searches at most `most` entries of the chain. */
-static uint32_t find_name(const pm_client *client, const uint8_t *heap, const uint8_t *name, uint32_t bytes,
-                          uint32_t hash, uint32_t most) {
+/* Searches at most `most` entries of the chain. Without `heap`, it compares only hashes and lengths. */
+static inline __attribute__((always_inline)) uint32_t find_name(const pm_client *client, const uint8_t *heap,
+                                                                const uint8_t *name, uint32_t bytes, uint32_t hash,
+                                                                uint32_t most) {
 	const pm_superblock *super = client->super;
 	uint32_t heads = pm_load(&super->name_buckets);
 	if (heads == 0 || heads > client->plan.max_objects)
@@ -126,6 +132,8 @@ static uint32_t find_name(const pm_client *client, const uint8_t *heap, const ui
 			return 0;
 		const pm_entry *entry = pm_entry_at(client, slot);
 		if (pm_load_relaxed(&entry->name_hash) == hash && pm_load_relaxed(&entry->name_bytes) == bytes) {
+			if (heap == NULL)
+				return slot;
 			/* Without the lock, the fields may belong to two objects. So the read must stay inside the mapping for any
 			 * values. */
 			uint64_t at = pm_trailer_at(client, entry) + pm_load_relaxed(&entry->references) * sizeof(pm_reference);
@@ -143,6 +151,10 @@ uint32_t pm_index_find_name(const pm_client *client, const uint8_t *name, uint32
 
 uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash) {
 	return find_name(client, client->heap_peek, name, bytes, hash, MAX_STEPS);
+}
+
+uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash) {
+	return find_name(client, NULL, NULL, bytes, hash, MAX_STEPS);
 }
 
 bool pm_index_consistent(const pm_client *client) {

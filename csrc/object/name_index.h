@@ -29,6 +29,9 @@ uint32_t pm_index_find_name(const pm_client *client, const uint8_t *name, uint32
 /* Like pm_index_find_name, but without the lock: 0 proves nothing. */
 uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash);
 
+/* Like pm_index_find_name_optimistic, but the result may have another name of this length and hash. */
+uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash);
+
 /* Do the chains contain each bound name once, in the right chain, and nothing else? Under the lock. Safe on damaged
  * tables. */
 bool pm_index_consistent(const pm_client *client);

@@ -20,6 +20,9 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 	uint32_t token = client->token_free;
 	if (token != 0) {
 		client->token_free = pm_token_at(client, token)->next;
+		/* The collector releases thousands of tokens at once, so the free ones have left the cache. */
+		if (client->token_free != 0)
+			__builtin_prefetch(pm_token_at(client, client->token_free), 1);
 	} else {
 		token = client->token_high;
 		uint32_t chunk = token / PM_TOKEN_CHUNK;

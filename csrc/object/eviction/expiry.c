@@ -26,8 +26,8 @@ void pm_expiry_set(pm_client *client, uint32_t slot, uint32_t ttl_ms) {
 	super->expiring = 1;
 }
 
-bool pm_expired(const pm_entry *entry) {
-	return entry->expires && is_due(entry->expires_at, now());
+bool pm_expiry_due(uint32_t at) {
+	return is_due(at, now());
 }
 
 /* Examines the next slots, up to the first expired object. Returns its slot, or 0. */
@@ -54,7 +54,7 @@ static uint32_t next_expired(pm_client *client, uint32_t time) {
 
 uint32_t pm_expiry_search(pm_client *client) {
 	pm_superblock *super = client->super;
-	if (super->expiring == 0 || super->oldest == 0 || pm_expired(pm_entry_linked(client, super->oldest)))
+	if (super->oldest == 0 || pm_expired(pm_entry_linked(client, super->oldest)))
 		return 0;
 	uint32_t time = now();
 	if (super->expiry_cursor == 0) {

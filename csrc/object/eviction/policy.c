@@ -1,6 +1,5 @@
 #include "object/eviction/policy.h"
 
-#include "object/eviction/expiry.h"
 #include "object/eviction/list.h"
 
 /* Marked objects that one search spares. Each may cost a cache miss under the lock. */
@@ -36,12 +35,6 @@ void pm_eviction_useless(pm_client *client, uint32_t slot) {
 	pm_eviction_remove(client, slot);
 	pm_list_push_oldest(client, slot);
 	client->super->behind_hand += client->super->hand != 0;
-}
-
-void pm_eviction_prefer_expired(pm_client *client) {
-	uint32_t slot = pm_expiry_search(client);
-	if (slot != 0)
-		pm_eviction_useless(client, slot);
 }
 
 void pm_eviction_replaced(pm_client *client, uint32_t slot) {
@@ -99,6 +92,7 @@ static void prefetch_next(const pm_client *client, uint32_t slot) {
 	const pm_entry *next = pm_entry_linked(client, first);
 	__builtin_prefetch(&client->nodes[next->node], 1);
 	__builtin_prefetch(pm_leases_at(client, first), 1);
+	__builtin_prefetch(&client->handle_count[first], 1);
 	__builtin_prefetch(client->heap_writable + (uint64_t)next->start * PM_GRANULE, 1);
 	if (next->list_prev == 0)
 		return;

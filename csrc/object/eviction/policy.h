@@ -18,6 +18,7 @@
 #ifndef PM_OBJECT_EVICTION_POLICY_H
 #define PM_OBJECT_EVICTION_POLICY_H
 
+#include "object/eviction/expiry.h"
 #include "object/eviction/list.h"
 #include "platform/atomic.h"
 
@@ -35,7 +36,11 @@ void pm_eviction_replaced(pm_client *client, uint32_t slot);
 void pm_eviction_useless(pm_client *client, uint32_t slot);
 
 /* Searches some slots for an expired object, and makes it the next one to evict. */
-void pm_eviction_prefer_expired(pm_client *client);
+static inline void pm_eviction_prefer_expired(pm_client *client) {
+	uint32_t slot = client->super->expiring == 0 ? 0 : pm_expiry_search(client);
+	if (slot != 0)
+		pm_eviction_useless(client, slot);
+}
 
 /* Records a use of an object, if it is evictable. */
 void pm_eviction_touch(pm_client *client, uint32_t slot);
