@@ -27,6 +27,7 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 		pm_create_write_references(client, at->slot, item);
 	if (!pm_oversize(client, pm_entry_at(client, at->slot))) {
 		pm_destination destination = pm_destination_of(client, at->slot);
+		pm_destination_map(client, &destination);
 		if (at->viewed != 0) {
 			destination.to = pm_mapping_payload(client, at->slot, at->count);
 			pm_map_present(destination.to, destination.cold);

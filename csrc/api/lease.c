@@ -428,7 +428,7 @@ static int32_t lease(plasmid_store *store, uint32_t slot, const uint32_t id[4], 
 		pm_ref_of(store->client, found, &store->exchange->ref);
 	pm_exit_call(store);
 	if (r == 0 && bytes > 0)
-		pm_prefault(store->client, at, bytes);
+		pm_prefault(store->client, PM_AHEAD_READ, at, bytes);
 	return r;
 }
 

@@ -21,8 +21,11 @@
 #include "object/structure.h"
 #include "api/store.h"
 #include "object/token.h"
+#include "process/notifier.h"
+#include "segment/map_for_write.h"
 
-#define COPY_LOCKED_BYTES 4096u /* up to here copying is shorter than letting the lock go and taking it again */
+#define COPY_LOCKED_BYTES 4096u    /* up to here copying is shorter than letting the lock go and taking it again */
+#define MAP_AHEAD_BYTES (4u << 20) /* from here on, a second thread saves more than its wake-up costs */
 
 /* Gives the caller the handle that a token stands for already. */
 static void hand_over(pm_client *client, uint32_t slot, plasmid_ref *ref) {
@@ -164,7 +167,16 @@ static void write_payload(pm_client *client, uint32_t slot, const plasmid_item *
 		return;
 	}
 	pm_destination destination = pm_destination_of(client, slot);
+	uint64_t at = (uint64_t)(destination.to - client->heap_writable), warm = destination.cold;
+	/* Mapping takes as long as copying, so the notifier thread maps most pages meanwhile. It needs some time to begin. */
+	destination.is_unmapped = warm >= MAP_AHEAD_BYTES && !pm_is_mapped_for_write(client, at + warm / 2);
+	if (destination.is_unmapped)
+		pm_prefault(client, PM_AHEAD_WRITE, at + warm / 4, warm - warm / 4);
+	else
+		pm_destination_map(client, &destination);
 	pm_object_write(item, &destination, false);
+	if (destination.is_unmapped)
+		pm_destination_map(client, &destination); /* only to remember the pages */
 }
 
 static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count) {
@@ -285,6 +297,46 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	return r != 0 ? r : write_unlocked(store, items, count);
 }
 
+/* Returns 0 if the condition holds and the object has its handle. */
+static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
+	int32_t r = store->condition.structure != 0 ? check_condition(store, item) : 0;
+	if (r != 0)
+		return r;
+	item->token = pm_token_take(store->client, PM_TOKEN_HANDLE, slot, store->index);
+	return item->token != 0 ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
+}
+
+/* Puts one small object without buffers and refs, such as a value with a name. It needs no draft, which shortens the critical
+ * section. */
+static int32_t put_one(plasmid_store *store, plasmid_item *item) {
+	pm_client *client = store->client;
+	pm_object_layout layout;
+	uint32_t slot, node;
+	bool locked = true;
+	item->status = pm_object_layout_of(item, client->plan.page, &layout);
+	if (item->status != 0)
+		return item->status;
+	pm_name_claim claim = {.hash = pm_name_hash(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes)};
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = item->status = pm_create_place(client, item, &layout, &claim, &slot, &node, &locked);
+	if (r == 0 && (r = admit(store, item, slot)) != 0)
+		pm_space_return(client, slot, node);
+	if (r == 0) {
+		pm_create_write_small(client, slot, node, item);
+		hand_over(client, slot, &item->ref);
+		pm_create_commit(client, slot, &claim);
+	}
+	if (locked)
+		pm_exit_call(store);
+	return r;
+}
+
+static bool is_small(const plasmid_item *item) {
+	return (item->buffer_count | item->reference_count) == 0 && item->inband_bytes <= COPY_LOCKED_BYTES;
+}
+
 PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uint32_t word, uint64_t most,
                                    uint32_t bound, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
 	int32_t r = pm_usable(store);
@@ -298,7 +350,7 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
 }
 
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count) {
-	int32_t r = put_many(store, items, count);
+	int32_t r = count == 1 && is_small(items) ? put_one(store, items) : put_many(store, items, count);
 	/* An oversize object: removes disk copies of objects that are also in memory. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = put_many(store, items, count);

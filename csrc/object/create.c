@@ -70,9 +70,14 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	entry->reserves = reserves_name(item);
 	const pm_extent *extent = &client->nodes[node];
 	uint32_t end = extent->start + extent->size, touched = client->super->touched;
-	entry->cold = end <= touched ? 0 : end - (extent->start > touched ? extent->start : touched);
-	client->super->touched = end > touched ? end : touched;
-	if (entry->cold == 0 && extent->size <= SMALL)
+	/* Every reader needs the cache line of `touched`, so it is written only when it changes. */
+	if (end > touched) {
+		entry->cold = end - (extent->start > touched ? extent->start : touched);
+		client->super->touched = end;
+		return;
+	}
+	entry->cold = 0;
+	if (extent->size <= SMALL)
 		pm_map_page_ahead(client, (uint64_t)extent->start * PM_GRANULE, (uint64_t)extent->size * PM_GRANULE);
 }
 
@@ -123,9 +128,6 @@ static void fill_oversize(pm_client *client, uint32_t slot, uint32_t node, const
 
 pm_destination pm_destination_of(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
-	if (entry->granules > SMALL)
-		pm_map_for_write(client, (uint64_t)entry->start * PM_GRANULE,
-		                 (uint64_t)(entry->granules - entry->cold) * PM_GRANULE);
 	return (pm_destination){
 			.to = pm_payload_writable(client, entry),
 			.file = client->file,
@@ -133,6 +135,11 @@ pm_destination pm_destination_of(pm_client *client, uint32_t slot) {
 			.at = client->plan.heap_at + (uint64_t)entry->start * PM_GRANULE,
 			.cold = (uint64_t)(entry->granules - entry->cold) * PM_GRANULE,
 	};
+}
+
+void pm_destination_map(pm_client *client, const pm_destination *destination) {
+	if (destination->cold > SMALL * PM_GRANULE)
+		pm_map_for_write(client, (uint64_t)(destination->to - client->heap_writable), destination->cold);
 }
 
 /* Writes the name after the payload and the references. Under the lock, because the index of names reads it. */
@@ -174,12 +181,20 @@ static int32_t name_taken(const pm_client *client, uint32_t owner, const uint8_t
 }
 
 /* May the new object have the name that it asks for? */
-static int32_t may_reserve(pm_client *client, const plasmid_item *item, uint32_t hash) {
+static inline int32_t may_reserve(pm_client *client, const plasmid_item *item, uint32_t hash) {
 	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
 	if (!reserves_name(item))
 		return 0;
 	uint32_t owner = name_owner(client, name, item->name_bytes, hash);
 	return owner == 0 ? 0 : name_taken(client, owner, name, item->name_bytes);
+}
+
+/* Finds the object that loses the name with the hash in `claim`. A draft keeps a name that it has reserved. */
+static inline int32_t may_replace(pm_client *client, const uint8_t *name, uint32_t bytes, pm_name_claim *claim) {
+	claim->replaces = name_owner(client, name, bytes, claim->hash);
+	if (claim->replaces != 0 && pm_state_of(pm_entry_at(client, claim->replaces)) == PLASMID_CREATED)
+		return name_taken(client, claim->replaces, name, bytes);
+	return 0;
 }
 
 /* Returns the granules of the extent for an oversize object's references and name. */
@@ -225,6 +240,33 @@ int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_ob
 	if (entry->reserves)
 		pm_index_add_name(client, *slot, hash);
 	return 0;
+}
+
+int32_t pm_create_place(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
+                        pm_name_claim *claim, uint32_t *slot, uint32_t *node, bool *locked) {
+	*locked = true;
+	int32_t r = may_reserve(client, item, claim->hash);
+	if (r == 0)
+		r = pm_space_take(client, layout->granules, layout->align, slot, node, locked);
+	if (r != 0 || item->name_bytes == 0)
+		return r;
+	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
+	r = reserves_name(item) ? may_reserve(client, item, claim->hash) : may_replace(client, name, item->name_bytes, claim);
+	if (r != 0)
+		pm_space_return(client, *slot, *node);
+	return r;
+}
+
+void pm_create_write_small(pm_client *client, uint32_t slot, uint32_t node, const plasmid_item *item) {
+	pm_entry *entry = pm_entry_at(client, slot);
+	fill(client, slot, node, item, item->inband_bytes, pm_unix_seconds(), false);
+	set_extent(client, slot, node);
+	uint8_t *payload = pm_payload_writable(client, entry);
+	if (item->inband_bytes > 0)
+		memcpy(payload, (const void *)(uintptr_t)item->inband, item->inband_bytes);
+	if (item->name_bytes > 0)
+		memcpy(payload + pm_name_at(item->inband_bytes, 0), (const void *)(uintptr_t)item->name, item->name_bytes);
+	pm_sum_write_if_wanted(client, slot);
 }
 
 /* ---- the draft of a promised object ---------------------------------------------------------------- */
@@ -358,12 +400,7 @@ int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, p
 		return 0;
 	const uint8_t *name = pm_name_of(client, entry);
 	claim->hash = pm_name_hash(client, name, entry->name_bytes);
-	if ((flags & PLASMID_ITEM_REPLACE) == 0)
-		return 0;
-	claim->replaces = name_owner(client, name, entry->name_bytes, claim->hash);
-	if (claim->replaces != 0 && pm_state_of(pm_entry_at(client, claim->replaces)) == PLASMID_CREATED)
-		return name_taken(client, claim->replaces, name, entry->name_bytes);
-	return 0;
+	return (flags & PLASMID_ITEM_REPLACE) == 0 ? 0 : may_replace(client, name, entry->name_bytes, claim);
 }
 
 static void publish(const pm_client *client, pm_entry *entry) {
@@ -398,7 +435,8 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 	if (entry->name_bytes > 0 && !entry->named)
 		pm_index_add_name(client, slot, claim->hash);
 	client->super->sealed_total++;
-	pm_update_retention(client, slot);
+	if (client->handle_count[slot] == 0) /* otherwise it is kept, as before its seal */
+		pm_update_retention(client, slot);
 	pm_notify(client, entry->id[0]);
 	if (entry->name_bytes > 0)
 		pm_notify(client, claim->hash);

@@ -33,8 +33,11 @@ void pm_entry_publish(pm_client *client, uint32_t slot, const void *inband);
 /* Like pm_entry_fill, for a reserved entry. Its put sets the number of bytes and the time. */
 void pm_entry_fill_reserved(pm_client *client, uint32_t slot, uint32_t node);
 
-/* Returns the destination for the payload of a draft, and maps its pages. */
+/* Returns the destination for the payload of a draft. */
 pm_destination pm_destination_of(pm_client *client, uint32_t slot);
+
+/* Maps the warm pages of a destination: see segment/map_for_write.h. */
+void pm_destination_map(pm_client *client, const pm_destination *destination);
 
 /* Writes the references of a draft, before pm_retain_children. With or without the lock, as the payload. */
 void pm_create_write_references(pm_client *client, uint32_t slot, const plasmid_item *item);
@@ -48,6 +51,15 @@ typedef struct pm_name_claim {
 	uint32_t hash;     /* unused without a name */
 	uint32_t replaces; /* slot of the object that loses the name, or 0 */
 } pm_name_claim;
+
+/* Takes a slot and an extent for a small object with only in-band bytes, and checks its name, whose hash is in `claim`. Returns
+ * as pm_create_begin. In the same critical section, the caller calls pm_space_return, or pm_create_write_small and
+ * pm_create_commit. The object is never CREATED. */
+int32_t pm_create_place(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
+                        pm_name_claim *claim, uint32_t *slot, uint32_t *node, bool *locked);
+
+/* Fills the entry of such an object, except its word, and writes its bytes and its name. */
+void pm_create_write_small(pm_client *client, uint32_t slot, uint32_t node, const plasmid_item *item);
 
 /* May this draft be sealed under its name? Returns 0 or NAME_TAKEN. */
 int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, pm_name_claim *claim);

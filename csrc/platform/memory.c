@@ -10,6 +10,7 @@
 #endif
 
 #define PREFAULT_STEP (1u << 20)
+#define FAULT_WINDOW 65536u /* bytes that the system maps in one fault by a read */
 
 static int protection_of(enum pm_access access) {
 	return access == PM_ACCESS_NONE ? PROT_NONE : access == PM_ACCESS_READ ? PROT_READ : PROT_READ | PROT_WRITE;
@@ -72,7 +73,15 @@ static long fault_count(void) {
 	return usage.ru_minflt + usage.ru_majflt;
 }
 
-/* The system takes 0.4 us for each page, even if it is mapped already. So the last page of each step decides about the others. */
+/* Maps one page of each window. The system then maps its neighbours in the same fault, and asking for each of them would take twice as long. */
+static int prefault_windows(uint8_t *from, uint64_t bytes, uint64_t page) {
+	for (uint64_t at = 0; at < bytes; at += FAULT_WINDOW)
+		if (madvise(from + at, page, MADV_POPULATE_READ) != 0)
+			return -1;
+	return 0;
+}
+
+/* The system takes time for pages that are mapped already, too. So the last page of each step decides about the others. */
 int pm_memory_prefault(const void *at, uint64_t bytes) {
 	uint8_t *from = (uint8_t *)(uintptr_t)at;
 	uint64_t page = pm_page_bytes();
@@ -82,7 +91,7 @@ int pm_memory_prefault(const void *at, uint64_t bytes) {
 		long before = fault_count();
 		if (madvise(from + last, step - last, MADV_POPULATE_READ) != 0)
 			return -1;
-		if (fault_count() != before && last > 0 && madvise(from, last, MADV_POPULATE_READ) != 0)
+		if (fault_count() != before && prefault_windows(from, last, page) != 0)
 			return -1;
 	}
 	return 0;

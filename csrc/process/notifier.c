@@ -128,6 +128,7 @@ static bool compact(pm_client *client, uint64_t *since) {
 /* The rest of a large object to map: [from, to) of the heap. */
 typedef struct range {
 	uint64_t from, to;
+	const uint8_t *heap; /* the mapping */
 } range;
 
 /* Maps one part, so that notifications and changes of the address space need not wait for long. True if there is more. It maps only committed pages,
@@ -137,6 +138,7 @@ static bool premap(pm_client *client, range *ahead) {
 		uint64_t bytes = pm_exchange(&client->ahead_bytes, 0);
 		ahead->from = pm_load(&client->ahead_at) & ~(pm_page_bytes() - 1);
 		ahead->to = ahead->from + bytes;
+		ahead->heap = pm_load(&client->ahead_mapping) == PM_AHEAD_WRITE ? client->heap_writable : client->heap;
 		if (bytes == 0)
 			return false;
 	}
@@ -144,7 +146,7 @@ static bool premap(pm_client *client, range *ahead) {
 	uint64_t from = ahead->from, to = ahead->to < real ? ahead->to : real;
 	to = from < to && to - from > AHEAD_STEP ? from + AHEAD_STEP : to;
 	ahead->from = to;
-	if (from >= to || pm_memory_prefault(client->heap + from, to - from) != 0) {
+	if (from >= to || pm_memory_prefault(ahead->heap + from, to - from) != 0) {
 		ahead->to = 0; /* pages released, an older kernel, or no memory: the reader's own faults map the rest */
 		return false;
 	}
@@ -153,7 +155,8 @@ static bool premap(pm_client *client, range *ahead) {
 	return ahead->from < ahead->to;
 }
 
-void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes) {
+void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t bytes) {
+	pm_store(&client->ahead_mapping, mapping);
 	pm_store(&client->ahead_at, at);
 	pm_store(&client->ahead_bytes, bytes);
 	pm_notifier_wake(client);
@@ -172,7 +175,7 @@ static void *run(void *argument) {
 	pm_client *client = argument;
 	pm_client_record *record = &client->records[client->slot];
 	uint32_t *notifier_seq = &record->notifier_seq, last_wake_seq = 0;
-	range ahead = {0, 0};
+	range ahead = {0};
 	uint64_t compaction_since = 0;
 	while (pm_load(&client->stop) == 0) {
 		uint32_t seen = pm_load(notifier_seq), notifier_wakes = pm_load(&client->notifier_wakes),

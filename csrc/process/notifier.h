@@ -11,9 +11,15 @@
 /* Starts the thread. Returns 0 or SYSTEM. Under the registry's mutex. */
 int32_t pm_notifier_start(pm_client *client);
 
-/* Asks the thread to map the pages of a large object while its reader begins to read. Otherwise each page would cost a fault, and the read
- * would take half as long again. The call takes the same time for any size. */
-void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes);
+/* The mappings of the heap that the thread prepares. */
+enum pm_ahead {
+	PM_AHEAD_READ, /* that of views */
+	PM_AHEAD_WRITE /* that of the core's writes */
+};
+
+/* Asks the thread to map the pages of a large object while its reader or writer begins. Otherwise the faults would make a read take half as
+ * long again, and a write twice as long. The call takes the same time for any size. */
+void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t bytes);
 
 /* A store, or the wake socket of one, has come or gone. Under the registry's mutex. */
 void pm_notify_sockets_changed(pm_client *client);

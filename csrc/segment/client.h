@@ -192,8 +192,9 @@ typedef struct pm_client {
 	uint64_t reaped_ns;  /* when a thread of this process last checked for dead clients; see pm_reap_when_due */
 	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/claims.h */
 
-	/* the range that the notifier thread must map before a reader needs it; see pm_prefault */
+	/* the range that the notifier thread must map before a reader or writer needs it; see pm_prefault */
 	uint64_t ahead_at, ahead_bytes;
+	uint32_t ahead_mapping; /* enum pm_ahead */
 
 	/* the notifier thread */
 	pm_thread notifier;

@@ -29,9 +29,14 @@ static inline uint8_t pm_window_mark(const pm_client *client) {
 	return (uint8_t)(0x80u | pm_load_relaxed(&client->super->trims));
 }
 
+/* Has this process mapped the byte `at` of the heap for the core's writes? */
+static inline bool pm_is_mapped_for_write(const pm_client *client, uint64_t at) {
+	return pm_load_relaxed(&client->mapped_windows[pm_window_of(client, at)]) == pm_window_mark(client);
+}
+
 /* As pm_map_for_write, for at most a page. Only its first window decides. It is inline because every small put calls it. */
 static inline void pm_map_page_ahead(pm_client *client, uint64_t at, uint64_t bytes) {
-	if (__builtin_expect(pm_load_relaxed(&client->mapped_windows[pm_window_of(client, at)]) != pm_window_mark(client), 0))
+	if (__builtin_expect(!pm_is_mapped_for_write(client, at), 0))
 		pm_map_for_write(client, at, bytes);
 }
 

@@ -6,8 +6,10 @@
 #include "base/error.h"
 #include "platform/nontemporal_copy.h"
 #include "platform/file.h"
+#include "segment/map_for_write.h"
 
 #define COLD_STEP (16u << 20) /* bytes per write, before the next check of the descriptor */
+#define MAP_STEP (256u << 10) /* bytes that a copy maps at once, so that another thread can get ahead of it */
 #define COLD_MIN 65536u       /* bytes from which a system call costs less than the page faults that it saves */
 
 int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_layout *layout) {
@@ -60,13 +62,27 @@ static uint64_t write_cold(const pm_destination *destination, uint64_t offset, c
 	return done;
 }
 
+/* Copies bytes to pages that have memory. */
+static void write_warm(const pm_destination *destination, uint64_t offset, const uint8_t *from, uint64_t bytes) {
+	uint8_t *to = destination->to + offset;
+	if (!destination->is_unmapped) {
+		pm_copy(to, from, bytes);
+		return;
+	}
+	for (uint64_t done = 0; done < bytes; done += MAP_STEP) {
+		uint64_t some = bytes - done < MAP_STEP ? bytes - done : MAP_STEP;
+		pm_map_present(to + done, some);
+		pm_copy_nontemporal(to + done, from + done, some);
+	}
+}
+
 /* Writes a buffer, from the object's byte `offset` on. */
 static void write_buffer(const pm_destination *destination, uint64_t offset, const plasmid_span *span) {
 	const uint8_t *from = (const uint8_t *)(uintptr_t)span->address;
 	uint64_t warm = destination->cold <= offset ? 0 : destination->cold - offset;
 	if (warm >= span->bytes || span->bytes - warm < COLD_MIN)
 		warm = span->bytes;
-	pm_copy(destination->to + offset, from, warm);
+	write_warm(destination, offset, from, warm);
 	/* The pages are reserved, so after a failed write the rest can be copied to memory. */
 	if (warm < span->bytes)
 		warm += write_cold(destination, offset + warm, from + warm, span->bytes - warm);
@@ -90,6 +106,8 @@ uint8_t *pm_object_write(const plasmid_item *item, const pm_destination *destina
 	pm_buffer *table = (pm_buffer *)(to + pm_table_at(item->inband_bytes));
 	uint64_t end = pm_table_end(item->inband_bytes, item->buffer_count);
 	uint8_t *unwritten = NULL;
+	if (destination->is_unmapped)
+		pm_map_present(to, item->inband_bytes);
 	if (item->inband_bytes > 0)
 		memcpy(to, (const void *)(uintptr_t)item->inband, item->inband_bytes);
 	for (uint32_t i = 0; i < item->buffer_count; i++) {

@@ -45,6 +45,7 @@ typedef struct pm_destination {
 	pm_file_id file_id; /* nothing is written if the descriptor refers to another file */
 	uint64_t at;        /* offset of the object's first byte in the file */
 	uint64_t cold;      /* the object's pages are cold from this byte on */
+	bool is_unmapped;   /* its warm pages may not be mapped yet, so the copy maps each part before it writes there */
 } pm_destination;
 
 /* Writes only the table of buffers, for an item with PLASMID_ITEM_RAW. `to` is the object's first byte. */

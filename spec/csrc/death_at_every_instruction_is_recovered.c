@@ -335,6 +335,13 @@ static void do_put_over_quota(void) {
 static void do_put_named(void) {
 	put(900, "cache/0", NULL, 0, PLASMID_ITEM_REPLACE | PLASMID_ITEM_PIN);
 }
+/* It is too long for a put in one critical section. */
+static void do_put_named_draft(void) {
+	put(4100, "cache/0", NULL, 0, PLASMID_ITEM_REPLACE);
+}
+static void do_put_new_name(void) {
+	put(70, "new", NULL, 0, 0);
+}
 static void do_replace_pinned(void) {
 	put(310, "version", NULL, 0, PLASMID_ITEM_REPLACE | PLASMID_ITEM_PIN_NAME);
 }
@@ -777,6 +784,8 @@ typedef struct operation {
 static const operation OPERATIONS[] = {
 		{.what = "put, small", .prepare = begin, .act = do_put_small},
 		{.what = "put, named, replaces", .prepare = begin, .act = do_put_named},
+		{.what = "put, named, replaces through a draft", .prepare = begin, .act = do_put_named_draft},
+		{.what = "put, named, takes over", .prepare = begin_full, .act = do_put_new_name},
 		{.what = "put, moves a name's pin", .prepare = begin_name_pinned, .act = do_replace_pinned},
 		{.what = "put, ends a name's pin", .prepare = begin_name_pinned, .act = do_replace_unpinned},
 		{.what = "put, contains", .prepare = begin, .act = do_put_container},

@@ -1,8 +1,10 @@
 /* The first write of a process into pages that already have memory takes a fault for each 64 KiB, not for each page. This holds for puts and for
- * drafts. */
+ * drafts. A put that maps its pages while it copies writes every byte. */
 #include <sys/resource.h>
 
 #include "support.h"
+
+#include "segment/client.h"
 
 #define BYTES (8u << 20)
 #define PAGES (BYTES / 4096)
@@ -45,7 +47,38 @@ static uint32_t write_draft(plasmid_store *store) {
 	return taken;
 }
 
+/* Puts in-band bytes and buffers whose ends are at no border of pages, and compares the object with them. */
+static void put_parts(plasmid_store *store) {
+	const uint32_t inband = (1u << 20) + 3;
+	plasmid_span spans[] = {{.bytes = 300001}, {.bytes = 1}, {.bytes = (6u << 20) + 77}};
+	for (uint32_t i = 0; i < 3; i++)
+		spans[i].address = (uint64_t)(uintptr_t)(bytes + 1 + i);
+	plasmid_item item = {.inband = (uint64_t)(uintptr_t)bytes,
+	                     .inband_bytes = inband,
+	                     .buffers = (uint64_t)(uintptr_t)spans,
+	                     .buffer_count = 3};
+	WELL(plasmid_put_many(store, &item, 1));
+	const uint8_t *payload = pm_payload(store->client, pm_entry_at(store->client, item.ref.slot));
+	const pm_buffer *table = (const pm_buffer *)(payload + pm_table_at(inband));
+	CHECK(memcmp(payload, bytes, inband) == 0);
+	for (uint32_t i = 0; i < 3; i++)
+		CHECK(table[i].bytes == spans[i].bytes && memcmp(payload + table[i].offset, bytes + 1 + i, spans[i].bytes) == 0);
+	WELL(plasmid_free(store, REF(item.ref)));
+}
+
+static void every_byte_is_written(void) {
+	const char *name = fresh_name();
+	plasmid_store *store = open_store(name);
+	put(store);
+	for (uint32_t i = 0; i < BYTES; i++)
+		bytes[i] = (uint8_t)(i % 251);
+	put_parts(store);
+	plasmid_close(store);
+	WELL(plasmid_destroy(DIRECTORY, name));
+}
+
 int main(void) {
+	every_byte_is_written();
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 	return 0; /* a sanitizer's own memory takes faults, too */
 #endif
