@@ -152,18 +152,20 @@ export class Segment {
 
   /** Puts a name into the exchange; returns its length in bytes. The name has been checked. */
   writeName(name: string): number {
+    return this.writeShortName(name) || utf8.encodeInto(name, this.#nameData).written;
+  }
+
+  /** As `writeName`, for 1 to 32 characters of ASCII. Returns 0 for other texts, of which it may have written a part. */
+  writeShortName(name: string): number {
     const data = this.#nameData;
     const { length } = name;
-    if (length <= SHORT_NAME) {
-      let i = 0;
-      for (; i < length; i++) {
-        const code = name.charCodeAt(i);
-        if (code > 127) break;
-        data[i] = code;
-      }
-      if (i === length) return length;
+    if (length > SHORT_NAME) return 0;
+    for (let i = 0; i < length; i++) {
+      const code = name.charCodeAt(i);
+      if (code > 127) return 0;
+      data[i] = code;
     }
-    return utf8.encodeInto(name, data).written;
+    return length;
   }
 
   /** Puts the bytes of a name into the exchange; returns their number. */

@@ -51,10 +51,12 @@ export class Refs {
    * @throws BadNameError
    */
   writeName(name: string): number {
-    if (name !== this.#name) {
-      this.#nameBytes = this.#segment.writeName(checkObjectName(name));
-      this.#name = name;
-    }
+    if (name === this.#name) return this.#nameBytes;
+    this.#name = undefined;
+    // Every short text of ASCII is a name, because the text of a ref is longer.
+    const short = typeof name === "string" ? this.#segment.writeShortName(name) : 0;
+    this.#nameBytes = short || this.#segment.writeName(checkObjectName(name));
+    this.#name = name;
     return this.#nameBytes;
   }
 
@@ -138,6 +140,11 @@ export class Refs {
       if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;
       return ref;
     }
+  }
+
+  /** As `bindIfThere`, for many refs. Nearly all belong to this store already. */
+  bindAll(refs: readonly ObjectRef[]): void {
+    for (let i = 0; i < refs.length; i++) if (refs[i]?.home !== this.#home) this.bindIfThere(refs[i]!);
   }
 
   /** A ref of this store without a handle, for reading an object that somebody else keeps meanwhile. */

@@ -30,6 +30,12 @@ export function targetOf(target: Target, home: RefHome | null = null): Target {
   return ref;
 }
 
+/** Whether no target is a text. */
+export function areRefs(targets: readonly Target[]): targets is readonly ObjectRef[] {
+  for (let i = 0; i < targets.length; i++) if (typeof targets[i] === "string") return false;
+  return true;
+}
+
 /** Returns the object that a person names: by its name, or by the text of a ref. */
 export function parseTarget(store: { parse(text: string): ObjectRef }, text: string): Target {
   return isRefText(text) ? store.parse(text) : text;

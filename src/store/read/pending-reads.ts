@@ -5,7 +5,7 @@ import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { now, startTimeout } from "../real-time.ts";
-import { type Target, targetOf, targetText } from "../target.ts";
+import { areRefs, type Target, targetOf, targetText } from "../target.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { Readiness } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
@@ -107,7 +107,8 @@ export class PendingReads {
     const timeoutMs = timeoutOf(options);
     checkSignal(options, this.#segment.name);
     // The text of a ref is watched as that ref, but the program gets its own targets back.
-    const watched = targets.map(target => targetOf(target));
+    const given: readonly Target[] = targets;
+    const watched = areRefs(given) ? given.slice() : targets.map(target => targetOf(target));
     let pending = this.#readiness.pendingOf(watched);
     if (targets.length - pending.length >= count || timeoutMs === 0) return splitAt(targets, watched, pending);
     const look = () => {

@@ -3,7 +3,7 @@ import type { Segment } from "../../native/segment.ts";
 import { refWords } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
-import { type Target, targetFailure } from "../target.ts";
+import { areRefs, type Target, targetFailure } from "../target.ts";
 
 /**
  * The longest time that one call of the core blocks. A terminated Worker ends only when its thread is back in JavaScript, so a longer wait
@@ -39,11 +39,10 @@ export class Readiness {
 
   /** As `watch`, in one call of the core if the targets are refs. The codes are 1 for targets that are not ready. */
   watchMany(targets: readonly Target[]): Int32Array {
-    const refs = targets.filter(target => typeof target !== "string");
-    if (refs.length < targets.length) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));
-    const codes = new Int32Array(refs.length);
+    if (!areRefs(targets)) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));
+    const codes = new Int32Array(targets.length);
     const { core, at } = this.#segment;
-    if (refs.length > 0) this.#segment.check(core.plasmid_watch_many(at, refWords(refs), refs.length, codes));
+    if (targets.length > 0) this.#segment.check(core.plasmid_watch_many(at, refWords(targets), targets.length, codes));
     return codes;
   }
 
@@ -67,7 +66,7 @@ export class Readiness {
 
   /** Returns the targets that are not ready, in their order. All refs take one call of the core. */
   pendingOf(targets: readonly Target[]): Target[] {
-    const refs = targets.filter(target => typeof target !== "string");
+    const refs = areRefs(targets) ? targets : targets.filter(target => typeof target !== "string");
     const { states, readyCount } = this.#states(refs);
     if (readyCount === targets.length) return [];
     let at = 0;
@@ -85,7 +84,7 @@ export class Readiness {
   #states(refs: readonly ObjectRef[]): { states: Int32Array; readyCount: number } {
     const states = new Int32Array(refs.length);
     if (refs.length === 0) return { states, readyCount: 0 };
-    for (const ref of refs) this.#refs.bindIfThere(ref);
+    this.#refs.bindAll(refs);
     const { core, at } = this.#segment;
     const code = core.plasmid_states(at, refWords(refs), refs.length, states);
     return { states, readyCount: this.#segment.check(code) };
