@@ -61,6 +61,10 @@ const TEXT =
 const SHORTEST_TEXT = "plasmid:".length + 32 + "@0".length;
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
+/** The engine writes the digits of bytes five times as fast as those of four numbers. */
+const idBytes = new Uint8Array(16);
+const idWords = new DataView(idBytes.buffer);
+
 function hex(word: number): string {
   return (word >>> 0).toString(16).padStart(8, "0");
 }
@@ -211,7 +215,11 @@ export class ObjectRef<T = unknown> implements Disposable {
 
 /** The id as 32 hexadecimal digits. */
 export function idText({ a, b, c, d }: Pick<ObjectRef, "a" | "b" | "c" | "d">): string {
-  return `${hex(a)}${hex(b)}${hex(c)}${hex(d)}`;
+  idWords.setInt32(0, a);
+  idWords.setInt32(4, b);
+  idWords.setInt32(8, c);
+  idWords.setInt32(12, d);
+  return idBytes.toHex();
 }
 
 /** The text that lists of this store's objects have, without a node. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../errors.ts";
-import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
+import { idText, isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
@@ -31,8 +31,7 @@ function targetOf({ path, query }: ObjectCall): string {
 }
 
 function etagOf(ref: ObjectRef): string {
-  // Its text is `plasmid:ID@SLOT`.
-  return `"${ref.toString().slice(8, 40)}"`;
+  return `"${idText(ref)}"`;
 }
 
 /** Whether a header such as If-None-Match has the ETag. A proxy that compresses has put `W/` before it. */
@@ -120,7 +119,8 @@ function send(call: ObjectCall, store: Store, name: string): Promise<void> | und
   let sending: Promise<void> | undefined;
   try {
     checkMatch(call, ref);
-    if (hasTag(request.headers["if-none-match"] ?? "", etag)) {
+    const known = request.headers["if-none-match"];
+    if (known !== undefined && hasTag(known, etag)) {
       response.writeHead(304, { etag, vary: "accept" }).end();
       return undefined;
     }

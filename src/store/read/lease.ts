@@ -118,6 +118,8 @@ export class Lease<T = unknown> implements Disposable {
    */
   finish(): void {
     this.#escaped = false;
+    // The buffers of a small object are copies, which keep no space.
+    if (this.#contexts.every(context => context === 0)) this.#buffers = [];
     this.release();
     endLeases(this.#segment, [], this.#references);
   }
