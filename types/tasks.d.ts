@@ -288,12 +288,16 @@ export declare abstract class PoolClient {
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
    * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
-   * the store.
+   * the store. The task gets the value of an item that is a ref.
    *
-   * @throws (rejects) the error of the first item that fails.
+   * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
-  map<T, R>(task: Task<[T], R>, items: Iterable<T> | AsyncIterable<T>, { chunk }?: MapOptions): Promise<Awaited<R>[]>;
+  map<T, R>(
+    task: Task<[T], R>,
+    items: Iterable<OrRef<NoInfer<T>>> | AsyncIterable<OrRef<NoInfer<T>>>,
+    options?: MapOptions,
+  ): Promise<Awaited<R>[]>;
 }
 
 /**

@@ -51,6 +51,21 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.map(tasks.sleep, items.slice(0, 5), { chunk: 2 })).toEqual([0, 1, 2, 3, 4]);
   });
 
+  test.each([1, 2, Infinity])("maps the values of refs and of future results, in chunks of %d", async chunk => {
+    const items = [pool.store.put(1), 2, tasks.sleep.submit(3), pool.store.put(4), 5];
+    expect(await pool.map(tasks.sleep, items, { chunk })).toEqual([1, 2, 3, 4, 5]);
+  });
+
+  test("refuses a map without a task, items or a number of items", async () => {
+    const calls = [
+      () => pool.map((() => 1) as never, [1]),
+      () => pool.map(tasks.sleep, 5 as never),
+      () => pool.map(tasks.sleep, [1], 2 as never),
+      ...[0, -1, 1.5, Number.NaN, "2"].map(chunk => () => pool.map(tasks.sleep, [1], { chunk: chunk as number })),
+    ];
+    for (const call of calls) await expect(call()).rejects.toMatchObject({ code: "ERR_PLASMID_INVALID" });
+  });
+
   test("yields the refs of finished tasks", async () => {
     const refs = [tasks.sleep.submit(1), tasks.sleep.submit(2)];
     const done: number[] = [];

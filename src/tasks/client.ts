@@ -1,4 +1,7 @@
+import { checkOnlyOptions, shown } from "../arguments.ts";
+import { InvalidArgumentError } from "../errors.ts";
 import { isRef, type ObjectRef } from "../object/ref.ts";
+import { OptionNames } from "../option-names.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 import type { RefsOfCall, TaskPool } from "./current.ts";
@@ -8,7 +11,7 @@ import { jobOptionsOf } from "./job-options.ts";
 import type { ActorAddress } from "./messages.ts";
 import { refOf, wordsOf } from "./ref-words.ts";
 import { openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
-import { isGenerator, type SubmitOptions, type Task } from "./task.ts";
+import { isGenerator, type OrRef, type SubmitOptions, type Task } from "./task.ts";
 import type { TaskCall } from "./task-call.ts";
 import { endWhenDropped } from "./unread-streams.ts";
 import { putFunction } from "./worker/sent-functions.ts";
@@ -22,6 +25,8 @@ export interface MapOptions {
   /** Items that one task gets. Default: 1. */
   chunk?: number;
 }
+
+const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
 
 /** A task may go on for so long after its signal. */
 const GRACE_MS = 1000;
@@ -95,22 +100,30 @@ export abstract class PoolClient implements TaskPool {
     return send(this.takesBareRefs ? this.store.writer.putBare(list) : this.store.put(list));
   }
 
-  /** @internal See `Task.submitAsync`. */
-  async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
+  /** @internal See `Task.submitAsync`, and `#prepare` for `each`. */
+  async submitAsync(
+    task: Task,
+    args: readonly unknown[],
+    options: SubmitOptions = {},
+    each = false,
+  ): Promise<RefsOfCall> {
     await this.space();
-    const { list, send } = this.#prepare(task, args, options);
+    const { list, send } = this.#prepare(task, args, options, each);
     const given = this.#putWhenFits(list);
     return send(given instanceof Promise ? await this.#withSpace(given) : given);
   }
 
-  // Makes the promises for the results. `send` takes the list of parameters.
+  // Makes the promises for the results. `send` takes the list of parameters. With `each` the task runs once for each of them, and
+  // the only result is a list.
   #prepare(
     task: Task,
     args: readonly unknown[],
     options: SubmitOptions,
+    each = false,
   ): { readonly list: readonly unknown[]; readonly send: (given: ObjectRef) => RefsOfCall } {
-    const { code = false, returns } = task.options;
-    const isStream = isGenerator(task.run);
+    const { code = false } = task.options;
+    const returns = each ? undefined : task.options.returns;
+    const isStream = !each && isGenerator(task.run);
     const chosen = jobOptionsOf(task.options, options);
     // Its reader may have begun, and a second run would make other values.
     const rules = isStream ? { ...chosen, idempotent: false, retries: 0 } : chosen;
@@ -126,6 +139,7 @@ export abstract class PoolClient implements TaskPool {
         module,
         task: name,
         ...(code && { code }),
+        ...(each && { each }),
         ...(isStream && { stream: true }),
         ...(consumes && { consumes }),
         args: given,
@@ -258,16 +272,17 @@ export abstract class PoolClient implements TaskPool {
 
   /**
    * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
-   * the store.
+   * the store. The task gets the value of an item that is a ref.
    *
-   * @throws (rejects) the error of the first item that fails.
+   * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   async map<T, R>(
     task: Task<[T], R>,
-    items: Iterable<T> | AsyncIterable<T>,
-    { chunk = 1 }: MapOptions = {},
+    items: Iterable<OrRef<NoInfer<T>>> | AsyncIterable<OrRef<NoInfer<T>>>,
+    options?: MapOptions,
   ): Promise<Awaited<R>[]> {
+    const chunk = checkMap(task, items, options);
     const results: Awaited<R>[] = [];
     const running: ObjectRef[] = [];
     const { capacity, used } = this.store.stats();
@@ -275,7 +290,7 @@ export abstract class PoolClient implements TaskPool {
     let last = performance.now();
     let meanMs = AHEAD_MS;
     const take = async () => {
-      results.push(...((await this.get(running.shift()!)) as Awaited<R>[]));
+      for (const result of (await this.get(running.shift()!)) as Awaited<R>[]) results.push(result);
       const now = performance.now();
       meanMs += (now - last - meanMs) * NEWEST;
       last = now;
@@ -284,9 +299,9 @@ export abstract class PoolClient implements TaskPool {
       const workers = Math.max(1, this.workers);
       return Math.min(workers * MOST_AHEAD, Math.max(workers * LEAST_AHEAD, aheadMs / meanMs));
     };
-    let part: T[] = [];
+    let part: unknown[] = [];
     const send = async () => {
-      running.push(await this.#submitEach(task as unknown as Task, part));
+      running.push((await this.submitAsync(task as unknown as Task, part, {}, true)) as ObjectRef);
       part = [];
     };
     for await (const item of items) {
@@ -297,21 +312,6 @@ export abstract class PoolClient implements TaskPool {
     if (part.length > 0) await send();
     while (running.length > 0) await take();
     return results;
-  }
-
-  /** Runs the task for each item. The result is a list. */
-  async #submitEach(task: Task, items: readonly unknown[]): Promise<ObjectRef> {
-    await this.space();
-    this.checkSpace();
-    const { module, name, options } = task;
-    const { code = false } = options;
-    const result = this.store.promise();
-    const given = this.#putWhenFits(code ? [this.#codeOf(task), items] : [items]);
-    const args = given instanceof Promise ? await this.#withSpace(given) : given;
-    const consumes = items.some(mayFreeSpace);
-    const flags = { each: true, ...(code && { code }), ...(consumes && { consumes }) };
-    this.add({ module, task: name, ...flags, args, results: [result], options: jobOptionsOf(options, {}) });
-    return result;
   }
 
   #codeOf(task: Task): ObjectRef {
@@ -336,6 +336,23 @@ export abstract class PoolClient implements TaskPool {
     if (signal.aborted) cancel();
     else signal.addEventListener("abort", cancel, { once: true });
   }
+}
+
+/** Checks the arguments of `map`, and returns the items for each task. @throws InvalidArgumentError */
+function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
+  if (typeof (task as Task | undefined)?.run !== "function")
+    throw new InvalidArgumentError(
+      `map has no task, but ${shown(task)}`,
+      {},
+      'give the result of task(import.meta, "name", function)',
+    );
+  const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
+  if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
+    throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "give an array, or another iterable");
+  checkOnlyOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
+  const chunk = options?.chunk ?? 1;
+  if (chunk >= 1 && (Number.isInteger(chunk) || chunk === Infinity)) return chunk;
+  throw new InvalidArgumentError(`chunk is ${shown(chunk)}`, {}, "give a whole number of items, at least 1");
 }
 
 /** Whether the end of a task with this parameter may free space: it is a ref, a generator's results, or a list that begins with one. */

@@ -32,7 +32,7 @@ export interface NamedTask {
   readonly task: string;
   /** The first parameter is a ref to the function. */
   readonly code?: boolean;
-  /** The last parameter is a list. The task runs for each of its values, and the result is a list, too. */
+  /** The task runs once for each parameter, and the result is a list. */
   readonly each?: boolean;
   /** A bundle with the module. The worker imports it, because it does not have the module itself. */
   readonly file?: string;

@@ -82,16 +82,13 @@ async function callFunction(
     onSent(sent);
     found = sent.run;
   }
-  const work = each ? forEach(found) : found;
   const given = await resolveParameters(store, list, cancellation);
   if (cancellation.signal.aborted || mayBegin?.() === false) return undefined;
-  return { value: await runInContext(context, () => work(...given)) };
+  return { value: await runInContext(context, () => (each ? runEach(found, given) : found(...given))) };
 }
 
-function forEach(run: Run): (items: readonly never[]) => Promise<unknown[]> {
-  return async items => {
-    const results: unknown[] = [];
-    for (const item of items) results.push(await run(item));
-    return results;
-  };
+async function runEach(run: Run, items: readonly never[]): Promise<unknown[]> {
+  const results: unknown[] = [];
+  for (const item of items) results.push(await run(item));
+  return results;
 }
