@@ -1,6 +1,6 @@
 /**
  * `map` over 200 chunks of 3,000,000 flights with two workers, beside the same function in this process, and in two threads that have half of
- * the chunks each. These show how much two cores can do at the moment.
+ * the chunks each. These show how much two cores can do at the moment. The pool gets values, which it must put first, or refs.
  */
 import { times } from "../run/bench.ts";
 import { flightColumns } from "../run/flights.ts";
@@ -21,38 +21,43 @@ const chunks = Array.from({ length: CHUNKS }, (_, i) => {
 });
 await using pool = await openPool({ capacity: "256MiB" });
 const threads = await Promise.all([chunks.slice(0, CHUNKS / 2), chunks.slice(CHUNKS / 2)].map(startThread));
-const ms = { pool: [] as number[], here: [] as number[], threads: [] as number[] };
+const refs = pool.store.putMany(chunks);
+const expected = chunks.map(chunk => findLateAirports.run(chunk));
+const ways = {
+  values: () => pool.map(findLateAirports, chunks),
+  refs: () => pool.map(findLateAirports, refs),
+  here: async () => chunks.map(chunk => findLateAirports.run(chunk)),
+  threads: () => Promise.all(threads.map(thread => ask(thread, null))),
+};
+const ms: Record<keyof typeof ways, number[]> = { values: [], refs: [], here: [], threads: [] };
 for (let round = 0; round < WARM_UPS + times(20, 5); round++) {
-  let start = performance.now();
-  const found = await pool.map(findLateAirports, chunks);
-  const poolMs = performance.now() - start;
-  start = performance.now();
-  const expected = chunks.map(chunk => findLateAirports.run(chunk));
-  const hereMs = performance.now() - start;
-  start = performance.now();
-  await Promise.all(threads.map(thread => ask(thread, null)));
-  const threadsMs = performance.now() - start;
-  if (!Bun.deepEquals(found, expected)) throw new Error("the pool has found other delays");
-  if (round < WARM_UPS) continue;
-  ms.pool.push(poolMs);
-  ms.here.push(hereMs);
-  ms.threads.push(threadsMs);
+  for (const name of Object.keys(ways) as (keyof typeof ways)[]) {
+    const start = performance.now();
+    const found = await ways[name]();
+    if (round >= WARM_UPS) ms[name].push(performance.now() - start);
+    if (name !== "threads" && !Bun.deepEquals(found, expected)) throw new Error("the pool has found other delays");
+  }
 }
 for (const thread of threads) thread.terminate();
-const row = { what: "map over 200 chunks of 3,000,000 flights", unit: "ms", measured: sampleOf(ms.pool) };
-const ratio = sampleOf(quotients(ms.here, ms.pool));
-report({
-  ...row,
-  limit: { what: "one process", measured: sampleOf(ms.here) },
-  ratio,
-  goal: "1.8 times as fast",
-  reached: ratio.median >= 1.8,
-});
-report({
-  ...row,
-  limit: { what: "two threads that have the chunks", measured: sampleOf(ms.threads) },
-  ratio: sampleOf(quotients(ms.threads, ms.pool)),
-});
+reportMap("map over 200 chunks of 3,000,000 flights", ms.values);
+reportMap("map over refs to these chunks", ms.refs);
+
+function reportMap(what: string, taken: number[]): void {
+  const row = { what, unit: "ms", measured: sampleOf(taken) };
+  const ratio = sampleOf(quotients(ms.here, taken));
+  report({
+    ...row,
+    limit: { what: "one process", measured: sampleOf(ms.here) },
+    ratio,
+    goal: "1.8 times as fast",
+    reached: ratio.median >= 1.8,
+  });
+  report({
+    ...row,
+    limit: { what: "two threads that have the chunks", measured: sampleOf(ms.threads) },
+    ratio: sampleOf(quotients(ms.threads, taken)),
+  });
+}
 
 async function startThread(part: typeof chunks): Promise<Worker> {
   const thread = new Worker(new URL("../tasks/late-worker.ts", import.meta.url));
