@@ -166,3 +166,20 @@ test("a module that is marked as compiled imports the changed and new modules of
   write({ "g.js": "const k = Number(3); export const g = () => k;" });
   for (const _ of ["new", "from the cache"]) expect((await run())[1]).toBe("3");
 });
+
+test("text that is not ASCII stays as it is, from the cache and in a module that is loaded again", async () => {
+  using folder = temporaryFolder("capture-start");
+  const { run } = project(folder.path, {
+    "main.ts": `import { sent } from "tools";
+      import { f } from "./f.js";
+      console.log("é", sent(f));
+      if (process.env.LATE) {
+        await Bun.write("f.ts", 'export const word = "süß";');
+        delete require.cache[import.meta.dir + "/f.ts"];
+        console.log((await import("./f.js")).word);
+      }`,
+    "f.ts": 'const k = String("日本😀"); export const f = () => k;',
+  });
+  expect(await run()).toEqual(["é 日本😀"]);
+  expect(await run("again")).toEqual(["é 日本😀", "süß"]);
+});

@@ -130,6 +130,8 @@ export const MODULES: Record<string, string> = {
   "node_modules/react/package.json": `{ "name": "react", "exports": { "./*": "./runtime.js", ".": "./runtime.js" }, "type": "module" }`,
   "node_modules/react/runtime.js": `export const Fragment = "fragment"; export const jsxDEV = (type, props, key) => ({ type: String(type.name ?? type), props, key });
     export const jsx = jsxDEV, jsxs = jsxDEV, createElement = jsxDEV;`,
+  "letters.ts": `const größe = "é😀", 名前 = () => größe; console.log(名前(), größe.length, /^é/.test("\\xe9"), 名前.name);`,
+  "letters.mjs": `\uFEFFconst k = "ß"; export const f = () => k; console.log(f().length); // über`,
   "empty.ts": "",
   "only-types.ts":
     "export interface A { f(): void } export type B = () => void; declare global { var nothing: () => void }",

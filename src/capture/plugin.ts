@@ -2,7 +2,7 @@ import type { PluginBuilder } from "bun";
 import { AfterLoading } from "./after-loading.ts";
 import { Cache } from "./cache.ts";
 import { Sources } from "./sources.ts";
-import { type Hooks, type LoadedFile, literal, loaderOf, onlyPaths, runtime } from "./start.ts";
+import { type Hooks, type LoadedFile, literal, onlyPaths, runtime, sourceOf } from "./start.ts";
 
 /**
  * Adds the hooks that find and rewrite files which are not in the cache.
@@ -24,7 +24,7 @@ export function addHooks(
 ): Hooks {
   const sources = new Sources(filter, runtime, new Cache());
   sources.remember(files);
-  const load = (path: string) => ({ contents: sources.text(path), loader: loaderOf(path) });
+  const load = (path: string) => sourceOf(sources.text(path), path);
   let isResolving = false;
   const afterLoading = new AfterLoading(() => {
     // The note resolves imports, too, but loads none of them.

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { Cache } from "./cache.ts";
 import { Program } from "./program.ts";
-import { type LoadedFile, NOTHING, programName, type Rewritten, resolve, sumOf, versionOf } from "./start.ts";
+import { bytesOf, type LoadedFile, NOTHING, programName, type Rewritten, resolve, sumOf, versionOf } from "./start.ts";
 
 /** An import that the loader must handle. */
 export type Found = { readonly kind: "rewritten" | "attributed"; readonly path: string };
@@ -85,7 +85,7 @@ export class Sources {
     this.#texts.set(path, NOTHING);
     if (ready !== undefined && ready !== NOTHING) return ready;
     const source = readFileSync(path);
-    return this.#rewritten(source, path).text ?? source;
+    return this.#rewritten(source, path).text ?? bytesOf(textOf(source));
   }
 
   #knownIn(folder: string): Set<string> {
@@ -128,13 +128,17 @@ export class Sources {
     const { importsOf } = require("./imports.ts") as typeof import("./imports.ts");
     const { compiled } = require("./compiled.ts") as typeof import("./compiled.ts");
     const { attributedImports, rewrite } = require("./rewrite.ts") as typeof import("./rewrite.ts");
-    const before = source.toString("utf8").replace(/^\uFEFF/, "");
+    const before = textOf(source);
     const after = rewrite(before, path, this.#runtime);
     const attributed = attributedImports(before);
     const { relative, unasked } = importsOf(after ?? before, path);
-    const text = Buffer.from(after === null ? "" : (compiled(after, path) ?? after));
+    const text = bytesOf(after === null ? "" : (compiled(after, path) ?? after));
     const header = Buffer.from(`${JSON.stringify([after !== null, attributed, relative, unasked, sumOf(text)])}\n`);
     this.#cache.write(key, Buffer.concat([header, text]));
     return { text: after === null ? null : text, attributed, relative, unasked };
   }
+}
+
+function textOf(source: Buffer): string {
+  return source.toString("utf8").replace(/^\uFEFF/, "");
 }

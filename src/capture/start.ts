@@ -5,7 +5,7 @@ import type { BunPlugin, Loader, OnLoadResultSourceCode, PluginBuilder } from "b
 
 /** The result for a module's text. */
 export interface Rewritten {
-  /** The new text in UTF-8, which Bun loads several times as fast as a string. null: the module is unchanged. */
+  /** The new text, as `bytesOf` writes it. null: the module is unchanged. */
   readonly text: Uint8Array | null;
   /** The specifiers of imports with attributes, which load text or data, not modules. */
   readonly attributed: readonly string[];
@@ -98,7 +98,7 @@ function setup(build: PluginBuilder, rest: Rest): void {
       // A module that is loaded again may have changed.
       if (hooks !== undefined || file.text === NOTHING) return allHooks().load(path);
       files.set(path, { ...file, text: NOTHING });
-      return { contents: file.text!, loader: loaderOf(path) };
+      return sourceOf(file.text!, path);
     });
   }
   const closed = folder === undefined || log === undefined ? undefined : isClosed(folder, name, log, note);
@@ -343,6 +343,16 @@ function extensions(): string[] {
 
 export function literal(path: string): string {
   return path.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+}
+
+/** Returns a text in UTF-8. It begins with a byte order mark unless it is ASCII, so that a start need not search it. */
+export function bytesOf(text: string): Buffer {
+  return Buffer.from(Buffer.byteLength(text) === text.length ? text : `\uFEFF${text}`);
+}
+
+/** Returns a text of `bytesOf` for the loader. Bun loads bytes several times as fast as a string, but reads them as Latin-1. */
+export function sourceOf(bytes: Uint8Array, path: string): OnLoadResultSourceCode {
+  return { contents: bytes[0] === 0xef ? new TextDecoder().decode(bytes) : bytes, loader: loaderOf(path) };
 }
 
 export function loaderOf(path: string): Loader {
