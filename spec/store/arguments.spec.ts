@@ -127,3 +127,21 @@ test("a list that is not an array and a pin of an unknown kind are refused", asy
   expect(() => store.put(1, { name: "x", pin: "Name" as "name" })).toThrow('pin is "Name". Give true or "name".');
   expect(store.contains("x")).toBe(false);
 });
+
+test("a call that waits uses its list and its options as they were at the call", async () => {
+  const store = freshStore({ capacity: "1MiB" });
+  const names = ["a", "b"];
+  const waiting = store.wait(names, { count: 1 });
+  names.reverse();
+  names.push("c");
+  store.put(1, { name: "a" });
+  expect(await waiting).toEqual({ ready: ["a"], pending: ["b"] });
+
+  const large = store.put(new Uint8Array(700_000));
+  const options = { name: "first" };
+  const allocating = store.allocateAsync(Uint8Array, 700_000, options);
+  options.name = "second";
+  store.free(large);
+  const ref = (await allocating).seal();
+  expect(store.find("first")?.equals(ref)).toBe(true);
+});

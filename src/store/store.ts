@@ -328,9 +328,9 @@ export class Store implements RefHome, Disposable {
   ): Promise<Draft<never>> {
     const site = this.#callSites && callerOf(this.allocateAsync);
     const asked = askedDraft(this, type, length, options);
-    const wait: WaitOptions = { ...asked.options, timeoutMs: timeoutOf(asked.options, PUT_ASYNC_TIMEOUT_MS) };
-    checkSignal(wait, this.name);
-    const draft = await this.#writer.allocateWhenFits(asked.type, asked.length, true, asked.options, () => wait);
+    const own = { ...asked.options, timeoutMs: timeoutOf(asked.options, PUT_ASYNC_TIMEOUT_MS) };
+    checkSignal(own, this.name);
+    const draft = await this.#writer.allocateWhenFits(asked.type, asked.length, true, own, () => own);
     if (site !== undefined) this.#callSites?.madeAt(draft.text, site);
     return asked.complete(draft);
   }

@@ -91,13 +91,15 @@ export class PendingReads {
 
   /** See `Store.wait`. */
   async wait<R extends Target>(
-    targets: readonly R[],
+    list: readonly R[],
     options: (WaitOptions & { count?: number }) | undefined,
   ): Promise<{ ready: R[]; pending: R[] }> {
-    if (!Array.isArray(targets)) {
-      const what = `the targets are ${shown(targets)}`;
+    if (!Array.isArray(list)) {
+      const what = `the targets are ${shown(list)}`;
       throw new InvalidArgumentError(what, { store: this.#segment.name }, "give an array of refs and names");
     }
+    // The program may change its list while it waits.
+    const targets: readonly R[] = list.slice();
     const count = options?.count ?? targets.length;
     if (!Number.isInteger(count) || count < 0 || count > targets.length) {
       throw new InvalidArgumentError(`count is ${shown(count)} of ${targets.length} targets`, {
@@ -108,7 +110,7 @@ export class PendingReads {
     checkSignal(options, this.#segment.name);
     // The text of a ref is watched as that ref, but the program gets its own targets back.
     const given: readonly Target[] = targets;
-    const watched = areRefs(given) ? given.slice() : targets.map(target => targetOf(target));
+    const watched = areRefs(given) ? given : targets.map(target => targetOf(target));
     let pending = this.#readiness.pendingOf(watched);
     if (targets.length - pending.length >= count || timeoutMs === 0) return splitAt(targets, watched, pending);
     const look = () => {
