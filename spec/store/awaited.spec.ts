@@ -82,3 +82,14 @@ test("no waiter in another process or thread misses an object that is evicted ri
   for (const worker of workers) await worker.end();
   store.check();
 }, 60_000);
+
+test("a get of a long list reads the last name as soon as it is bound, before the object is evicted", async () => {
+  const store = freshStore({ capacity: "4MiB" });
+  const names = Array.from({ length: 1100 }, (_, i) => `item/${i}`);
+  const later = store.get<number>(names, { timeoutMs: 3000 });
+  store.put(1099, { name: names[1099]! })[Symbol.dispose]();
+  await Bun.sleep(50);
+  for (let i = 0; i < 10; i++) store.put(new Uint8Array(1_000_000))[Symbol.dispose]();
+  for (let i = 0; i < 1099; i++) store.put(i, { name: names[i]!, pin: true });
+  expect(await later).toEqual(names.map((_, i) => i));
+});

@@ -19,7 +19,7 @@ const SYNC_TIMEOUT_MS = 60_000;
 /** In so many turns of the event loop a get looks for space before it fails. */
 const FULL_TURNS = 5;
 
-/** A get of a longer list waits for its objects in order: otherwise each wake-up would cost a look at all of them. */
+/** A get of a longer list waits for its refs and spilled objects in order: otherwise each wake-up would cost a look at all of them. */
 const MOST_WATCHED = 1024;
 
 const NO_CODES = new Int32Array();
@@ -38,6 +38,8 @@ interface PendingRead {
   completedWhenFull: number;
   /** Turns of the event loop that found no space for it. */
   fullTurns: number;
+  /** It got its value before its turn. */
+  isDone: boolean;
 }
 
 /** Reads that wait for their targets: on the event loop, or by blocking this thread. */
@@ -138,6 +140,7 @@ export class PendingReads {
       spilled: undefined,
       completedWhenFull: -1,
       fullTurns: 0,
+      isDone: false,
     };
   }
 
@@ -145,6 +148,8 @@ export class PendingReads {
   async #complete(reads: PendingRead[], values: unknown[], options: WaitOptions | undefined): Promise<void> {
     let next = 0;
     let pending: PendingRead[] = [];
+    // A ref keeps its object until its turn, but a name does not.
+    const namesAhead = new Set(reads.filter(({ target }, i) => i >= MOST_WATCHED && typeof target === "string"));
     const interest: Interest = { groups: ALL_GROUPS };
     const look = () => {
       // One call of the core finds the reads that can go on.
@@ -154,8 +159,10 @@ export class PendingReads {
       );
       while (pending.length < MOST_WATCHED && next < reads.length) {
         const read = reads[next++]!;
-        if (!this.#attempt(read, values)) pending.push(read);
+        namesAhead.delete(read);
+        if (!read.isDone && !this.#attempt(read, values)) pending.push(read);
       }
+      for (const read of namesAhead) if (this.#readAhead(read, values)) namesAhead.delete(read);
       interest.groups = this.#groupsOf(pending);
       return pending.length === 0;
     };
@@ -164,12 +171,21 @@ export class PendingReads {
         look,
         options,
         () => this.#timedOut(pending[0]!.target),
-        () => pending.length,
+        () => pending.length + namesAhead.size,
         interest,
       );
     } finally {
       for (const { restore } of pending) restore.end();
     }
+  }
+
+  // Reads a name before its turn. False: it is not bound, and this thread is woken when it is. A spilled object waits for its turn.
+  #readAhead(read: PendingRead, values: unknown[]): boolean {
+    if (!this.#readiness.watch(read.target)) return false;
+    const found = this.#resolver.resolve(read.target, ReadMode.IN_MEMORY);
+    read.isDone = !("absent" in found);
+    values[read.index] = found.value;
+    return true;
   }
 
   // A program may have thousands of pending gets. A change of one name concerns only a few of them.
