@@ -359,3 +359,28 @@ test("an encoding error of putMany names the index of the value", () => {
   expect(() => store.putMany([1, { lock() {} }, 2])).toThrow(/^\$\[1\]\.lock: function lock can't be encoded/);
   expect([...store.objects()]).toEqual([]);
 });
+
+test("putMany takes a hole for undefined, and its errors name the value in a list of any length", () => {
+  const store = freshStore();
+  expect(store.getSync(store.putMany(new Array(2)))).toEqual([undefined, undefined]);
+  const bad = { lock: new WeakMap() };
+  expect(() => store.putMany([bad])).toThrow("$[0].lock");
+  expect(() => store.putMany([1, bad])).toThrow("$[1].lock");
+});
+
+test("a put stores nothing if a getter detaches a large array of the value", async () => {
+  const store = freshStore();
+  const parts = () => {
+    const rows = new Uint8Array(100_000);
+    const mover = {
+      get moved() {
+        return rows.buffer.transfer().byteLength;
+      },
+    };
+    return [rows, mover];
+  };
+  expect(() => store.put(parts())).toThrow("a getter detached a buffer");
+  expect(() => store.putMany(parts())).toThrow("a getter detached a buffer");
+  await expect(store.putAsync(parts())).rejects.toThrow("a getter detached a buffer");
+  expect(store.stats().objects).toBe(0);
+});

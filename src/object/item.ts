@@ -1,4 +1,5 @@
 import { type Pointer, ptr } from "bun:ffi";
+import { EncodeError } from "../codec/core/errors.ts";
 import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -78,6 +79,9 @@ export class Items {
     const spans = new Uint32Array((object.buffers.length * Span.size) / 4);
     let at = 0;
     for (const buffer of object.buffers) {
+      // The message has the former length, so no reader could decode the object.
+      if (buffer.byteLength === 0 && (buffer.buffer as ArrayBuffer).detached)
+        throw new EncodeError("a getter detached a buffer that was met before; put a snapshot of it", "$");
       setU64(spans, at + Span.address, this.#address(buffer));
       setU64(spans, at + Span.bytes, buffer.byteLength);
       at += Span.size;

@@ -212,7 +212,7 @@ export class Writer implements DraftHome {
       throw new InvalidArgumentError(what, { store: this.segment.name }, "give an array");
     }
     if (values.length === 0) return [];
-    if (values.length === 1) return [this.put(values[0], { ...options, name: names[0] })];
+    if (values.length === 1) return [this.#putOnly(values[0], { ...options, name: names[0] })];
     const keep: Keep = message => this.#memory.copy(message);
     const encode = (value: unknown, i: number) => {
       try {
@@ -221,7 +221,16 @@ export class Writer implements DraftHome {
         throw withPath(error, "$", `$[${i}]`);
       }
     };
-    return this.#memory.use(() => this.#putObjects(values.map(encode)));
+    return this.#memory.use(() => this.#putObjects(Array.from(values, encode)));
+  }
+
+  // The only value of a list.
+  #putOnly(value: unknown, options: PutOptions): ObjectRef {
+    try {
+      return this.put(value, options);
+    } catch (error) {
+      throw withPath(error, "$", "$[0]");
+    }
   }
 
   /** See `Store.putAsync`. */
