@@ -1211,7 +1211,7 @@ export declare class Store implements Disposable {
    */
   pin(target: Target): void;
   /**
-   * Removes a pin.
+   * Removes a pin. The text of an `export` with options removes the pin of that export.
    *
    * @throws NotPinnedError if there is none; ObjectNotFoundError, FreedError, ObjectLostError.
    * @example

@@ -212,3 +212,15 @@ test("structuredClone and postMessage refuse a ref, and the error suggests expor
   expect([ref]).toEqual([ref]);
   expect(ref).toEqual(store.parse(String(ref)) && ref);
 });
+
+test("unpin of an exported text ends the pin of that text, and leaves the other pins of the object", () => {
+  const store = freshStore();
+  for (const pin of [true, "name"] as const) {
+    const ref = store.put(1, { name: `kept/${pin}`, pin });
+    const [first, second] = [ref.export({ ttlMs: 60_000 }), ref.export({ owner: "process" })];
+    store.unpin(first);
+    expect(() => store.unpin(first)).toThrow(NotPinnedError);
+    store.parse(second, { adopt: true });
+    expect(pinsOf(store, ref)).toBe(1);
+  }
+});

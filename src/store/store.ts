@@ -534,7 +534,7 @@ export class Store implements RefHome, Disposable {
   }
 
   /**
-   * Removes a pin.
+   * Removes a pin. The text of an `export` with options removes the pin of that export.
    *
    * @throws NotPinnedError if there is none; ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -544,7 +544,7 @@ export class Store implements RefHome, Disposable {
    * ```
    */
   unpin(target: Target): void {
-    this.#refs.call(target, this.#segment.core.plasmid_unpin);
+    this.#exports.unpin(target);
   }
 
   /**

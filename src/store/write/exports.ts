@@ -2,8 +2,9 @@ import { shown } from "../../arguments.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import { ExportFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import { type ExportOptions, ObjectRef, type PinName, parsedOriginOf, pinNameOf } from "../../object/ref.ts";
+import { type ExportOptions, isRefText, ObjectRef, type PinName, parsedOriginOf, pinNameOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
+import type { Target } from "../target.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
 const LONGEST_TTL_MS = 2 ** 32 - 1;
@@ -51,6 +52,13 @@ export class Exports {
     const [pin, first, second] = pinNameOf(text) ?? [0, 0, 0];
     const { core, at } = this.#segment;
     return this.#refs.adopt(this.#segment.check(core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second), text));
+  }
+
+  /** See `Store.unpin`. A text that names its pin ends only that one: another pin may be all that keeps the object for its owner. */
+  unpin(target: Target): void {
+    const isNamed = typeof target === "string" && isRefText(target) && pinNameOf(target) !== undefined;
+    if (isNamed) this.adopt(target)[Symbol.dispose]();
+    else this.#refs.call(target, this.#segment.core.plasmid_unpin);
   }
 
   // Only the node that made a pin can replace it in one step.
