@@ -161,6 +161,16 @@ describe("built-in objects with a changed prototype", () => {
     });
   }
 
+  test("a native object without properties is refused with the prototype of a class that can be sent", () => {
+    class Empty {}
+    for (const make of Object.values(strangers)) {
+      const value = Object.setPrototypeOf(make(), Empty.prototype) as object;
+      const rows = [...Array.from({ length: 70 }, () => new Empty()), value];
+      for (const all of [value, rows]) expect(encodeError(all, { code: true }).message).toContain("lost its prototype");
+    }
+    expect(decode(encode(new Empty(), { code: true }), { code: true })).toBeInstanceOf(Empty);
+  });
+
   test("process.env, `arguments` and a Proxy of a plain object are encoded as plain objects", () => {
     const given = (function () {
       // biome-ignore lint/complexity/noArguments: the object itself is the subject

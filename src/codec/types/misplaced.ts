@@ -1,6 +1,7 @@
 import { getterOf } from "../core/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../core/unsupported-reasons.ts";
 import { builtinTypeOf, isCertainlyNone, strangerClassOf } from "./builtin-objects.ts";
+import { nativeClassOf } from "./engine-class.ts";
 
 /** The name of a typed array's class, whatever its prototype; undefined for all else. */
 const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);
@@ -30,6 +31,6 @@ export function misplacedReason(value: object): string | null {
   }
   // An object without properties that is none of JavaScript's own holds what only the engine sees.
   const parent = Object.getPrototypeOf(value) as object | null;
-  if (parent !== null && parent !== Object.prototype) return null;
+  if (parent !== null && parent !== Object.prototype && nativeClassOf(value) === null) return null;
   return "it lost its prototype, and holds native state, which no other process can have; leave it out";
 }
