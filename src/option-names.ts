@@ -32,9 +32,14 @@ export class OptionNames<Options extends object = object> {
   }
 
   #warn(name: string): void {
-    const meant = [...this.#names].find(known => differences(name, known) <= Math.min(MOST_WRONG, known.length / 3));
+    const meant = [...this.#names].find(known => isMisspelt(name, known));
     if (meant !== undefined) this.warnOnce(name, `${this.#call} has no option "${name}". Did you mean "${meant}"?`);
   }
+}
+
+/** A time without its unit counts, however short its name is. */
+function isMisspelt(name: string, known: string): boolean {
+  return known === `${name}Ms` || differences(name, known) <= Math.min(MOST_WRONG, known.length / 3);
 }
 
 /** The number of characters to insert, remove, replace or swap between two texts. */

@@ -22,6 +22,23 @@ test("misspelt options and surplus names each cause one warning, however often t
   ]);
 });
 
+test("a misspelt option causes a warning where it would leave a wait or a pin without an end", async () => {
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  const store = freshStore();
+  const ref = store.put(1);
+  for (let i = 0; i < 64; i++) {
+    await store.get(ref, { timeout: 10 } as never);
+    await store.wait([ref], { cuont: 1 } as never);
+    store.parse(ref.export({ ttl: 10 } as never), { adpot: true } as never);
+  }
+  expect(warn.mock.calls.map(([text]) => String(text)).sort()).toEqual([
+    'export has no option "ttl". Did you mean "ttlMs"?',
+    'get has no option "timeout". Did you mean "timeoutMs"?',
+    'parse has no option "adpot". Did you mean "adopt"?',
+    'wait has no option "cuont". Did you mean "count"?',
+  ]);
+});
+
 test("the name of a draft can be neither freed nor replaced", () => {
   const store = freshStore();
   using draft = store.allocate(Uint8Array, 8, { name: "rows" });

@@ -1,6 +1,7 @@
 import { checkOptions, shown } from "../arguments.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { isOfClass, markClass } from "../loads.ts";
+import { OptionNames } from "../option-names.ts";
 import type { CachedViews } from "./cached-views.ts";
 import { CLONE_GUARD, type CloneGuard } from "./clone-guard.ts";
 
@@ -51,6 +52,8 @@ export interface ExportOptions {
   /** `"process"`: the pin ends when this process ends for any reason, or closes the store. Default: it outlives the process. */
   owner?: "process";
 }
+
+const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttlMs: 1, owner: 1 });
 
 /** The part of an exported text that names one pin: its slot, and two words of its id. */
 export type PinName = readonly [slot: number, first: number, second: number];
@@ -143,7 +146,7 @@ export class ObjectRef<T = unknown> implements Disposable {
    * @example `const text = ref.export({ ttlMs: 60_000 }); // "plasmid:…"`
    */
   export(options?: ExportOptions): string {
-    checkOptions(options, "{ ttlMs: 60_000 }");
+    checkOptions(options, "{ ttlMs: 60_000 }", EXPORT_OPTION_NAMES);
     const home = homeOf(this);
     if (options?.ttlMs === undefined && options?.owner === undefined) {
       home.pin(this);

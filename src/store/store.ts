@@ -5,6 +5,7 @@ import { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecMode, ObjectCodec } from "../object/object-codec.ts";
 import { type ExportOptions, localText, ObjectRef, type Origin, type PinName, type RefHome } from "../object/ref.ts";
+import { OptionNames } from "../option-names.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
 import { directoryOf, listStores } from "./admin/directory.ts";
 import { forgetStore, keepIfDropped } from "./admin/dropped-stores.ts";
@@ -62,6 +63,13 @@ import { type Publisher, publisherOf } from "./write/publisher.ts";
 import { PUT_ASYNC_TIMEOUT_MS, Writer } from "./write/writer.ts";
 
 const PUT_OPTIONS = '{ name: "rows" }';
+const GET_OPTION_NAMES = new OptionNames<WaitOptions>("get", { timeoutMs: 1, signal: 1 });
+const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wait", {
+  timeoutMs: 1,
+  signal: 1,
+  count: 1,
+});
+const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: 1 });
 
 /** The calls that only servers of clusters make, by store. As a field they would slow down every read, because the engine keeps few fields at hand. */
 const nodes = new WeakMap<Store, NodeAccess>();
@@ -363,7 +371,7 @@ export class Store implements RefHome, Disposable {
     try {
       // Check the timeout also when the object is there: otherwise a wrong one shows only when a get must wait.
       if (options !== undefined) {
-        refuseTime(options, list);
+        refuseTime(options, list, GET_OPTION_NAMES);
         timeoutOf(options);
         checkSignal(options, this.name);
       }
@@ -386,7 +394,7 @@ export class Store implements RefHome, Disposable {
   getSync<T>(targets: readonly Target<T>[], options?: { timeoutMs?: number }): T[];
   getSync<const R extends Target | readonly Target[]>(target: R, options?: { timeoutMs?: number }): ValueOf<R>;
   getSync(target: Target | readonly Target[], options?: { timeoutMs?: number }, list?: unknown): unknown {
-    if (options !== undefined) refuseTime(options, list);
+    if (options !== undefined) refuseTime(options, list, GET_OPTION_NAMES);
     return Array.isArray(target)
       ? this.#pendingReads.getSyncMany(target, options)
       : this.#pendingReads.getSync(target as Target, options);
@@ -473,7 +481,7 @@ export class Store implements RefHome, Disposable {
     options?: WaitOptions & { count?: number },
     list?: unknown,
   ): Promise<{ ready: R[]; pending: R[] }> {
-    refuseTime(options, list);
+    refuseTime(options, list, WAIT_OPTION_NAMES);
     return this.#pendingReads.wait(targets, options);
   }
 
@@ -507,7 +515,7 @@ export class Store implements RefHome, Disposable {
    * ```
    */
   parse<T = unknown>(text: string, options?: { adopt?: boolean }): ObjectRef<T> {
-    checkOptions(options, "{ adopt: true }");
+    checkOptions(options, "{ adopt: true }", PARSE_OPTION_NAMES);
     const ref = options?.adopt ? this.#exports.adopt(text) : this.#refs.bind(ObjectRef.parse(text));
     return ref as ObjectRef<T>;
   }

@@ -1,5 +1,6 @@
 import { checkOnlyOptions, checkOptions, shown } from "../../arguments.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../errors.ts";
+import type { OptionNames } from "../../option-names.ts";
 import { now, startTimeout } from "../real-time.ts";
 
 /**
@@ -28,12 +29,12 @@ export function timeoutOf(options: { timeoutMs?: number } | undefined, otherwise
 
 /**
  * Refuses a time in the place of options: the call would ignore it, and wait for ever. `list`: what `targets.map(store.get, store)` passes after an
- * index.
+ * index. It also warns of misspelt options.
  *
  * @throws InvalidArgumentError
  */
-export function refuseTime(options: unknown, list: unknown): void {
-  if (list === undefined) checkOnlyOptions(options, "{ timeoutMs: 5000 }");
+export function refuseTime(options: unknown, list: unknown, names: OptionNames): void {
+  if (list === undefined) checkOnlyOptions(options, "{ timeoutMs: 5000 }", names);
 }
 
 /**
