@@ -384,3 +384,9 @@ test("a put stores nothing if a getter detaches a large array of the value", asy
   await expect(store.putAsync(parts())).rejects.toThrow("a getter detached a buffer");
   expect(store.stats().objects).toBe(0);
 });
+
+test("a frozen ref reads a large object as it reads a small one", () => {
+  const store = freshStore();
+  const ref = Object.freeze(store.put(new Uint8Array(50_000))) as ObjectRef<Uint8Array>;
+  expect(store.peek(ref)!.buffer).toBe(store.peek(ref)!.buffer);
+});

@@ -241,13 +241,13 @@ export class Resolver {
   #fromCache(ref: ObjectRef | null): unknown {
     const views = this.#cache.find(this.#segment.words);
     if (views === null) return undefined;
-    if (ref !== null) ref.cachedViews = views;
+    if (ref !== null) keepViews(ref, views);
     return this.#codec.cached(views);
   }
 
   #remember(views: CachedViews, ref: ObjectRef | null): void {
     this.#cache.add(views);
-    if (ref !== null) ref.cachedViews = views;
+    if (ref !== null) keepViews(ref, views);
   }
 
   #refInExchange(): ObjectRef {
@@ -285,4 +285,9 @@ export class Resolver {
       from += done;
     }
   }
+}
+
+/** A program may have frozen the ref with a value that contains it. Its gets then find the views in the cache. */
+function keepViews(ref: ObjectRef, views: CachedViews): void {
+  Reflect.set(ref, "cachedViews", views);
 }
