@@ -66,6 +66,13 @@ static uint32_t record_of(const pm_client *client, uint32_t target, uint32_t pin
 	return same && pm_pin_good(record) && record->references == target ? pin : 0;
 }
 
+/* Does the object have a pin that a text without options may have made? pm_unpin removes these first. The pin of its name, and
+ * pins that other texts name, belong to others. */
+static bool has_plain_pin(const pm_client *client, uint32_t target) {
+	return pm_entry_at(client, target)->pins != 0 || pm_pin_shared(client, target, false) != 0 ||
+	       pm_pin_shared(client, target, true) != 0;
+}
+
 PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   uint32_t pin, uint32_t first, uint32_t second) {
 	pm_client *client = store->client;
@@ -77,7 +84,7 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 	r = pm_locate_keepable(client, slot, id, &target);
 	if (r == 0 && pin != 0 && (record = record_of(client, target, pin, first, second)) == 0)
 		r = not_pinned();
-	if (r == 0 && pin == 0 && !pm_entry_pinned(pm_entry_at(client, target)))
+	if (r == 0 && pin == 0 && !has_plain_pin(client, target))
 		r = not_pinned();
 	uint32_t token = r != 0 ? 0 : pm_token_take(client, PM_TOKEN_HANDLE, target, store->index);
 	if (r == 0 && token == 0)

@@ -398,7 +398,7 @@ PLASMID_API int32_t plasmid_export(plasmid_store *store, uint32_t slot, uint32_t
                                    uint32_t flags, uint32_t ttl_ms);
 
 /* Replaces a pin by a handle of this process, in one step. Returns the handle's token. `pin` is the pin's slot,
- * `first` and `second` are the first two words of its id; slot 0 selects any pin that plasmid_unpin could remove.
+ * `first` and `second` are the first two words of its id; slot 0 selects a pin of plasmid_pin, or a shared one.
  * Errors: NOT_PINNED: the pin has ended; NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   uint32_t pin, uint32_t first, uint32_t second);

@@ -152,6 +152,18 @@ test("the text of an exported ref can be adopted only once, and the adoption end
   store.check();
 });
 
+test("the adoption of a plain text leaves the pin of the name, and the pins of other texts", () => {
+  const store = freshStore();
+  const ref = store.put("x", { name: "a", pin: "name" });
+  const timed = ref.export({ ttlMs: 60_000 });
+  const plain = ref.export();
+  store.parse(plain, { adopt: true });
+  expect(() => store.parse(plain, { adopt: true })).toThrow(NotPinnedError);
+  expect(pinsOf(store, ref)).toBe(2);
+  store.parse(timed, { adopt: true });
+  expect(pinsOf(store, ref)).toBe(1);
+});
+
 test("an adopted ref keeps its object until the ref is collected", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const text = (() => store.put("x").export({ ttlMs: 3_600_000 }))();
