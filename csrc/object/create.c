@@ -128,12 +128,14 @@ static void fill_oversize(pm_client *client, uint32_t slot, uint32_t node, const
 
 pm_destination pm_destination_of(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
+	/* No checksum covers `cold`. A wrong value within the extent only costs time. */
+	const uint32_t granules = entry->granules, cold = entry->cold;
 	return (pm_destination){
 			.to = pm_payload_writable(client, entry),
 			.file = client->file,
 			.file_id = pm_client_file_id(client),
 			.at = client->plan.heap_at + (uint64_t)entry->start * PM_GRANULE,
-			.cold = (uint64_t)(entry->granules - entry->cold) * PM_GRANULE,
+			.cold = (uint64_t)(cold < granules ? granules - cold : 0) * PM_GRANULE,
 	};
 }
 

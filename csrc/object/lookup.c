@@ -115,11 +115,16 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
                               pm_snapshot *snapshot) {
 	uint32_t hash = pm_name_hash(client, name, bytes);
 	uint32_t slot = pm_index_guess_name(client, bytes, hash);
-	/* Only a comparison of the name between two equal words proves that it is this object's. */
-	if (slot != 0 && pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
-	    (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED) &&
-	    pm_index_find_name_optimistic(client, name, bytes, hash) == slot && pm_snapshot_valid(client, snapshot))
-		return pm_state_code(pm_word_state(snapshot->word));
+	/* Only a comparison of the name between two equal words proves that it is this object's. The second attempt is for a
+	 * guess that found another name with this hash. */
+	for (int attempt = 0; attempt < 2 && slot != 0; attempt++) {
+		bool readable = pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
+		                (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
+		uint32_t found = pm_index_find_name_optimistic(client, name, bytes, hash);
+		if (readable && found == slot && pm_snapshot_valid(client, snapshot))
+			return pm_state_code(pm_word_state(snapshot->word));
+		slot = found;
+	}
 	return lookup_name_locked(client, name, bytes, hash, timeout_ns, snapshot);
 }
 
