@@ -88,7 +88,7 @@ export declare class Cache<T = unknown> implements Disposable {
    * The value of a key. If it is missing, `compute` makes it, once in all processes and threads: the others wait for it. If the process that
    * computes it dies, another one takes over. An error goes to all who wait.
    *
-   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if `compute` asks for its own key.
+   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   getOrSet(key: string, compute: (context: ComputeContext<T>) => T | Promise<T>, options?: GetOrSetOptions): Promise<T>;

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import type { Cache } from "../../src/cache/index.ts";
 import { AbortedError, DeadlockError, registerSerializer, TimedOutError } from "../../src/index.ts";
 import type { Child } from "../store/process.ts";
-import { cleanUpAfterEach, freshCache, sameCache, startUser } from "./caches.ts";
+import { cleanUpAfterEach, directory, freshCache, sameCache, startUser } from "./caches.ts";
 
 cleanUpAfterEach();
 
@@ -117,6 +117,47 @@ describe("a missing value", () => {
     const itself: () => Promise<number> = () => cache.getOrSet("a", () => cache.getOrSet("b", itself));
     await expect(itself()).rejects.toThrow(DeadlockError);
     expect(await cache.getOrSet("a", () => cache.getOrSet("b", () => 5))).toBe(5);
+  });
+
+  test("fails if functions wait for one another, in one thread or several, and in one cache or two", async () => {
+    /** The function of each cache waits for the value of the next one. */
+    const ring = (caches: Cache<number>[], last: string) => {
+      const next = async (i: number) => {
+        await Bun.sleep(1);
+        return (caches[i + 1] ?? caches[0]!).getOrSet(i + 1 < caches.length ? `${i + 1}` : last, () => 5);
+      };
+      return Promise.all(caches.map((cache, i) => cache.getOrSet(`${i}`, () => next(i)).catch(error => error.code)));
+    };
+    const [one, shared, chain] = [freshCache<number>(), freshCache<number>(), freshCache<number>()];
+    const cycles = Promise.all([
+      ring([one, one], "0"),
+      ring([shared, sameCache(shared), sameCache(shared)], "0"),
+      ring([freshCache(), freshCache()], "0"),
+    ]);
+    // A long wait without a cycle goes on.
+    const slow = chain.getOrSet("slow", () => cycles.then(() => Bun.sleep(20)).then(() => 7));
+    expect(await ring([chain, sameCache(chain)], "slow")).toEqual([7, 7]);
+    expect((await cycles).flat()).toEqual(Array(7).fill("ERR_PLASMID_DEADLOCK"));
+    expect([await slow, await one.getOrSet("0", () => 5)]).toEqual([7, 5]);
+  });
+
+  test("can be computed from the same key of a cache with the same name in another directory", async () => {
+    const near = freshCache<number>();
+    const far = freshCache<number>({ directory: `${directory}/far` }, near.name);
+    expect(await near.getOrSet("key", () => far.getOrSet("key", () => 5))).toBe(5);
+  });
+
+  test("can be requested by the refresh of a stale value that its function uses", async () => {
+    const cache = freshCache<number>({ grace: "1h" });
+    cache.set("old", 1);
+    cache.expire("old");
+    const refreshed = Promise.withResolvers<number>();
+    const refresh = () => {
+      refreshed.resolve(cache.getOrSet("key", () => 0));
+      return refreshed.promise;
+    };
+    expect(await cache.getOrSet("key", async () => (await cache.getOrSet("old", refresh)) + 1)).toBe(2);
+    expect(await refreshed.promise).toBe(2);
   });
 
   test("can be requested by code that its finished function started", async () => {

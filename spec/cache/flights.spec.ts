@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { type Arrived, Flights, type Job } from "../../src/cache/flights.ts";
-import { Claims, claimBytes } from "../../src/store/shared/claims.ts";
+import { claimBytes } from "../../src/store/shared/claims.ts";
 import { StructureKind } from "../../src/store/shared/structures.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 
@@ -9,6 +9,7 @@ cleanUpAfterEach();
 const job = (run: () => Promise<unknown>, arrived: () => Arrived | undefined): Job => ({
   name: "key",
   hardTimeout: 10_000,
+  isRefresh: false,
   run,
   arrived,
   isOutdated: () => false,
@@ -18,9 +19,9 @@ const job = (run: () => Promise<unknown>, arrived: () => Arrived | undefined): J
 
 test.each([1, 2])("a thread that finds a value at look %i returns it without computing", async look => {
   const store = freshStore();
-  const [owner, waiter] = [store, sameStore(store)].map(({ structures, name }) => {
+  const [owner, waiter] = [store, sameStore(store)].map(({ structures }) => {
     const structure = structures.open(StructureKind.cache, "computing", { bytes: claimBytes(), stays: true })!;
-    return new Flights(new Claims(structures, structure), name);
+    return new Flights(structures, structure);
   });
   const { promise, resolve } = Promise.withResolvers<unknown>();
   const first = owner!.join("key", () =>

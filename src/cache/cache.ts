@@ -188,7 +188,7 @@ export class Cache<T = unknown> implements Disposable {
    * The value of a key. If it is missing, `compute` makes it, once in all processes and threads: the others wait for it. If the process that
    * computes it dies, another one takes over. An error goes to all who wait.
    *
-   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if `compute` asks for its own key.
+   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   async getOrSet(
@@ -374,16 +374,18 @@ export class Cache<T = unknown> implements Disposable {
       isFirst = true;
       return this.#job(name, key, compute, times, slots, stale);
     });
+    const wait = flights.wait(flight, stale !== undefined && times.timeout !== Infinity);
     try {
       if (stale === undefined) {
         figures.count(Figure.MISSES);
-        return this.#ownValue(key, await until(flight.result, signal, store.name), isFirst, flight.job);
+        return this.#ownValue(key, await until(wait.result, signal, store.name), isFirst, flight.job);
       }
-      const outcome = await until(within(settled(flight.result), times.timeout), signal, store.name);
+      const outcome = await until(within(settled(wait.result), times.timeout), signal, store.name);
       if (outcome !== undefined && "value" in outcome) return this.#ownValue(key, outcome.value, isFirst, flight.job);
       figures.count(Figure.STALE);
       return stale.value as T;
     } finally {
+      wait.end();
       flights.leave(flight, stale !== undefined);
     }
   }
@@ -417,6 +419,7 @@ export class Cache<T = unknown> implements Disposable {
         (foundRef !== undefined && !entries.objects.isBound(foundRef)) ||
         (found !== undefined && !entries.isAlive(found, this.#levels)),
       hardTimeout: times.hardTimeout,
+      isRefresh: stale !== undefined,
       onWait: () => entries.figures.count(Figure.WAITS),
       fail: error => entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.number),
       arrived: (): Arrived | undefined => {

@@ -11,7 +11,7 @@ import {
 import type { ObjectRef } from "../object/ref.ts";
 import { checkStoreName } from "../store/name.ts";
 import { now, startTimeout, testableNow } from "../store/real-time.ts";
-import { Claims, claimBytes } from "../store/shared/claims.ts";
+import { claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import { parseSize } from "../store/size.ts";
 import { Store } from "../store/store.ts";
@@ -73,8 +73,7 @@ export class Entries {
       this.#ended = this.#structure("ended", invalidationBytes(bytes));
       this.invalidations = new Invalidations(this.#ended);
       this.figures = new Figures(this.#structure(FIGURES, FIGURES_BYTES));
-      const claims = new Claims(this.store.structures, this.#structure("computing", claimBytes(groups)));
-      this.flights = new Flights(claims, this.store.name);
+      this.flights = new Flights(this.store.structures, this.#structure("computing", claimBytes(groups)));
       this.#clockOffset = offsetOf(() => this.objects.clock());
     } catch (error) {
       this.store.close();

@@ -1,8 +1,10 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { AbortedError, DeadlockError, TimedOutError } from "../errors.ts";
 import { startTimeout } from "../store/real-time.ts";
-import type { Claim, ClaimRequest, Claims } from "../store/shared/claims.ts";
+import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
+import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { LONGEST_TIMER_MS } from "../store/wait/wait-options.ts";
+import { Dependencies, type Wanted } from "./dependencies.ts";
 
 /** The end of a wait for another thread's computation. */
 export type Arrived = { readonly value: unknown } | { readonly error: unknown };
@@ -12,6 +14,8 @@ export interface Job {
   /** The name of its entry. */
   readonly name: string;
   readonly hardTimeout: number;
+  /** Its first caller has an old value, and need not wait for it. */
+  readonly isRefresh: boolean;
   /** Computes the value, and stores it for other threads. */
   run(signal: AbortSignal): Promise<unknown>;
   /** Was the value deleted since its computation began, or since it has arrived? Then it is not for callers that come now. */
@@ -37,16 +41,25 @@ export interface Flight {
   isOver: boolean;
 }
 
+/** The wait of one caller for a flight. */
+export interface Wait {
+  readonly result: Promise<unknown>;
+  /** The caller does not wait any more. */
+  end(): void;
+}
+
 /** A function that computes a value. All code that it starts knows it, also code that outlives it. */
-interface Computation {
-  /** Identifies the entry. */
-  readonly id: string;
-  /** The function that has asked for the value. */
+interface Computation extends Wanted {
+  /** The function that has asked for the value, and waits for it. */
   readonly outer: Computation | undefined;
+  /** Each ends the record of a wait for another value. */
+  readonly waits: Set<() => void>;
   isOver: boolean;
 }
 
 const computing = new AsyncLocalStorage<Computation | undefined>();
+
+const nothing = () => {};
 
 /** The innermost function that still runs. */
 function running(computation: Computation | undefined): Computation | undefined {
@@ -58,12 +71,18 @@ function running(computation: Computation | undefined): Computation | undefined 
 /** Lets one thread compute each missing value, in all processes. The others wait for it. */
 export class Flights {
   readonly #claims: Claims;
+  readonly #dependencies: Dependencies;
   readonly #store: string;
+  /** Identifies the cache. Caches in two directories may have the same name. */
+  readonly #id: string;
   readonly #flights = new Map<string, Flight>();
 
-  constructor(claims: Claims, store: string) {
-    this.#claims = claims;
-    this.#store = store;
+  /** `claims`: the structure with the rights to compute values. */
+  constructor(structures: SharedStructures, claims: SharedStructure) {
+    this.#claims = new Claims(structures, claims);
+    this.#dependencies = new Dependencies(structures);
+    this.#store = structures.segment.name;
+    this.#id = claims.ref.subarray(1).join();
   }
 
   /**
@@ -74,13 +93,33 @@ export class Flights {
   join(name: string, job: () => Job): Flight {
     const id = this.#idOf(name);
     for (let own = running(computing.getStore()); own !== undefined; own = running(own.outer)) {
-      if (own.id === id) throw this.#deadlock(name);
+      if (own.id === id) throw this.#deadlock(name, "asks for the same value");
     }
     let flight = this.#flights.get(name);
     // One that was aborted a moment ago ends with an error that is not for this caller.
     if (flight === undefined || flight.abort.signal.aborted || flight.job.isOutdated()) flight = this.#begin(job());
     flight.callers++;
     return flight;
+  }
+
+  /**
+   * Begins the wait of a caller that has joined a flight. Its result is a DeadlockError if the flight waits for the caller's function.
+   * `canGoOn`: the caller continues with an old value after some time.
+   */
+  wait(flight: Flight, canGoOn: boolean): Wait {
+    const own = canGoOn ? undefined : running(computing.getStore());
+    if (own === undefined) return { result: flight.result, end: nothing };
+    const { name } = flight.job;
+    const { promise: result, resolve, reject } = Promise.withResolvers<unknown>();
+    flight.result.then(resolve, reject);
+    const onCycle = () => reject(this.#deadlock(name, "waits for another value, whose function waits for the first"));
+    const forget = Dependencies.watch(own, { id: this.#idOf(name), dependencies: this.#dependencies }, onCycle);
+    own.waits.add(forget);
+    const end = () => {
+      own.waits.delete(forget);
+      forget();
+    };
+    return { result, end };
   }
 
   /** The caller does not need the value any more. `isNeeded`: the computation continues even if nobody waits for it. */
@@ -90,17 +129,16 @@ export class Flights {
     flight.abort.abort(new AbortedError("nobody waits for the value any more", { store: this.#store }));
   }
 
-  #deadlock(name: string): DeadlockError {
-    const what = "the function that computes a value asks for the same value";
+  #deadlock(name: string, how: string): DeadlockError {
     return new DeadlockError(
-      what,
+      `the function that computes a value ${how}`,
       { store: this.#store, object: JSON.stringify(name) },
       "Use `stale`, or another key.",
     );
   }
 
   #idOf(name: string): string {
-    return `${this.#store}\0${name}`;
+    return `${this.#id}\0${name}`;
   }
 
   #begin(job: Job): Flight {
@@ -151,7 +189,13 @@ export class Flights {
   }
 
   async #compute(job: Job, abort: AbortController): Promise<unknown> {
-    const own: Computation = { id: this.#idOf(job.name), outer: running(computing.getStore()), isOver: false };
+    const own: Computation = {
+      id: this.#idOf(job.name),
+      dependencies: this.#dependencies,
+      outer: job.isRefresh ? undefined : running(computing.getStore()),
+      waits: new Set(),
+      isOver: false,
+    };
     const { signal } = abort;
     const { hardTimeout } = job;
     const onLate = () => abort.abort(this.#late());
@@ -168,6 +212,7 @@ export class Flights {
       throw error;
     } finally {
       own.isOver = true;
+      for (const forget of own.waits) forget();
       timer?.cancel();
     }
   }
