@@ -28,6 +28,17 @@ describe("values", () => {
     expect(cache.entry("key")).toBeUndefined();
   });
 
+  test("keys() lists each key once, also if the loop sets it again", () => {
+    const cache = freshCache<number>();
+    for (let i = 0; i < 3000; i++) cache.set(`${i}`, 0);
+    let count = 0;
+    for (const key of cache.keys()) {
+      cache.set(key, 1);
+      if (++count > 3000) break;
+    }
+    expect(count).toBe(3000);
+  });
+
   test("codec errors contain the path inside the value", () => {
     class Job {
       id = 1;

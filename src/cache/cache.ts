@@ -267,7 +267,8 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   *#keys(prefix: string): Generator<string, void> {
-    for (const name of this.#entries.objects.names()) {
+    // All names first, and each once: a key that is set again moves to a later place, so a loop that sets each key would not end.
+    for (const name of new Set(this.#entries.objects.names())) {
       const key = this.#names.keyIn(name) ?? this.#entries.hashedKey(name, this.#names);
       if (key?.startsWith(prefix) && this.has(key)) yield key;
     }
