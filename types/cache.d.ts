@@ -99,7 +99,8 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   delete(key: string): boolean;
   /**
-   * Makes a value expire now. Within its `grace`, `getOrSet` still gives it while a new one is computed. Returns false if there was none.
+   * Makes a value expire now. Within its `grace`, `getOrSet` still gives it while a new one is computed. A value that is being computed now is not
+   * stored. Returns false if there was none.
    *
    * @example
    * ```ts

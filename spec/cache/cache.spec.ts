@@ -167,6 +167,16 @@ describe("expiry", () => {
 });
 
 describe("deletion", () => {
+  test("returns false for a value that has expired or was deleted by its tag", async () => {
+    const cache = freshCache<number>();
+    cache.set("expired", 1, { ttl: 1 });
+    cache.set("stale", 1, { ttl: 1, grace: "1h" });
+    cache.set("tagged", 1, { tags: ["tag"] });
+    cache.deleteByTag("tag");
+    while (cache.has("expired") || cache.has("stale")) await Bun.sleep(1);
+    expect(["expired", "tagged", "stale", "stale"].map(key => cache.delete(key))).toEqual([false, false, true, false]);
+  });
+
   test("by tag applies to the cache and its namespaces, for all threads", () => {
     const cache = freshCache<number>();
     const other = sameCache(cache);

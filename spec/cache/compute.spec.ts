@@ -87,8 +87,13 @@ describe("a missing value", () => {
   test("is computed again after a deletion or a newer value, despite errorTtl", async () => {
     const cache = freshCache<number>({ errorTtl: "1h" });
     const fail = () => Promise.reject(new Error("no"));
-    for (const change of [() => cache.delete("key"), () => cache.clear(), () => cache.set("key", 1, { ttl: 1 })]) {
-      await expect(cache.getOrSet("key", fail)).rejects.toThrow("no");
+    for (const change of [
+      () => cache.delete("key"),
+      () => cache.deleteByTag("tag"),
+      () => cache.clear(),
+      () => cache.set("key", 1, { ttl: 1 }),
+    ]) {
+      await expect(cache.getOrSet("key", fail, { tags: ["tag"] })).rejects.toThrow("no");
       await expect(cache.getOrSet("key", () => 5)).rejects.toThrow("no");
       change();
       while (cache.has("key")) await Bun.sleep(1);
@@ -172,10 +177,11 @@ describe("a missing value", () => {
     expect(await later.promise).toBe(2);
   });
 
-  test("is not stored if its key is deleted or set during the computation", async () => {
+  test("is not stored if its key is deleted, expired or set during the computation", async () => {
     const cache = freshCache<string>();
     for (const [change, later] of [
       [() => cache.delete("key"), undefined],
+      [() => cache.expire("key"), undefined],
       [() => cache.set("key", "newer"), "newer"],
       [() => cache.deleteByTag("tag"), undefined],
       [() => cache.clear(), undefined],

@@ -73,7 +73,7 @@ test("a cache of several threads and namespaces agrees with a map", async () => 
 
 async function check(cache: Cache, kind: string, key: string, now: Known | undefined, fresh: Known | undefined) {
   if (kind === "get") expect(cache.get(key)).toEqual(fresh?.value as never);
-  if (kind === "delete") cache.delete(key);
+  if (kind === "delete") expect(cache.delete(key)).toBe(now !== undefined);
   if (kind === "expire") expect(cache.expire(key)).toBe(now !== undefined);
   if (kind === "entry") {
     const entry = cache.entry(key);

@@ -216,11 +216,12 @@ export class Cache<T = unknown> implements Disposable {
     const name = this.#names.of(key);
     this.#entries.end(this.#entries.invalidations.slotOfKey(name));
     this.#decoded?.delete(this.#names.prefix, key);
-    return this.#entries.store.free(name);
+    return this.#entries.free(name, key, this.#levels);
   }
 
   /**
-   * Makes a value expire now. Within its `grace`, `getOrSet` still gives it while a new one is computed. Returns false if there was none.
+   * Makes a value expire now. Within its `grace`, `getOrSet` still gives it while a new one is computed. A value that is being computed now is not
+   * stored. Returns false if there was none.
    *
    * @example
    * ```ts
@@ -422,7 +423,8 @@ export class Cache<T = unknown> implements Disposable {
       hardTimeout: times.hardTimeout,
       isRefresh: stale !== undefined,
       onWait: () => entries.figures.count(Figure.WAITS),
-      fail: error => entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.number),
+      fail: error =>
+        entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.number, tagSlots),
       arrived: (): Arrived | undefined => {
         const ref = entries.objects.find(name);
         const entry = ref && entries.read(name, key, this.#levels, ref);

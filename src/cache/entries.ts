@@ -141,8 +141,28 @@ export class Entries {
     return this.put(name, packed, ttl + times.grace, state) ? madeAt : undefined;
   }
 
+  /** Frees the object of a key. Returns false if the key had no value: the object of an expired or deleted one stays until its space is needed. */
+  free(name: string, key: string, levels: readonly number[]): boolean {
+    for (let ref = this.objects.find(name); ref !== undefined; ref = this.objects.find(name)) {
+      const hadValue = this.#hasValue(name, key, levels, ref);
+      if (this.store.free(ref)) return hadValue;
+    }
+    return false;
+  }
+
+  #hasValue(name: string, key: string, levels: readonly number[], ref: ObjectRef): boolean {
+    try {
+      return this.read(name, key, levels, ref) !== undefined;
+    } catch {
+      // A value that this program cannot read can be deleted all the same.
+      return true;
+    }
+  }
+
   /** Makes the entry of a key expire now. Returns false if there is none. */
   expire(name: string, key: string, levels: readonly number[]): boolean {
+    // A value that is being computed is as old as the one that expires.
+    this.end(this.invalidations.slotOfKey(name));
     // An entry that is deleted meanwhile does not come back.
     const state = { ...this.stateOf(name), isBound: true };
     const entry = state.owner && this.read(name, key, levels, state.owner);
@@ -175,10 +195,17 @@ export class Entries {
   }
 
   /** Stores the error of a function, which the threads that wait for its value get. `since` is the `number` at its start. */
-  writeError(name: string, key: string, error: unknown, errorTtl: number, since: number): void {
+  writeError(
+    name: string,
+    key: string,
+    error: unknown,
+    errorTtl: number,
+    since: number,
+    tagSlots: readonly number[],
+  ): void {
     const entryName = failedName(name);
     const grace = Math.max(0, ERROR_LIFE_MS - errorTtl);
-    const slots = [this.invalidations.slotOfKey(name)];
+    const slots = [...tagSlots, this.invalidations.slotOfKey(name)];
     const put = (value: unknown) => {
       const entryKey = isHashed(entryName) ? key : undefined;
       const packed = packEntry(value, this.clock(), errorTtl, grace, since, slots, entryKey);
