@@ -260,6 +260,46 @@ describe("limits", () => {
     expect(await cache.getOrSet("key", () => 5)).toBe(5);
   });
 
+  test("the function's signal is aborted if the last caller to leave is in another thread", async () => {
+    const cache = freshCache<number>();
+    const [here, there] = [new AbortController(), new AbortController()];
+    const started = Promise.withResolvers<AbortSignal>();
+    const compute = ({ signal }: { signal: AbortSignal }) => {
+      started.resolve(signal);
+      return never;
+    };
+    const first = cache.getOrSet("key", compute, { signal: here.signal });
+    const seen = await started.promise;
+    const second = sameCache(cache).getOrSet("key", () => 5, { signal: there.signal });
+    here.abort();
+    await expect(first).rejects.toThrow(AbortedError);
+    expect(seen.aborted).toBe(false);
+    there.abort();
+    await expect(second).rejects.toThrow(AbortedError);
+    while (!seen.aborted) await Bun.sleep(5);
+    expect(await cache.getOrSet("key", () => 5)).toBe(5);
+  });
+
+  test("a value is not stored if the function returns it after its signal was aborted", async () => {
+    const cache = freshCache<string>();
+    const compute = ({ signal }: { signal: AbortSignal }) =>
+      new Promise<string>(resolve => signal.addEventListener("abort", () => resolve("a part")));
+    await expect(cache.getOrSet("key", compute, { hardTimeout: 1 })).rejects.toThrow(TimedOutError);
+    await Bun.sleep(1);
+    expect(cache.entry("key")).toBeUndefined();
+  });
+
+  test("hardTimeout also ends the wait for the function of an earlier caller without one", async () => {
+    const cache = freshCache<number>();
+    const { promise, resolve } = Promise.withResolvers<number>();
+    const patient = cache.getOrSet("key", () => promise);
+    expect(await cache.getOrSet("key", () => 5, { hardTimeout: 1 }).catch(error => error)).toBeInstanceOf(
+      TimedOutError,
+    );
+    resolve(7);
+    expect(await patient).toBe(7);
+  });
+
   test("hardTimeout also ends the wait for another thread's function", async () => {
     const cache = freshCache<number>();
     const first = new AbortController();

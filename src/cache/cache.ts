@@ -376,7 +376,7 @@ export class Cache<T = unknown> implements Disposable {
       isFirst = true;
       return this.#job(name, key, compute, times, slots, stale);
     });
-    const wait = flights.wait(flight, stale !== undefined && times.timeout !== Infinity);
+    const wait = flights.wait(flight, stale !== undefined && times.timeout !== Infinity, times.hardTimeout);
     try {
       if (stale === undefined) {
         figures.count(Figure.MISSES);
@@ -442,7 +442,8 @@ export class Cache<T = unknown> implements Disposable {
         found = { since: state.most, slots: [...tagSlots, keySlot] };
         entries.figures.count(Figure.RUNS);
         const value = await compute({ key, signal, stale: stale?.value as T | undefined });
-        job.madeAt = entries.write(name, key, value, times, tagSlots, state);
+        // A function that heeds its signal may return a part of the value, or a substitute.
+        if (!signal.aborted) job.madeAt = entries.write(name, key, value, times, tagSlots, state);
         return value;
       },
     };

@@ -1,10 +1,13 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { AbortedError, DeadlockError, TimedOutError } from "../errors.ts";
-import { startTimeout } from "../store/real-time.ts";
+import { startTimeout, type Timeout } from "../store/real-time.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { LONGEST_TIMER_MS } from "../store/wait/wait-options.ts";
 import { Dependencies, type Wanted } from "./dependencies.ts";
+
+/** How often a computation that only other threads wait for checks that they still do. */
+const LOOK_EVERY_MS = 100;
 
 /** The end of a wait for another thread's computation. */
 export type Arrived = { readonly value: unknown } | { readonly error: unknown };
@@ -37,6 +40,8 @@ export interface Flight {
   readonly abort: AbortController;
   /** The right to compute the value. Undefined: it waits for another thread, or there was no row for a claim. */
   claim: Claim | undefined;
+  /** The next check whether other threads still wait. */
+  look?: Timeout;
   callers: number;
   isOver: boolean;
 }
@@ -104,19 +109,23 @@ export class Flights {
 
   /**
    * Begins the wait of a caller that has joined a flight. Its result is a DeadlockError if the flight waits for the caller's function.
-   * `canGoOn`: the caller continues with an old value after some time.
+   * `canGoOn`: the caller continues with an old value after some time. `hardTimeout`: that of the caller, which may be shorter than the flight's.
    */
-  wait(flight: Flight, canGoOn: boolean): Wait {
+  wait(flight: Flight, canGoOn: boolean, hardTimeout: number): Wait {
     const own = canGoOn ? undefined : running(computing.getStore());
-    if (own === undefined) return { result: flight.result, end: nothing };
+    const isImpatient = hardTimeout < flight.job.hardTimeout && hardTimeout <= LONGEST_TIMER_MS;
+    if (own === undefined && !isImpatient) return { result: flight.result, end: nothing };
     const { name } = flight.job;
     const { promise: result, resolve, reject } = Promise.withResolvers<unknown>();
     flight.result.then(resolve, reject);
+    const timer = isImpatient ? startTimeout(() => reject(this.#late()), hardTimeout) : undefined;
     const onCycle = () => reject(this.#deadlock(name, "waits for another value, whose function waits for the first"));
-    const forget = Dependencies.watch(own, { id: this.#idOf(name), dependencies: this.#dependencies }, onCycle);
-    own.waits.add(forget);
+    const wanted = { id: this.#idOf(name), dependencies: this.#dependencies };
+    const forget = own === undefined ? nothing : Dependencies.watch(own, wanted, onCycle);
+    own?.waits.add(forget);
     const end = () => {
-      own.waits.delete(forget);
+      timer?.cancel();
+      own?.waits.delete(forget);
       forget();
     };
     return { result, end };
@@ -124,9 +133,19 @@ export class Flights {
 
   /** The caller does not need the value any more. `isNeeded`: the computation continues even if nobody waits for it. */
   leave(flight: Flight, isNeeded: boolean): void {
-    if (--flight.callers > 0 || isNeeded || flight.isOver) return;
-    if (flight.claim !== undefined && this.#claims.isAwaited(flight.claim)) return;
-    flight.abort.abort(new AbortedError("nobody waits for the value any more", { store: this.#store }));
+    flight.look?.cancel();
+    if (--flight.callers === 0 && !isNeeded) this.#abortUnlessAwaited(flight);
+  }
+
+  #abortUnlessAwaited(flight: Flight): void {
+    if (flight.callers > 0 || flight.isOver) return;
+    if (flight.claim !== undefined && this.#claims.isAwaited(flight.claim)) {
+      // Other threads do not tell when they give up or die.
+      flight.look = startTimeout(() => this.#abortUnlessAwaited(flight), LOOK_EVERY_MS);
+      flight.look.unref();
+    } else {
+      flight.abort.abort(new AbortedError("nobody waits for the value any more", { store: this.#store }));
+    }
   }
 
   #deadlock(name: string, how: string): DeadlockError {
