@@ -167,6 +167,13 @@ describe("expiry", () => {
 });
 
 describe("deletion", () => {
+  test("frees the space of a large array at once", () => {
+    const cache = freshCache();
+    cache.set("key", new Uint8Array(5_000_000));
+    expect(cache.delete("key")).toBe(true);
+    expect(cache.stats().bytes).toBeLessThan(5_000_000);
+  });
+
   test("returns false for a value that has expired or was deleted by its tag", async () => {
     const cache = freshCache<number>();
     cache.set("expired", 1, { ttl: 1 });

@@ -88,7 +88,11 @@ export class Entries {
 
   /** The entry of a key, unless it is useless or deleted. `levels`: the slots of its namespaces. */
   read(name: string, key: string, levels: readonly number[], ref?: ObjectRef): Entry | undefined {
-    const entry = unpackEntry(this.#peek(ref ?? name));
+    return this.#validEntry(this.#peek(ref ?? name), name, key, levels);
+  }
+
+  #validEntry(stored: unknown, name: string, key: string, levels: readonly number[]): Entry | undefined {
+    const entry = unpackEntry(stored);
     if (entry === undefined || !this.isUseful(entry) || (isHashed(name) && entry.key !== key)) return undefined;
     return this.isAlive(entry, levels) ? entry : undefined;
   }
@@ -143,18 +147,20 @@ export class Entries {
 
   /** Frees the object of a key. Returns false if the key had no value: the object of an expired or deleted one stays until its space is needed. */
   free(name: string, key: string, levels: readonly number[]): boolean {
-    for (let ref = this.objects.find(name); ref !== undefined; ref = this.objects.find(name)) {
-      const hadValue = this.#hasValue(name, key, levels, ref);
-      if (this.store.free(ref)) return hadValue;
-    }
+    const ref = this.objects.find(name);
+    if (ref === undefined) return false;
+    if (this.#hasValue(name, key, levels, ref)) return this.store.free(name);
+    // By its ref, because the name may have a new value at any time.
+    this.store.free(ref);
     return false;
   }
 
   #hasValue(name: string, key: string, levels: readonly number[], ref: ObjectRef): boolean {
     try {
-      return this.read(name, key, levels, ref) !== undefined;
+      // With a lease, because views of its large arrays would keep their space until a garbage collection.
+      return this.store.lease(ref).use(stored => this.#validEntry(stored, name, key, levels) !== undefined);
     } catch {
-      // A value that this program cannot read can be deleted all the same.
+      // It was replaced a moment ago, or this program cannot decode it. The key is deleted all the same.
       return true;
     }
   }
