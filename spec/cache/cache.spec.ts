@@ -10,7 +10,7 @@ import {
   StoreNotFoundError,
   unregister,
 } from "../../src/index.ts";
-import { cleanUpAfterEach, directory, freshCache, freshName, sameCache } from "./caches.ts";
+import { cleanUpAfterEach, directory, freshCache, freshName, sameCache, startUser } from "./caches.ts";
 
 cleanUpAfterEach();
 
@@ -262,6 +262,27 @@ describe("shared values", () => {
     for (let i = 0; i < 100; i++) cache.namespace(`${i}`).get("key");
     expect(spaces[1]!().get("key")).toEqual({ n: 1 });
     expect(spaces[1]!().get("key")).not.toBe(values[1]);
+  });
+
+  test("count with their arrays against decodedBytes", () => {
+    const cache = freshCache<Uint8Array>({ decoded: "shared", decodedBytes: 250_000 });
+    const [first] = ["a", "b", "c", "d"].map(key => cache.set(key, new Uint8Array(100_000)) && cache.get(key));
+    expect(cache.get("d")).toBe(cache.get("d")!);
+    expect(cache.get("a") === first).toBe(false);
+  });
+
+  test("of another process do not keep a full cache from storing new values", async () => {
+    const cache = freshCache<Uint8Array>();
+    for (let i = 0; i < 3; i++) cache.set(`${i}`, new Uint8Array(5_000_000));
+    const reader = startUser(async ({ say, hear }, module, name, directory) => {
+      const { Cache } = (await import(module)) as typeof import("../../src/cache/index.ts");
+      const cache = Cache.open(name, { directory, decoded: "shared" });
+      say([...cache.keys()].length);
+      await hear();
+      cache.close();
+    }, cache as Cache);
+    expect(await reader.line()).toBe("3");
+    while (!cache.set("new", new Uint8Array(5_000_000))) await Bun.sleep(10);
   });
 
   test("stay decoded only up to the limit of decodedBytes", () => {

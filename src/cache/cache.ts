@@ -112,8 +112,10 @@ export class Cache<T = unknown> implements Disposable {
       throw new InvalidArgumentError(`decoded is ${shown(decoded)}`, {}, 'give "fresh" or "shared"');
     }
     const times = timesOf(given);
-    const entries = decoded === "shared" ? new DecodedEntries(decodedBytesOf(given)) : undefined;
-    return new Cache<T>(name, new Entries(name, given), times, entries);
+    const kept = decoded === "shared" ? new DecodedEntries(decodedBytesOf(given)) : undefined;
+    const entries = new Entries(name, given);
+    if (kept !== undefined) entries.store.node.onNeedOfSpace(() => kept.dropArrays());
+    return new Cache<T>(name, entries, times, kept);
   }
 
   /**
@@ -346,9 +348,9 @@ export class Cache<T = unknown> implements Disposable {
     const entry = ref && this.#entries.read(name, key, this.#levels, ref);
     if (entry === undefined) decoded.delete(prefix, key);
     else {
-      const bytes = objects.lastReadBytes;
+      const size = this.#entries.sizeOfLastRead(ref!);
       deepFreeze(entry.value);
-      decoded.set(prefix, key, entry, ref!, bytes, changes);
+      decoded.set(prefix, key, entry, ref!, size, changes);
     }
     return entry;
   }

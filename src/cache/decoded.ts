@@ -4,12 +4,19 @@ import type { Entry } from "./entry.ts";
 /** The size of the objects around a decoded value. */
 const OVERHEAD_BYTES = 200;
 
+/** The memory that a decoded value keeps. */
+export interface ValueSize {
+  /** Its encoded bytes, with those of its arrays. */
+  readonly bytes: number;
+  /** Large arrays are views, so the cache cannot evict their object. */
+  readonly hasArrays: boolean;
+}
+
 /** An entry whose value this thread has decoded. */
-export interface DecodedEntry {
+export interface DecodedEntry extends ValueSize {
   readonly entry: Entry;
   /** The object that it was decoded from. */
   readonly ref: ObjectRef;
-  readonly bytes: number;
   /** `Invalidations.changes` when the entry was found to be alive. */
   checked: number;
   isUsed: boolean;
@@ -33,16 +40,16 @@ export class DecodedEntries {
     return this.#spaces.get(prefix)?.get(key);
   }
 
-  set(prefix: string, key: string, entry: Entry, ref: ObjectRef, encodedBytes: number, checked: number): void {
+  set(prefix: string, key: string, entry: Entry, ref: ObjectRef, size: ValueSize, checked: number): void {
     this.delete(prefix, key);
-    const bytes = encodedBytes + OVERHEAD_BYTES + 2 * key.length;
+    const bytes = size.bytes + OVERHEAD_BYTES + 2 * key.length;
     if (bytes > this.#mostBytes) return;
     let space = this.#spaces.get(prefix);
     if (space === undefined) {
       space = new Map();
       this.#spaces.set(prefix, space);
     }
-    space.set(key, { entry, ref, bytes, checked, isUsed: false });
+    space.set(key, { entry, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false });
     this.#bytes += bytes;
     while (this.#bytes > this.#mostBytes) this.#dropOne();
   }
@@ -62,6 +69,13 @@ export class DecodedEntries {
       if (!name.startsWith(prefix)) continue;
       for (const { bytes } of space.values()) this.#bytes -= bytes;
       this.#spaces.delete(name);
+    }
+  }
+
+  /** Drops the values that may keep space in the cache. */
+  dropArrays(): void {
+    for (const [prefix, space] of this.#spaces) {
+      for (const [key, { hasArrays }] of space) if (hasArrays) this.delete(prefix, key);
     }
   }
 

@@ -8,7 +8,9 @@ import {
   StoreFullError,
   TableFullError,
 } from "../errors.ts";
+import { Exchange } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { objectInfoOf } from "../store/admin/object-info.ts";
 import { checkStoreName } from "../store/name.ts";
 import { now, startTimeout, testableNow } from "../store/real-time.ts";
 import { claimBytes } from "../store/shared/claims.ts";
@@ -17,6 +19,7 @@ import { parseSize } from "../store/size.ts";
 import { Store } from "../store/store.ts";
 import type { CachedObjects } from "../store/write/cached-objects.ts";
 import type { PutCondition } from "../store/write/writer.ts";
+import type { ValueSize } from "./decoded.ts";
 import { type Entry, packEntry, unpackEntry } from "./entry.ts";
 import { FIGURES, FIGURES_BYTES, Figures } from "./figures.ts";
 import { Flights } from "./flights.ts";
@@ -95,6 +98,15 @@ export class Entries {
     const entry = unpackEntry(stored);
     if (entry === undefined || !this.isUseful(entry) || (isHashed(name) && entry.key !== key)) return undefined;
     return this.isAlive(entry, levels) ? entry : undefined;
+  }
+
+  /** The bytes of the object that was read last. Only one with arrays costs a call. */
+  sizeOfLastRead(ref: ObjectRef): ValueSize {
+    const { segment } = this.store.structures;
+    const inband = this.objects.lastReadBytes;
+    if (segment.counts[Exchange.buffers / 4] === 0) return { bytes: inband, hasArrays: false };
+    // An object that has ended meanwhile is not worth keeping.
+    return { bytes: objectInfoOf(segment, ref)?.bytes ?? Infinity, hasArrays: true };
   }
 
   /** Is the entry within its ttl or its grace? This also sets its `isFresh`. */
