@@ -1,4 +1,5 @@
 import { describe, expect, jest, test } from "bun:test";
+import { deepFreeze } from "../../src/cache/freeze.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import {
   BadNameError,
@@ -246,6 +247,39 @@ describe("shared values", () => {
     expect(cache.get("key")!.list).toEqual([2]);
     writer.delete("key");
     expect(cache.get("key")).toBeUndefined();
+  });
+
+  test("are read-only and usable whatever they contain", () => {
+    const made = {
+      frozen: Object.freeze({ list: [1] }),
+      sealed: Object.seal(new Map([[1, [1]]])),
+      url: new URL("https://example.com/a?b=1"),
+      headers: new Headers({ a: "1" }),
+      pattern: /a/g,
+    };
+    const cache = freshCache<typeof made>({ decoded: "shared" });
+    cache.set("key", made);
+    const { frozen, sealed, url, headers, pattern } = cache.get("key")!;
+    expect(() => frozen.list.push(2)).toThrow(TypeError);
+    expect(() => sealed.get(1)!.push(2)).toThrow(TypeError);
+    expect(() => Object.assign(url, { pathname: "/b" })).toThrow(/cannot change/);
+    expect(() => url.searchParams.set("b", "2")).toThrow(/cannot change/);
+    expect(() => headers.set("a", "2")).toThrow(/cannot change/);
+    expect([url.href, headers.get("a"), "banana".replace(pattern, "o")]).toEqual([made.url.href, "1", "bonono"]);
+    expect(cache.set("again", cache.get("key")!)).toBe(true);
+    expect(cache.get("again")!.url.href).toBe(made.url.href);
+  });
+
+  test("may have more members than a call has arguments", () => {
+    const members = new Set<number>();
+    for (let i = 0; i < 1_200_000; i++) members.add(i);
+    expect(Object.isFrozen(deepFreeze(members))).toBe(true);
+  });
+
+  test("leave the object of the function writable if they are not stored", async () => {
+    const own = { list: [1] };
+    const value = await freshCache<typeof own>({ decoded: "shared", ttl: 0 }).getOrSet("key", () => own);
+    expect([Object.isFrozen(value.list), Object.isFrozen(own.list)]).toEqual([true, false]);
   });
 
   test("are the same object for each call of namespace(), also after another namespace was cleared", () => {

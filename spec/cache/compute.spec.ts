@@ -360,6 +360,17 @@ describe("a stale value", () => {
     expect(await cache.getOrSet("key", fail, { timeout: "10s" })).toBe(2);
   });
 
+  test("is not the object that the function receives", async () => {
+    const cache = freshCache<number[]>({ grace: "1m" });
+    cache.set("key", [1]);
+    cache.expire("key");
+    const compute = ({ stale }: { stale: number[] | undefined }) => {
+      stale!.push(2);
+      throw new Error("no");
+    };
+    expect(await cache.getOrSet("key", compute)).toEqual([1]);
+  });
+
   test("is returned even though fake timers have replaced the global ones", async () => {
     const cache = await staleCache();
     const { setImmediate } = globalThis;

@@ -399,7 +399,8 @@ export class Cache<T = unknown> implements Disposable {
     if (typeof value !== "object" || value === null || (isFirst && this.#decoded === undefined)) return value as T;
     const stored = madeAt === undefined ? undefined : this.#read(key);
     if (stored !== undefined && stored.madeAt === madeAt) return stored.value as T;
-    return (this.#decoded === undefined ? copyOf(value) : deepFreeze(value)) as T;
+    // A copy also for sharing, because the function may have returned an object that the program still changes.
+    return (this.#decoded === undefined ? copyOf(value) : deepFreeze(copyOf(value))) as T;
   }
 
   #job(
@@ -417,6 +418,8 @@ export class Cache<T = unknown> implements Disposable {
     let found: Pick<Entry, "since" | "slots"> | undefined;
     /** The object with the value that has arrived. */
     let foundRef: ObjectRef | undefined;
+    // The caller may get the old value, too, and both may change theirs.
+    const old = this.#decoded === undefined && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
     const job: Job = {
       name,
       isOutdated: () =>
@@ -443,7 +446,7 @@ export class Cache<T = unknown> implements Disposable {
         const state = entries.stateOf(name);
         found = { since: state.most, slots: [...tagSlots, keySlot] };
         entries.figures.count(Figure.RUNS);
-        const value = await compute({ key, signal, stale: stale?.value as T | undefined });
+        const value = await compute({ key, signal, stale: old as T | undefined });
         // A function that heeds its signal may return a part of the value, or a substitute.
         if (!signal.aborted) job.madeAt = entries.write(name, key, value, times, tagSlots, state);
         return value;

@@ -8,6 +8,8 @@ function refuse(): never {
 const CHANGING: ReadonlyMap<object, readonly string[]> = new Map<object, readonly string[]>([
   [Map.prototype, ["set", "delete", "clear"]],
   [Set.prototype, ["add", "delete", "clear"]],
+  [URLSearchParams.prototype, ["append", "delete", "set", "sort"]],
+  [Headers.prototype, ["append", "delete", "set"]],
   [Date.prototype, Object.getOwnPropertyNames(Date.prototype).filter(name => name.startsWith("set"))],
 ]);
 
@@ -17,22 +19,40 @@ function forbidChanges(value: object): void {
     if (!Object.prototype.isPrototypeOf.call(prototype, value)) continue;
     for (const name of names) Object.defineProperty(value, name, { value: refuse });
   }
+  if (!(value instanceof URL)) return;
+  for (const [name, { get, set }] of Object.entries(Object.getOwnPropertyDescriptors(URL.prototype))) {
+    if (set !== undefined) Object.defineProperty(value, name, { get: get!, set: refuse });
+  }
+}
+
+/** Bytes cannot be frozen. A frozen RegExp with the flag g or y throws at each search. Functions and classes are the program's own. */
+function staysWritable(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  if (value instanceof RegExp) return value.global || value.sticky;
+  return ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
 }
 
 /** Freezes a value and all that it contains, in place. Elements of typed arrays stay writable, because the engine cannot freeze them. */
 export function deepFreeze<T>(value: T): T {
-  const left: unknown[] = [value];
-  while (left.length > 0) {
-    const next = left.pop();
-    if ((typeof next !== "object" && typeof next !== "function") || next === null || Object.isFrozen(next)) continue;
-    if (ArrayBuffer.isView(next) || next instanceof ArrayBuffer) continue;
-    forbidChanges(next);
-    if (next instanceof Map) left.push(...next.keys(), ...next.values());
-    else if (next instanceof Set) left.push(...next);
-    for (const key of Reflect.ownKeys(next)) {
-      const property = Object.getOwnPropertyDescriptor(next, key)!;
-      if ("value" in property) left.push(property.value);
+  const left: object[] = [];
+  const add = (part: unknown) => {
+    if (!staysWritable(part)) left.push(part as object);
+  };
+  /** Objects that were frozen when they were found. Their parts may not be. */
+  let seen: Set<object> | undefined;
+  add(value);
+  for (let next = left.pop(); next !== undefined; next = left.pop()) {
+    if (Object.isExtensible(next)) {
+      forbidChanges(next);
+    } else {
+      seen ??= new Set();
+      if (seen.has(next)) continue;
+      seen.add(next);
     }
+    if (next instanceof Map) for (const key of next.keys()) add(key);
+    if (next instanceof Map || next instanceof Set) for (const part of next.values()) add(part);
+    if (next instanceof URL) add(next.searchParams);
+    for (const key of Reflect.ownKeys(next)) add(Object.getOwnPropertyDescriptor(next, key)!.value);
     Object.freeze(next);
   }
   return value;
