@@ -310,6 +310,35 @@ test("a retried job of a fanout channel returns to the same receiver", async () 
   ]);
 });
 
+test("a retried job of a fanout channel returns although the channel is never empty", async () => {
+  using channel = Channel.open<string>(freshStore(), "news", { mode: "fanout" });
+  const jobs = channel.leased();
+  await channel.sendMany(["retried", "other"]);
+  let count = 0;
+  for await (const job of jobs) {
+    if (job.attempts === 2 || ++count === 100) break;
+    if (job.value === "retried") job.retry();
+    else if (job.done()) await channel.send("other");
+  }
+  expect(count).toBeLessThan(10);
+});
+
+test("a retried job of a fanout channel ends with its receiver", async () => {
+  using channel = Channel.open<number>(freshStore(), "news", { mode: "fanout" });
+  let attempts = 0;
+  const work = () => {
+    if (++attempts < 100) throw new Error("no");
+  };
+  const receiving = channel.each(work, { onError: error => Promise.reject(error) });
+  const jobs = channel.leased();
+  await channel.send(1);
+  await expect(receiving).rejects.toThrow("no");
+  channel.end();
+  const [job] = await Array.fromAsync(jobs);
+  job!.retry();
+  expect([attempts, channel.receivers, (await jobs.next()).done]).toEqual([1, 0, true]);
+});
+
 test("an ended channel ends all loops, including waiting ones", async () => {
   const store = freshStore();
   const channels = [0, 1].map(() => Channel.open<number>(sameStore(store), "jobs"));

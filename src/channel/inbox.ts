@@ -56,6 +56,8 @@ export class Inbox {
   #spins = false;
   /** Messages that the program gave back, in a channel that fans out: nobody else gets them. */
   readonly #again: Received[] = [];
+  /** So many of them come before the next batch. In a channel that is never empty, they would otherwise wait for ever. */
+  #due = 0;
   /** The channel had ended at the last call, and nobody else had messages that may come back. */
   #isEnded = false;
   #isStopped = false;
@@ -82,6 +84,7 @@ export class Inbox {
     for (;;) {
       // Messages of a closed store are for other receivers. The call throws then.
       const isEmpty = this.#next === this.#batch.length || this.#store.closed;
+      if (isEmpty && this.#due > 0 && !this.#store.closed) return this.#takeAgain();
       if (isEmpty && !this.#fetch(false)) return this.#takeAgain();
       const message = this.#batch[this.#next++]!;
       if (message.isSpilled) return this.#restore(message);
@@ -117,7 +120,7 @@ export class Inbox {
     let had = true;
     if (!this.#fansOut) {
       had = this.#calls.settle(this.#row, message.row, again);
-    } else if (again) {
+    } else if (again && !this.#isStopped) {
       this.#again.push({ ...message, attempts: message.attempts + 1 });
       this.#calls.structures.look();
     }
@@ -129,8 +132,7 @@ export class Inbox {
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    this.#batch = [];
-    this.#next = 0;
+    this.#forget();
     this.onStop?.();
     this.#closeAtEnd();
     if (!this.#isClosed) this.#calls.structures.look();
@@ -140,8 +142,7 @@ export class Inbox {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#batch = [];
-    this.#next = 0;
+    this.#forget();
     if (!this.#isStopped) this.onStop?.();
     this.#isStopped = true;
     this.#onClose(this);
@@ -150,12 +151,20 @@ export class Inbox {
     this.#calls.structures.look();
   }
 
+  #forget(): void {
+    this.#batch = [];
+    this.#next = 0;
+    this.#again.length = 0;
+    this.#due = 0;
+  }
+
   #closeAtEnd(): void {
-    if (this.#isStopped && this.#open === 0 && this.#again.length === 0) this.close();
+    if (this.#isStopped && this.#open === 0) this.close();
   }
 
   #takeAgain(): Received | undefined {
     const message = this.#again.shift();
+    if (this.#due > 0) this.#due--;
     if (message !== undefined) this.#open++;
     return message;
   }
@@ -213,6 +222,7 @@ export class Inbox {
     this.#isEnded = count === ENDED;
     if (!this.#isEnded) this.#batch = this.#decode(count);
     this.#fetchedAt = now();
+    this.#due = this.#again.length;
     return this.#batch.length > 0;
   }
 
