@@ -1,5 +1,11 @@
 import { expect, test } from "bun:test";
-import { Channel, ChannelEndedError, ChannelFullError, ChannelOptionsError } from "../../src/channel/index.ts";
+import {
+  Channel,
+  ChannelEndedError,
+  ChannelFullError,
+  type ChannelOptions,
+  ChannelOptionsError,
+} from "../../src/channel/index.ts";
 import {
   AbortedError,
   BadNameError,
@@ -9,6 +15,7 @@ import {
   type ObjectRef,
   register,
   StoreClosedError,
+  StoreFullError,
   TimedOutError,
   unregister,
 } from "../../src/index.ts";
@@ -437,6 +444,54 @@ test("a message that waits for space in the store does not delay other senders",
   store.free(full);
   await sending;
   expect(await take(other, 1)).toEqual([large]);
+});
+
+/** A channel in a store without space for a text of 10,000 characters. */
+function withoutSpace(options?: ChannelOptions) {
+  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  const channel = Channel.open<unknown>(store, "jobs", options);
+  const [large, small] = [600_000, 50_000].map(bytes => store.put(new Uint8Array(bytes), { pin: true }));
+  expect(() => {
+    for (;;) store.put(new Uint8Array(5000), { pin: true });
+  }).toThrow(StoreFullError);
+  return { store, channel, large: large!, small: small!, text: "x".repeat(10_000) };
+}
+
+test("a large message that follows a small one in a full store is sent in its turn", async () => {
+  const { store, channel, large, small, text } = withoutSpace();
+  const sent = [text, new Uint8Array(300_000), "last"];
+  const sending = channel.sendMany(sent);
+  store.free(small);
+  while (channel.length === 0) await Bun.sleep(1);
+  await Bun.sleep(5);
+  store.free(large);
+  await sending;
+  expect((await rest(channel)).map(value => (value as string).length)).toEqual(sent.map(value => value.length));
+});
+
+test("a message is not sent after its wait for space has failed", async () => {
+  const { store, channel, large, text } = withoutSpace();
+  await expect(channel.send(text, { timeoutMs: 1 })).rejects.toThrow(TimedOutError);
+  store.free(large);
+  await channel.send(text);
+  await Bun.sleep(5);
+  expect(channel.length).toBe(1);
+});
+
+test("a full channel with the overflow error also refuses a message that has waited for space", async () => {
+  const { store, channel, large } = withoutSpace({ capacity: 1, overflow: "error" });
+  const sending = channel.sendMany([new Uint8Array(200_000), 2]).catch(error => error);
+  store.free(large);
+  expect(await sending).toBeInstanceOf(ChannelFullError);
+});
+
+test.each(["error", "wait"] as const)("a large message that is refused frees its space (%s)", async overflow => {
+  const store = freshStore();
+  using channel = Channel.open<unknown>(store, "jobs", { capacity: 1, overflow });
+  await channel.send(1);
+  const { used } = store.stats();
+  await expect(channel.send(new Uint8Array(500_000), { timeoutMs: 1 })).rejects.toThrow(ChannelFullError);
+  expect(store.stats().used).toBeLessThan(used + 500_000);
 });
 
 test("a loop ends at a message that it cannot decode", async () => {

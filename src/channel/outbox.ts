@@ -31,6 +31,8 @@ interface Pending {
   error: unknown;
   /** Sends as much as possible: see `Parcel.send`. */
   send(row: number): number | Promise<void>;
+  /** Gives up the messages that are not sent. */
+  drop(): void;
 }
 
 /** Values that are sent one after the other, as far as there is place for them. */
@@ -43,6 +45,7 @@ class Parcel implements Pending {
   #copy: Uint8Array | undefined;
   /** The next message, if it is large. */
   #object: ObjectRef | undefined;
+  #isDropped = false;
   isBusy = false;
   error: unknown;
 
@@ -53,6 +56,8 @@ class Parcel implements Pending {
 
   /** Sends as much as possible. Returns 1 when all is sent, 0 if there is no place, ENDED or an error's code. A promise: it waits for a large message. */
   send(row: number): number | Promise<void> {
+    // A wait for space outlasts the timeout of its sender.
+    if (this.#isDropped) return 0;
     for (;;) {
       if (this.#object !== undefined) {
         const code = this.#outbox.sendObject(row, this.#object);
@@ -108,6 +113,12 @@ class Parcel implements Pending {
     if (this.#count > 0 && this.#copy === undefined) this.#keepFrom(0);
   }
 
+  drop(): void {
+    this.#isDropped = true;
+    if (this.#object !== undefined) this.#outbox.freeObject(this.#object);
+    this.#object = undefined;
+  }
+
   #makeObject(encoded: EncodedValue): Promise<void> | undefined {
     const made = this.#outbox.makeObject(encoded);
     if (!(made instanceof Promise)) {
@@ -116,6 +127,7 @@ class Parcel implements Pending {
     }
     return made.then(ref => {
       this.#object = ref;
+      if (this.#isDropped) this.drop();
     });
   }
 
@@ -211,9 +223,13 @@ export class Outbox {
     } else {
       const code = parcel.send(0);
       if (code === 1) return this.#sent(values.length);
-      if (code === 0 && this.#refusesWhenFull) throw refuse();
-      if (typeof code !== "number") this.#await(parcel, code);
-      else if (code === ENDED || (code < 0 && !SpaceReclaimer.isOutOfSpace(code))) throw this.#failure(code);
+      if (typeof code !== "number") {
+        this.#await(parcel, code);
+      } else if (code === 0 ? this.#refusesWhenFull : !SpaceReclaimer.isOutOfSpace(code)) {
+        const error = code === 0 ? refuse() : this.#failure(code);
+        parcel.drop();
+        throw error;
+      }
     }
     return this.#wait(parcel, options, refuse);
   }
@@ -227,7 +243,7 @@ export class Outbox {
     if (this.#waiting.length === 0) end();
     if (this.#waiting.length === 0 || this.#isEnding) return SENT;
     this.#isEnding = true;
-    const parcel: Pending = { isBusy: false, error: undefined, send: end };
+    const parcel: Pending = { isBusy: false, error: undefined, send: end, drop() {} };
     const ended = this.#wait(parcel, undefined, () => this.calls.ended("has ended"));
     // The caller need not wait for it.
     ended.catch(() => {});
@@ -259,6 +275,14 @@ export class Outbox {
     return this.#store.writer.putEncoded(encoded, { isCopied: true, timeoutMs: SPACE_TIMEOUT_MS });
   }
 
+  /** Frees the object of a message that is not sent. */
+  freeObject({ slot, a, b, c, d, handle }: ObjectRef): void {
+    const { core, at } = this.segment;
+    // It fails only if the store has ended, and the object with it.
+    core.plasmid_free(at, slot, a, b, c, d);
+    this.segment.detachAndRelease(handle!);
+  }
+
   /** Encodes a value at TARGET_AT. Returns its length, or a value that is too large for that. */
   encode(value: unknown): number | EncodedValue {
     return this.codec.encodeSmall(value, this.#target);
@@ -281,11 +305,12 @@ export class Outbox {
     this.#waiting.push(parcel);
     try {
       await structures.until(
-        () => this.#look(parcel),
+        () => this.#look(parcel, refuse),
         options,
         () => this.#late(parcel, refuse),
       );
     } finally {
+      parcel.drop();
       const index = this.#waiting.indexOf(parcel);
       if (index >= 0) this.#waiting.splice(index, 1);
       if (this.#waiting.length === 0) this.#leave();
@@ -303,7 +328,7 @@ export class Outbox {
     return new TimedOutError("the store had no space for the message", { store: this.segment.name });
   }
 
-  #look(parcel: Pending): boolean {
+  #look(parcel: Pending, refuse: () => Error): boolean {
     if (parcel.error !== undefined) throw parcel.error;
     if (this.#waiting[0] !== parcel || parcel.isBusy) return false;
     // Without a row, this thread looks now and then.
@@ -311,17 +336,23 @@ export class Outbox {
     const code = parcel.send(this.#row);
     if (typeof code !== "number") this.#await(parcel, code);
     else if (SpaceReclaimer.isOutOfSpace(code)) this.#await(parcel, this.#makeSpace(parcel));
+    else if (code === 0 && this.#refusesWhenFull) throw refuse();
     else if (this.#check(code) === 1) this.#waiting.shift();
     return code === 1;
   }
 
   async #makeSpace(parcel: Pending): Promise<void> {
+    let large: Promise<void> | undefined;
     // The parcel continues in the next look.
     const attempt = () => {
       const code = parcel.send(this.#row);
-      return typeof code === "number" ? code : 0;
+      if (typeof code === "number") return code;
+      large = code;
+      return 0;
     };
     await this.calls.structures.reclaimAsync(attempt, SMALL_BYTES, { timeoutMs: SPACE_TIMEOUT_MS });
+    // The next message of the parcel waits for space, too.
+    await large;
   }
 
   // The parcel continues after the work, or fails with it.
