@@ -96,7 +96,8 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    */
   each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void>;
   /**
-   * Ends the loops over the channel that this object began, and its sends that wait. The channel stays in the store.
+   * Ends the loops over the channel that this object began, and its sends that wait. An `end` behind these takes effect. The channel stays in the
+   * store.
    *
    * @example `jobs.close();`
    */

@@ -173,8 +173,8 @@ test("an end() that nobody awaits causes no unhandled rejection", async () => {
   const unhandled: unknown[] = [];
   const listener = (error: unknown) => unhandled.push(error);
   process.on("unhandledRejection", listener);
-  for (const close of [(channel: Channel) => channel.close(), () => store.close()]) {
-    const channel = Channel.open(store, "jobs", { capacity: 1 });
+  for (const [i, close] of [(channel: Channel) => channel.close(), () => store.close()].entries()) {
+    const channel = Channel.open(store, `jobs-${i}`, { capacity: 1 });
     const sent = channel.sendMany([1, 2]);
     channel.end();
     close(channel);
@@ -183,6 +183,17 @@ test("an end() that nobody awaits causes no unhandled rejection", async () => {
   await Bun.sleep(1);
   process.off("unhandledRejection", listener);
   expect(unhandled).toEqual([]);
+});
+
+test("an end() that waits behind messages takes effect when its sender closes", async () => {
+  const store = freshStore();
+  const sender = Channel.open<number>(store, "jobs", { capacity: 1 });
+  const sending = sender.sendMany([1, 2]);
+  expect(sender.end()).toBe(sender.end());
+  sender.close();
+  await expect(sending).rejects.toThrow(StoreClosedError);
+  using receiver = Channel.open<number>(store, "jobs");
+  expect(await Array.fromAsync(receiver)).toEqual([1]);
 });
 
 test("a list longer than the capacity is sent as places become free, and the end follows it", async () => {

@@ -276,7 +276,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Ends the loops over the channel that this object began, and its sends that wait. The channel stays in the store.
+   * Ends the loops over the channel that this object began, and its sends that wait. An `end` behind these takes effect. The channel stays in the
+   * store.
    *
    * @example `jobs.close();`
    */

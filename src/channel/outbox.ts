@@ -165,7 +165,8 @@ export class Outbox {
   readonly codec: ChannelCalls["structures"]["codec"];
   readonly #store: Store;
   readonly #waiting: Pending[] = [];
-  #isEnding = false;
+  /** The end of the channel, if it has had to wait for messages. */
+  #ending: Promise<void> | undefined;
   /** The row in which this thread waits; 0: it does not, or there was none left. */
   #row = 0;
   readonly #target: Uint8Array;
@@ -241,23 +242,26 @@ export class Outbox {
       return 1;
     };
     if (this.#waiting.length === 0) end();
-    if (this.#waiting.length === 0 || this.#isEnding) return SENT;
-    this.#isEnding = true;
+    if (this.#waiting.length === 0) return SENT;
+    if (this.#ending !== undefined) return this.#ending;
     const parcel: Pending = { isBusy: false, error: undefined, send: end, drop() {} };
     const ended = this.#wait(parcel, undefined, () => this.calls.ended("has ended"));
     // The caller need not wait for it.
     ended.catch(() => {});
+    this.#ending = ended;
     return ended;
   }
 
   #checkEnding(): void {
-    if (this.#isEnding) throw this.calls.ended("has ended");
+    if (this.#ending !== undefined) throw this.calls.ended("has ended");
   }
 
   /** Ends the sends that wait, with that error. */
   close(error: unknown): void {
     for (const parcel of this.#waiting) parcel.error = error;
     this.#leave();
+    // Receivers would wait for ever for an end that has waited behind those messages.
+    if (this.#ending !== undefined) this.segment.core.plasmid_channel_end(this.segment.at, this.calls.token);
     if (this.#waiting.length > 0) this.calls.structures.look();
   }
 
