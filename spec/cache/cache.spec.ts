@@ -1,4 +1,4 @@
-import { describe, expect, jest, test } from "bun:test";
+import { describe, expect, jest, spyOn, test } from "bun:test";
 import { deepFreeze } from "../../src/cache/freeze.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import {
@@ -365,6 +365,12 @@ test("invalid arguments cause errors that name them", () => {
   expect(() => Cache.open(5 as never, { directory })).toThrow(BadNameError);
   expect(() => Reflect.construct(Cache, ["pages"])).toThrow("Call Cache.open");
   expect(() => Cache.destroy("nothing", { directory })).toThrow(StoreNotFoundError);
+});
+
+test("open() warns of tags, which are only for calls", () => {
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+  freshCache({ tags: ["users"] } as CacheOptions);
+  expect(warn.mock.calls[0]?.[0]).toContain('ignores the option "tags"');
 });
 
 test("a closed or destroyed cache refuses to delete values", () => {

@@ -117,6 +117,15 @@ describe("a missing value", () => {
     await expect(waiting).rejects.toThrow("no");
   });
 
+  test("rejects with the error of its function, also if the cache was closed meanwhile", async () => {
+    const cache = freshCache<number>();
+    const compute = () => {
+      cache.close();
+      throw new Error("its own");
+    };
+    await expect(cache.getOrSet("key", compute)).rejects.toThrow("its own");
+  });
+
   test("cannot wait for its own computation, not even through another key", async () => {
     const cache = freshCache<number>();
     const itself: () => Promise<number> = () => cache.getOrSet("a", () => cache.getOrSet("b", itself));

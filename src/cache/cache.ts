@@ -107,6 +107,10 @@ export class Cache<T = unknown> implements Disposable {
   static open<T = unknown>(name: string, options?: CacheOptions): Cache<T> {
     checkOnlyOptions(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
     const given = options ?? {};
+    for (const option of ["tags", "signal"] as const) {
+      if ((given as GetOrSetOptions)[option] === undefined) continue;
+      OPEN_OPTION_NAMES.warnOnce(option, `Cache.open ignores the option "${option}". Give it to each call.`);
+    }
     const { decoded = "fresh" } = given;
     if (decoded !== "fresh" && decoded !== "shared") {
       throw new InvalidArgumentError(`decoded is ${shown(decoded)}`, {}, 'give "fresh" or "shared"');

@@ -4,6 +4,8 @@ import {
   NameTakenError,
   NoSpaceError,
   ObjectLostError,
+  StoreClosedError,
+  StoreDestroyedError,
   StoreError,
   StoreFullError,
   TableFullError,
@@ -231,7 +233,9 @@ export class Entries {
     };
     try {
       put(error);
-    } catch {
+    } catch (failure) {
+      // The caller gets the function's own error, also if the cache has ended meanwhile.
+      if (failure instanceof StoreClosedError || failure instanceof StoreDestroyedError) return;
       put(plainError(error));
     }
   }
