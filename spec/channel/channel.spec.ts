@@ -586,6 +586,17 @@ test("messages on disk are restored", async () => {
   expect(next).toBe(20);
 });
 
+test("a loop ends if its channel is closed while a message is restored", async () => {
+  const store = freshStore({ capacity: "4MiB", spill: spillFolder() });
+  const channel = Channel.open<Uint8Array>(store, "jobs");
+  for (let i = 0; i < 4; i++) await channel.send(new Uint8Array(1_500_000));
+  const receiving = take(channel, 1);
+  channel.close();
+  expect(await receiving).toEqual([]);
+  using again = Channel.open(store, "jobs");
+  expect(again.length).toBe(4);
+});
+
 test("a getter of a value can use the channel while the value is sent", async () => {
   using channel = Channel.open<unknown>(freshStore(), "jobs");
   const message = {

@@ -206,6 +206,8 @@ export class Inbox {
       if (error instanceof ObjectLostError || error instanceof FreedError) return this.take();
       message.error = decodeError(error);
     }
+    // Its row may belong to another receiver by now.
+    if (this.#isClosed) return undefined;
     return this.#keepLarge(message) && this.#claim(message) ? message : this.take();
   }
 
