@@ -33,6 +33,27 @@ test("the server spills pinned objects before a put needs their space", async ()
   rmSync(spill, { recursive: true, force: true });
 }, 30_000);
 
+test.each([
+  [200_000, 0],
+  [2000, 0],
+  [200_000, 1_000_000],
+])(
+  "the server spills objects of %d bytes from 80%% down to 70%%, and does not count %d bytes of cache",
+  async (size, cache) => {
+    using folder = new TestFolder();
+    using spill = new TestFolder();
+    using store = Store.open("main", { directory: folder.path, capacity: "16MiB", spill: [spill.path] });
+    const share = () => (store.stats().used - cache) / store.stats().capacity;
+    if (cache > 0) store.server.release([store.put(new Uint8Array(cache), { name: "cache" })]);
+    while (share() < 0.82) store.put(new Uint8Array(size), { pin: true });
+    await using _ = await TestServer.start({ directory: folder.path });
+    await until("at most 70% is kept in memory", () => share() < 0.701);
+    expect(share()).toBeGreaterThan(0.6);
+    expect(store.contains("cache")).toBe(cache > 0);
+  },
+  30_000,
+);
+
 test("the server frees the space of a dead process while no program uses the store", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });

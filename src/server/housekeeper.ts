@@ -1,6 +1,7 @@
 import { Code, OpenFlag } from "../native/code.ts";
 import { Stats, u64 } from "../native/layout.ts";
 import { Segment } from "../native/segment.ts";
+import { holderRows } from "../store/admin/holders.ts";
 import { requirePayloads } from "../store/admin/payloads.ts";
 import { statsOf } from "../store/admin/stats.ts";
 
@@ -36,6 +37,9 @@ const REAP_MS = 50;
 /** Other work is due at every so many looks. */
 const SPILL_EVERY = 4;
 const COMPACT_EVERY = 200;
+/** The sum of the cache visits all objects under the lock, so the pause after it is this many times as long. */
+const SUM_PAUSE = 200;
+const LONGEST_PAUSE_MS = 10_000;
 /** A timer cannot wait longer. */
 const MOST_MS = 2 ** 31 - 1;
 
@@ -47,6 +51,8 @@ export class Housekeeper {
   readonly #listener: Listener;
   readonly #timers: Timer[] = [];
   #looks = 0;
+  #isSpilling = false;
+  #nextSumMs = 0;
 
   /** It works until its thread ends, or somebody destroys the store. */
   constructor(household: Household, listener: Listener) {
@@ -67,7 +73,7 @@ export class Housekeeper {
   #look(): void {
     const { core, at } = this.#segment;
     core.plasmid_reap(at);
-    if (++this.#looks % SPILL_EVERY === 0) this.#makeSpace();
+    if (++this.#looks % SPILL_EVERY === 0 || this.#isSpilling) this.#makeSpace();
     if (this.#looks % COMPACT_EVERY === 0) core.plasmid_compact(at);
   }
 
@@ -84,17 +90,43 @@ export class Housekeeper {
   #makeSpace(): void {
     const { core, at } = this.#segment;
     const { spillFrom, spillTo } = this.#household;
-    const code = core.plasmid_stats_of(at, this.#stats);
-    if (code === Code.DESTROYED) this.#end();
-    if (code !== 0) return;
+    const share = this.#isSpilling ? spillTo : spillFrom;
+    this.#isSpilling = false;
+    const used = this.#used();
     const capacity = u64(this.#stats, Stats.capacity);
-    const used = u64(this.#stats, Stats.used);
-    if (used < capacity * spillFrom) return;
+    if (used === undefined || used < capacity * share) return;
     // Cache needs no disk: a put evicts it at once. Refs that programs have dropped may keep objects until a collection.
     core.plasmid_drain(at);
-    if (this.#stats[Stats.evictable >> 2] !== 0) return;
-    if (this.#stats[Stats.spillFolders >> 2] !== 0) core.plasmid_spill(at, Math.ceil(capacity * (1 - spillTo)));
-    else if (core.plasmid_collection_due(at) > 0) core.plasmid_request_collection(at);
+    const hasCache = this.#stats[Stats.evictable >> 2] !== 0;
+    if (this.#stats[Stats.spillFolders >> 2] === 0) {
+      if (!hasCache && core.plasmid_collection_due(at) > 0) core.plasmid_request_collection(at);
+      return;
+    }
+    const cache = hasCache ? this.#cacheBytes() : 0;
+    if (cache === undefined || used - cache < capacity * share) return;
+    const goal = capacity * spillTo + cache;
+    // A pass moves a limited number of objects, so the next look may have to continue.
+    if (core.plasmid_spill(at, Math.ceil(used - goal)) > 0) this.#isSpilling = (this.#used() ?? 0) > goal;
+  }
+
+  /** Reads the figures of the store. Returns the bytes in use; undefined if the store is locked or destroyed. */
+  #used(): number | undefined {
+    const code = this.#segment.core.plasmid_stats_of(this.#segment.at, this.#stats);
+    if (code === Code.DESTROYED) this.#end();
+    return code === 0 ? u64(this.#stats, Stats.used) : undefined;
+  }
+
+  /** Sums up the objects that nothing keeps. Returns undefined if the last sum is too recent, or the store is locked. */
+  #cacheBytes(): number | undefined {
+    const start = performance.now();
+    if (start < this.#nextSumMs) return undefined;
+    try {
+      return holderRows(this.#segment)[0]!.draft.bytes;
+    } catch {
+      return undefined;
+    } finally {
+      this.#nextSumMs = start + Math.min((performance.now() - start) * SUM_PAUSE, LONGEST_PAUSE_MS);
+    }
   }
 
   #end(): void {
