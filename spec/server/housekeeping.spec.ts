@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
@@ -131,3 +131,23 @@ test("a store that cannot be opened yet delays only its own housekeeping", async
   ]);
   worker.terminate();
 });
+
+test("the housekeeping removes the store and the spilled objects of a killed program", async () => {
+  using folder = new TestFolder();
+  using spill = new TestFolder();
+  const directory = folder.path;
+  using _ = Store.open("kept", { directory, capacity: "1MiB" });
+  const options = { directory, capacity: "2MiB", lifetime: "last-close", spill: [spill.path] };
+  const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
+    const store = Store.open("left", ${JSON.stringify(options)});
+    for (let i = 0; i < 5; i++) store.put(new Uint8Array(900_000), { pin: true });
+    process.kill(process.pid, "SIGKILL");`;
+  await Bun.spawn([process.execPath, "-e", program]).exited;
+  const files = () => readdirSync(spill.path).length;
+  expect([Store.list({ directory }), files()]).toEqual([["kept", "left"], 1]);
+  const worker = new Worker(new URL("../../src/server/housekeeping-worker.ts", import.meta.url));
+  worker.postMessage({ sweep: { directory, spill: [], everyMs: 20 } } satisfies Order);
+  await until("the files are gone", () => files() === 0 && Store.list({ directory }).length === 1);
+  expect(Store.list({ directory })).toEqual(["kept"]);
+  worker.terminate();
+}, 30_000);

@@ -1,10 +1,11 @@
 /** The thread of the housekeeping. It evicts single objects here because a large one takes long to write to disk. */
 import { StoreNotFoundError } from "../errors.ts";
 import { ObjectRef } from "../object/ref.ts";
+import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Household, Housekeeper, type Listener } from "./housekeeper.ts";
-import type { Order, Report } from "./housekeeping.ts";
+import type { Order, Report, Sweep } from "./housekeeping.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 
 declare const self: Worker;
@@ -36,6 +37,14 @@ function keep(household: Household): void {
   }
 }
 
+function sweep(folders: Sweep): void {
+  try {
+    sweepStores(folders);
+  } catch {
+    // The folder cannot be listed now. The next round tries again.
+  }
+}
+
 function evict(name: string, target: string): void {
   using store = Store.open(name, { directory, mustExist: true });
   // A ref of the store would keep the object in memory.
@@ -46,6 +55,10 @@ self.onmessage = ({ data }: MessageEvent<Order>) => {
   if ("households" in data) {
     directory = data.households[0]?.directory;
     for (const household of data.households) keep(household);
+    return;
+  }
+  if ("sweep" in data) {
+    setInterval(sweep, data.sweep.everyMs, data.sweep);
     return;
   }
   if ("shares" in data) {

@@ -7,9 +7,19 @@ import type { ServeSettings } from "./settings/resolve.ts";
 /** The path of the thread's file in the program that scripts/binary.ts makes. */
 const COMPILED = "/$bunfs/root/server/housekeeping-worker.js";
 
-/** What the server sends to the thread: first the stores, then new shares, and objects that are to leave the memory. */
+const SWEEP_MS = 60_000;
+
+/** The folders in which the thread removes what killed programs left, and the time between two rounds. */
+export interface Sweep {
+  directory: string;
+  spill: string[];
+  everyMs: number;
+}
+
+/** What the server sends to the thread: first the stores and the folders, then new shares, and objects that are to leave the memory. */
 export type Order =
   | { households: Household[] }
+  | { sweep: Sweep }
   | { shares: Shares }
   | { evict: { id: number; store: string; target: string } };
 
@@ -44,10 +54,11 @@ export class Housekeeping {
   }
 
   start(): void {
-    const { stores, directory, spillFrom, spillTo, checkEvery } = this.#settings;
+    const { stores, spill, spillFrom, spillTo, checkEvery } = this.#settings;
+    const directory = directoryOf({ directory: this.#settings.directory });
     const households: Household[] = [...new Set(stores)].map(store => ({
       store,
-      directory: directoryOf({ directory }),
+      directory,
       spillFrom,
       spillTo,
       checkEvery,
@@ -61,6 +72,7 @@ export class Housekeeping {
     };
     worker.onmessage = ({ data }: MessageEvent<Report>) => this.#receive(data);
     worker.postMessage({ households } satisfies Order);
+    worker.postMessage({ sweep: { directory, spill, everyMs: SWEEP_MS } } satisfies Order);
     this.#worker = worker;
   }
 
