@@ -77,3 +77,11 @@ test("times are in seconds unless they have a unit", () => {
   expect([0, 90, "90", "5m", "1h"].map(secondsOf)).toEqual([0, 90, 90, 300, 3600]);
   for (const wrong of [-1, "soon", "80%", true]) expect(() => secondsOf(wrong)).toThrow('or a time such as "5m"');
 });
+
+test("the variable of a flag turns it on only with a word for yes", () => {
+  const flagOf = (text: string) =>
+    resolveSettings(collectSettings({ stores: ["a"] }, undefined, { PLASMID_ALLOW_CODE: text })).allowCode;
+  for (const text of ["1", "true", "YES", "on"]) expect(flagOf(text)).toBe(true);
+  for (const text of ["", "0", "False", "no", "off", "false\r"]) expect(flagOf(text)).toBe(false);
+  expect(() => flagOf("disabled")).toThrow('allow-code (PLASMID_ALLOW_CODE) is "disabled": give true or false');
+});

@@ -86,7 +86,10 @@ function inVariable({ kind }: Setting, text: string): unknown {
       .split(",")
       .map(part => part.trim())
       .filter(part => part !== "");
-  return kind === "flag" ? !["0", "false", "no"].includes(text.toLowerCase()) : text;
+  if (kind !== "flag") return text;
+  // Other words stay text and are refused, because a guess could turn on `insecure` or `allow-code`.
+  if (/^\s*(1|true|yes|y|on)\s*$/i.test(text)) return true;
+  return /^\s*(0|false|no|n|off)\s*$/i.test(text) ? false : text;
 }
 
 /** Checks and converts the settings. @throws SettingsError that says where a wrong value comes from */
