@@ -151,3 +151,12 @@ test("the housekeeping removes the store and the spilled objects of a killed pro
   expect(Store.list({ directory })).toEqual(["kept"]);
   worker.terminate();
 }, 30_000);
+
+test("the events of a destroyed store end, and the next request for them learns why", async () => {
+  await using server = await TestServer.start();
+  const events = await server.fetch("/v1/stores/main/events");
+  Store.destroy("main", { directory: server.directory });
+  expect(await events.text()).toBe(": events\n\n");
+  const next = await server.fetch("/v1/stores/main/events");
+  expect([next.status, await next.text()]).toEqual([503, expect.stringContaining("ERR_PLASMID_DESTROYED")]);
+});

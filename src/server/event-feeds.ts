@@ -42,18 +42,19 @@ class Feed {
     this.#store = store;
   }
 
-  /** Events from `after` on; without it those from now on. A lost part is one `gap`. Ends with the signal. */
+  /** Events from `after` on; without it those from now on. A lost part is one `gap`. Ends with the signal, or when the store gives no more events. */
   async *read(after: string | undefined, signal: AbortSignal): AsyncGenerator<FeedEvent, void> {
     let notify = () => {};
     const reader = () => notify();
+    this.#start();
+    const subscription = this.#subscription;
     this.#readers.add(reader);
     clearTimeout(this.#linger);
-    this.#start();
     const onAbort = () => notify();
     signal.addEventListener("abort", onAbort, { once: true });
     let at = after === undefined ? this.#last : this.#numberOf(after);
     try {
-      while (!signal.aborted) {
+      while (!signal.aborted && this.#subscription === subscription) {
         const first = this.#last - this.#kept.length + 1;
         if (at + 1 < first) {
           const missed = first - at - 1;
@@ -83,6 +84,7 @@ class Feed {
     void this.#subscription?.return?.();
     this.#subscription = undefined;
     this.#kept.length = 0;
+    for (const notify of this.#readers) notify();
   }
 
   #idOf(number: number): string {
@@ -115,7 +117,7 @@ class Feed {
         for (const notify of this.#readers) notify();
       }
     } catch {
-      // The lock was taken for too long. The next reader subscribes again.
+      // The store is destroyed, or its lock was taken for too long. The next reader subscribes again.
     }
     if (this.#subscription === subscription) this.stop();
   }

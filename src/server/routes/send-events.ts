@@ -9,6 +9,8 @@ const HEARTBEAT_MS = 15_000;
 export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   const { context, path, request, response } = call;
   const store = context.stores.get(path.store!);
+  // A destroyed store is an error, which cannot follow the headers.
+  store.stats();
   const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];
   const ended = endOf(call);
   response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
