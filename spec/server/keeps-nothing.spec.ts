@@ -55,7 +55,7 @@ test("the server holds no object after its response", async () => {
     [`/${inner}?wait=5s`, 200],
     [`/${inner}`, 200, { method: "HEAD" }],
     ["/containing", 200],
-    ["/containing", 400, { headers: { accept: "application/x-plasmid" } }],
+    ["/containing", 406, { headers: { accept: "application/x-plasmid" } }],
     ["/unknown", 200],
     ["/unknown", 406, { headers: { accept: "text/plain" } }],
     [`/${containing}`, 406, { headers: { accept: "text/plain" } }],

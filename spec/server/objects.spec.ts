@@ -368,3 +368,24 @@ test("a stopped server ends its event streams and releases its stores to the nex
   await using next = await TestServer.start({ directory: server.directory });
   expect(next.addresses[0]).toContain("serve.sock");
 });
+
+test("JSON with a negative zero comes back as JSON", async () => {
+  await using server = await TestServer.start();
+  const body = '{"weights":[0,-0.0,1.5]}';
+  await server.fetch(`${OBJECTS}/zero`, { method: "PUT", body, headers: { "content-type": "application/json" } });
+  const response = await server.fetch(`${OBJECTS}/zero`);
+  expect([response.headers.get("content-type"), await response.text()]).toEqual(["application/json", body]);
+});
+
+test("a value that cannot be written in the accepted form is refused with the form that it has", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  let deep: unknown[] = [];
+  for (let i = 0; i < 100_000; i++) deep = [deep];
+  store.put([store.put(deep, { name: "deep", pin: true })], { name: "refs", pin: true });
+  const types = ["application/json", "application/x-plasmid"];
+  for (const [i, name] of ["deep", "refs"].entries()) {
+    const refused = await server.fetch(`${OBJECTS}/${name}`, { headers: { accept: types[i]! } });
+    expect([refused.status, await refused.text()]).toEqual([406, expect.stringContaining(`as ${types[1 - i]}`)]);
+  }
+});

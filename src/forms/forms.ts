@@ -4,6 +4,7 @@ import { decodeText } from "../text-file.ts";
 import { fromArrow, isTable, toArrow } from "./arrow.ts";
 import { isJson } from "./is-json.ts";
 import { parseJson } from "./parse-json.ts";
+import { writeJson } from "./write-json.ts";
 
 /** One way to write a value as bytes. */
 export interface Form {
@@ -43,7 +44,7 @@ export const FORMS: readonly Form[] = [
     name: "json",
     type: "application/json",
     fits: isJson,
-    write: value => utf8.encode(JSON.stringify(value)),
+    write: value => utf8.encode(writeJson(value)),
     read: parseJson,
   },
   {

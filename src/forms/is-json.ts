@@ -1,4 +1,4 @@
-/** Whether JSON.parse(JSON.stringify(value)) gives an equal value. */
+/** Whether JSON.parse(writeJson(value)) gives an equal value. */
 export function isJson(value: unknown): boolean {
   // With a list of its own, because values may be deeper than the stack.
   const seen = new Set<object>();
@@ -7,7 +7,7 @@ export function isJson(value: unknown): boolean {
     const next = rest.pop();
     if (next === null || typeof next === "string" || typeof next === "boolean") continue;
     if (typeof next === "number") {
-      if (!Number.isFinite(next) || Object.is(next, -0)) return false;
+      if (!Number.isFinite(next)) return false;
       continue;
     }
     if (typeof next !== "object" || seen.has(next)) return false;

@@ -1,6 +1,7 @@
 import { NotSealedError } from "../../errors.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import { toJson } from "../../forms/to-json.ts";
+import { writeJson } from "../../forms/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { Store } from "../../store/store.ts";
@@ -11,7 +12,7 @@ import { Failure, UsageError } from "../frame/errors.ts";
 import { writingFile } from "../frame/files.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { print } from "../frame/output.ts";
-import { jsonText } from "../frame/printable.ts";
+import { jsonText, printable } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
 import { readable } from "../frame/readable.ts";
 import { type StoreOptions, storeNameOf, withStoreName } from "../frame/store-options.ts";
@@ -90,9 +91,14 @@ async function leaseOf(store: Store, target: Target, signal: AbortSignal): Promi
 
 /** @throws Failure if the value contains itself, or is too large for JSON */
 function nearestJson(value: unknown, indent?: number): string {
+  // As in an array, undefined is null.
+  return asJson(() => jsonText(toJson(value) ?? null, indent));
+}
+
+/** @throws Failure if `write` fails */
+function asJson(write: () => string): string {
   try {
-    // As in an array, undefined is null.
-    return jsonText(toJson(value) ?? null, indent);
+    return write();
   } catch (error) {
     throw new Failure(`${(error as Error).message}: use --encoded`);
   }
@@ -105,7 +111,7 @@ function bytesOf(value: unknown, kind: Kind | undefined): Uint8Array {
   const isWanted = ({ name }: Form) =>
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
   const form = forms.find(isWanted);
-  if (form?.name === "json") return Buffer.from(`${jsonText(value)}\n`);
+  if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   if (form !== undefined) return form.write(value);
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];
   const what = kind === undefined ? "the value has no form of a file by itself" : `the value has no form for --${kind}`;

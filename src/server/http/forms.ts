@@ -88,8 +88,11 @@ export function bodyOf(value: unknown, accept: string | undefined): Body {
     const charset = form?.name === "text" ? "; charset=utf-8" : "";
     if (form !== undefined) return { type: form.type + charset, bytes: form.write(value) };
   } catch (error) {
+    if (error instanceof RangeError && form?.name === "json")
+      throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
     // A message can't have refs in it.
-    if (!hasJson || !(error instanceof EncodeError)) throw error;
+    if (!(error instanceof EncodeError)) throw error;
+    if (!hasJson) throw unacceptable("the value has no message outside of its store: get it as application/json");
     return nearestJson(value);
   }
   const fitting = FORMS.filter(form => form.fits(value));
