@@ -389,3 +389,11 @@ test("a value that cannot be written in the accepted form is refused with the fo
     expect([refused.status, await refused.text()]).toEqual([406, expect.stringContaining(`as ${types[1 - i]}`)]);
   }
 });
+
+test("a wrong cursor is refused as a cursor, with and without an order", async () => {
+  await using server = await TestServer.start();
+  for (const query of ["cursor=null", "cursor=", "cursor=null&sort=name"]) {
+    const response = await server.fetch(`${OBJECTS}?${query}`);
+    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("the cursor is not")]);
+  }
+});

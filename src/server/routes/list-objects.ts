@@ -1,3 +1,4 @@
+import { isRefText } from "../../object/ref.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import type { Store } from "../../store/store.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -43,6 +44,7 @@ async function listInPlace(
   limit: number,
   after: string | null,
 ): Promise<ObjectPage> {
+  if (after !== null && !isRefText(after)) throw wrongCursor();
   const objects: ObjectInfo[] = [];
   for await (const info of inTurns(store.objects(after === null ? undefined : { after }))) {
     if (!matches(info)) continue;
@@ -99,5 +101,10 @@ function placeOf(cursor: string): Place {
   } catch {
     // The same message as for other wrong values.
   }
-  throw new HttpError(400, "ERR_PLASMID_INVALID", "the cursor is not one that this server gave");
+  throw wrongCursor();
+}
+
+function wrongCursor(): HttpError {
+  const message = "the cursor is not one that this server gave for this sort: leave it out for the first page";
+  return new HttpError(400, "ERR_PLASMID_INVALID", message);
 }
