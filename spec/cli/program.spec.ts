@@ -1,9 +1,12 @@
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { forCommandLine, forHttp } from "../../src/advice.ts";
 import { program } from "../../src/cli/program.ts";
+import { Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { failure } from "../../src/native/failure.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { output, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
@@ -96,4 +99,21 @@ test("bench prints its measurements and removes its store", async () => {
   expect(Object.keys(figures)).toEqual(["putSmallNs", "getSmallNs", "putMiBNs", "getMiBNs", "wakeNs"]);
   expect(Object.values(figures).every(ns => ns > 0)).toBe(true);
   expect(await output(["ls", "--stores"])).not.toContain("bench-");
+});
+
+test("the commands about whole stores take --store, too, and destroy ignores PLASMID_STORE", async () => {
+  using folder = temporaryFolder("store-option");
+  const file = join(folder.path, "saved");
+  const [store, other] = [freshStore(), freshStore()];
+  const { name } = store;
+  store.put(1, { name: "one", pin: true });
+  for (const line of [["top"], ["fsck"], ["resize", "64MiB"]])
+    expect(JSON.parse(await output([...line, "--store", name, "--json"]))).toMatchObject({ name });
+  expect(await start(["save", file], { PLASMID_STORE: name }).exited).toBe(0);
+  expect((await run(["save", name, "--store", name])).code).toBe(2);
+  await output(["load", file, "--store", other.name]);
+  expect(other.contains("one")).toBe(true);
+  expect(await start(["destroy"], { PLASMID_STORE: name }).exited).toBe(2);
+  await output(["destroy", "--store", name]);
+  expect(Store.list({ directory })).not.toContain(name);
 });

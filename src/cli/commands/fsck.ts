@@ -1,19 +1,21 @@
 import { CorruptError, type DamagedObject } from "../../errors.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
+import { storeNameOf, storeNamesOf } from "../frame/store-options.ts";
 import { withEachStore } from "../frame/with-store.ts";
 
 interface Options {
   check?: true;
+  store?: string;
   directory?: string;
   json?: true;
 }
 
 export const fsck = command("fsck", {
-  usage: "NAME...",
+  usage: "[NAME...]",
   summary: "check a store, and repair it",
   about:
     "Checks whole stores. It reports the first fault, and rebuilds damaged tables from the records of the objects. Objects with a wrong " +
@@ -21,12 +23,16 @@ export const fsck = command("fsck", {
     "the bytes of all objects in memory, while others use the store. Exits with 1 if a store has a fault or cannot be opened.",
   examples: ["plasmid fsck main", "plasmid fsck main --check"],
 })
-  .argument("<name...>")
+  .argument("[name...]")
   .option("--check", "only report a fault, and repair nothing")
+  .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action((names: string[], options: Options) => {
-    withEachStore(names, options.directory, store => examine(store, options));
+  .action((given: string[], options: Options) => {
+    const names = storeNamesOf(given, options);
+    withEachStore(names.length > 0 ? names : [storeNameOf(options)], options.directory, store =>
+      examine(store, options),
+    );
   });
 
 function examine(store: Store, { json, check }: Options): void {

@@ -13,6 +13,7 @@ import { Progress } from "../frame/progress.ts";
 import { collect } from "../frame/values.ts";
 
 interface Options {
+  store?: string;
   directory?: string;
   capacity?: string;
   spill?: string[];
@@ -38,13 +39,14 @@ export const load = command("load", {
     collect,
   )
   .option("--replace", "replace objects that have a saved name")
+  .option("--store <NAME>", "the store, instead of STORE")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action(async (file: string, name: string | undefined, options: Options) => {
     const loaded = await interruptible(signal =>
       readingFile(file, async reader => {
         const saved = await SavedStore.open(reader);
-        const target = openTarget(name ?? saved.header.store, saved, options);
+        const target = openTarget(name ?? options.store ?? saved.header.store, saved, options);
         signal.addEventListener("abort", () => target.undo());
         using _ = new Progress(`loading ${target.store.name}`, () => ({ bytes: reader.position }));
         try {

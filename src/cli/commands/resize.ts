@@ -1,22 +1,26 @@
 import { sizeText } from "../../size-text.ts";
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
+import { type StoreOptions, storeAnd } from "../frame/store-options.ts";
 
 export const resize = command("resize", {
-  usage: "STORE SIZE",
+  usage: "[STORE] SIZE",
   summary: "raise the capacity of a store that is in use",
   about:
     "Raises the capacity of a store. The programs that have it open go on using it, and those that wait for space continue. A store can grow " +
     "to 16 times its first capacity, and in any case to 8 GiB, but it cannot shrink.",
   examples: ["plasmid resize main 2GiB"],
 })
-  .argument("<store>")
-  .argument("<size>")
+  .argument("[store]")
+  .argument("[size]")
+  .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action((name: string, size: string, { directory, json }: { directory?: string; json?: true }) => {
+  .action((first: string | undefined, second: string | undefined, options: StoreOptions) => {
+    const [name, size] = storeAnd("SIZE", first, second, options);
+    const { directory, json } = options;
     using store = Store.open(name, { directory, mustExist: true });
     store.resize(size);
     const { capacity, maxObjects } = store.stats();

@@ -1,20 +1,16 @@
 import { sizeText } from "../../size-text.ts";
 import { Store } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
 import { countOf } from "../frame/count-of.ts";
 import { writingFile } from "../frame/files.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
-
-interface Options {
-  directory?: string;
-  json?: true;
-}
+import { type StoreOptions, storeAnd } from "../frame/store-options.ts";
 
 export const save = command("save", {
-  usage: "STORE FILE",
+  usage: "[STORE] FILE",
   summary: "write a store to a file, which survives a restart",
   about:
     "Writes all objects that have a name or a pin, and those that they contain. `plasmid load` makes a store of the file. Objects of which only " +
@@ -22,11 +18,14 @@ export const save = command("save", {
     "store meanwhile; each object is saved as it is when its turn comes.",
   examples: ["plasmid save main main.save", "plasmid save main - | zstd > main.save.zst"],
 })
-  .argument("<store>")
-  .argument("<file>")
+  .argument("[store]")
+  .argument("[file]")
+  .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action(async (name: string, file: string, { directory, json }: Options) => {
+  .action(async (first: string | undefined, second: string | undefined, options: StoreOptions) => {
+    const [name, file] = storeAnd("FILE", first, second, options);
+    const { directory, json } = options;
     using store = Store.openMessages(name, { directory, mustExist: true, convert: false });
     const { used, diskBytes } = store.stats();
     const saved = await interruptible(signal =>

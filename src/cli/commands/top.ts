@@ -13,11 +13,12 @@ import { Interrupted, interruptible } from "../frame/interrupt.ts";
 import { print, write } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { explainEmpty } from "../frame/report.ts";
-import { noStores } from "../frame/store-options.ts";
+import { noStores, storeNamesOf } from "../frame/store-options.ts";
 import { time } from "../frame/values.ts";
 import { withEachStore } from "../frame/with-store.ts";
 
 interface Options {
+  store?: string;
   directory?: string;
   json?: true;
   live?: true;
@@ -53,9 +54,11 @@ export const top = command("top", {
   .option("--live", "show it again and again, until Ctrl-C")
   .option("--every <TIME>", "the time between two looks with --live (default: 1s)", time("--every"))
   .option("--sort <KEY>", "bytes, count, age or pid", "bytes")
+  .option("--store <NAME>", "the store, instead of a NAME")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action(async (names: string[], options: Options) => {
+  .action(async (given: string[], options: Options) => {
+    const names = storeNamesOf(given, options);
     if (!Object.hasOwn(ORDERS, options.sort))
       throw new UsageError(`--sort needs ${Object.keys(ORDERS).join(", ")}, not "${options.sort}"`);
     if (options.live) {

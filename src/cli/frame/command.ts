@@ -21,6 +21,7 @@ export function command(name: string, { usage, summary, about, examples }: Descr
 }
 
 export const JSON_OPTION = ["--json", "print JSON, one value per line"] as const;
+export const STORE_OPTION = ["--store <NAME>", "the store (default: PLASMID_STORE)"] as const;
 export const DIRECTORY_OPTION = [
   "--directory <DIR>",
   "the folder of the stores (default: PLASMID_DIRECTORY, or the user's folder in /dev/shm)",

@@ -3,7 +3,7 @@ import { PlasmidError } from "../../errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
-import { DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
+import { DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { printJson } from "./output.ts";
 import { report } from "./report.ts";
@@ -22,7 +22,7 @@ export function withStoreOptions(command: Command): Command {
 
 /** Adds `--store` and `--directory`, for commands where `--json` is the form of a file. */
 export function withStoreName(command: Command): Command {
-  return command.option("--store <NAME>", "the store (default: PLASMID_STORE)").option(...DIRECTORY_OPTION);
+  return command.option(...STORE_OPTION).option(...DIRECTORY_OPTION);
 }
 
 /** Why a list of stores is empty. People also look as another user, such as with sudo. */
@@ -40,6 +40,25 @@ export function storeNameOf({ store, directory }: StoreOptions): string {
       ? "there is none yet, and `plasmid put` makes one with --create"
       : `existing stores: ${names.slice(0, 10).join(", ")}`;
   throw new UsageError(`name the store: --store NAME, or PLASMID_STORE; ${known}`);
+}
+
+/** The stores that the arguments name, or else the one of `--store`. */
+export function storeNamesOf(names: string[], { store }: StoreOptions): string[] {
+  return names.length > 0 || store === undefined ? names : [store];
+}
+
+/** Reads the arguments `[STORE] WHAT`. @throws UsageError if one of them is missing */
+export function storeAnd(
+  what: string,
+  first: string | undefined,
+  second: string | undefined,
+  options: StoreOptions,
+): [store: string, other: string] {
+  if (first !== undefined && second !== undefined) return [first, second];
+  const store = options.store ?? process.env.PLASMID_STORE;
+  // The name of the store alone means that the other argument is forgotten.
+  if (first !== undefined && store && first !== store) return [store, first];
+  throw new UsageError(`an argument is missing: give STORE and ${what}, or ${what} and --store NAME`);
 }
 
 /** Opens the store of the options, which must exist. It is not converted, because programs of an older version may want to open it. */
