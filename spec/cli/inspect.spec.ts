@@ -25,6 +25,11 @@ test("inspect prints a file as a tree without running its code", () => {
     "  .twice array, 2 elements: 9 bytes",
   ]);
   expect(plasmid("inspect", "--depth", "1", "--items", "1", file).out).toContain("… 2 more");
+  expect(JSON.parse(plasmid("inspect", "--json", "--items", "1", file).out)).toMatchObject({
+    bytes: Bun.file(file).size,
+    isGraph: true,
+    root: { hidden: 2, parts: [{ step: ".name", bytes: 3 }] },
+  });
 });
 
 test("inspect limits its output for a huge file", () => {

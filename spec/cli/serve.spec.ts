@@ -130,3 +130,15 @@ test("a server keeps running after the reader of its log has gone", async () => 
   server.kill("SIGTERM");
   expect(await server.exited).toBe(0);
 });
+
+test("serve --json prints its options and its log as JSON", async () => {
+  const { name } = freshStore();
+  const { out } = await run(["serve", name, "--max-body", "1MiB", "--print-config", "--json"]);
+  expect(JSON.parse(out)).toMatchObject({
+    "max-body": { value: "1MiB", from: "--max-body" },
+    listen: { value: null, from: "default" },
+  });
+  const { server, ready } = await serve([name, "--json"]);
+  server.kill();
+  expect(JSON.parse(ready)).toMatchObject({ event: "ready" });
+});

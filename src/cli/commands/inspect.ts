@@ -5,13 +5,14 @@ import { readTree } from "../../codec/inspect/tree.ts";
 import { command } from "../frame/command.ts";
 import { Failure } from "../frame/errors.ts";
 import { print } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
+import { jsonText, printable } from "../frame/printable.ts";
 import { count } from "../frame/values.ts";
 
 interface Options {
   depth: number;
   items: number;
   lines: number;
+  json?: true;
 }
 
 export const inspect = command("inspect", {
@@ -26,15 +27,18 @@ export const inspect = command("inspect", {
   .option("--depth <N>", "number of levels to print", count("--depth"), 5)
   .option("--items <N>", "number of parts to print per level", count("--items"), 10)
   .option("--lines <N>", "total number of lines to print", count("--lines"), 500)
+  .option("--json", "print the tree as one value of JSON, whatever --lines says")
   .action((file: string, options: Options) => {
     print(treeOf(file, options).join("\n"));
   });
 
-function treeOf(file: string, { depth, items, lines }: Options): string[] {
+function treeOf(file: string, { depth, items, lines, json }: Options): string[] {
   try {
     const message = readFileSync(file === "-" ? 0 : file);
+    const tree = readTree(message, { depth, items });
+    if (json) return [jsonText({ bytes: message.length, ...tree })];
     const printed: string[] = [`${printable(file)}: ${message.length.toLocaleString("en-US")} bytes`];
-    for (const line of treeLines(readTree(message, { depth, items }))) {
+    for (const line of treeLines(tree)) {
       if (printed.length < lines) printed.push(printable(line));
       else {
         printed.push(`… and more: --lines ${lines * 10}, or fewer --items`);

@@ -7,12 +7,13 @@ import {
   printSettings,
   resolveSettings,
   type ServeSettings,
+  shownSettings,
 } from "../../server/settings/resolve.ts";
 import { OccupiedError, SettingsError } from "../../server/settings/settings-error.ts";
 import { Supervisor } from "../../server/supervisor.ts";
 import { command } from "../frame/command.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
-import { write } from "../frame/output.ts";
+import { printJson, write } from "../frame/output.ts";
 import { printableLines } from "../frame/printable.ts";
 import { collect } from "../frame/values.ts";
 
@@ -40,13 +41,16 @@ for (const setting of settings) {
 serve
   .option("--config <FILE>", "a TOML file with options (default: PLASMID_CONFIG)")
   .option("--print-config", "print the options as TOML, with the origin of each, and exit")
+  .option("--json", "log as JSON, as --log json does; with --print-config, print the options as JSON")
   .action(async (names: string[], options: Record<string, unknown>) => {
     try {
       const line: CommandLine = { stores: names.length > 0 ? names : undefined };
       for (const setting of settings) line[setting.name] = options[keyOf(setting)];
+      if (options.json && !options.printConfig) line.log ??= "json";
       const collect = () => collectSettings(line, options.config as string | undefined, process.env);
       const given = collect();
       const resolved = resolveSettings(given);
+      if (options.printConfig && options.json) return printJson(shownSettings(given));
       if (options.printConfig) return write(Buffer.from(printableLines(printSettings(given))));
       const log = new Log(resolved.log);
       await run(

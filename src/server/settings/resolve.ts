@@ -191,6 +191,13 @@ export function printSettings(given: GivenSettings): string {
   return `${lines.join("\n")}\n`;
 }
 
+/** The settings by their names, for JSON. A value that is not set is null. */
+export function shownSettings(given: GivenSettings): Record<string, Given> {
+  return Object.fromEntries(
+    [...given].map(([name, { value, from }]) => [name, { value: withoutPassword(value) ?? null, from }]),
+  );
+}
+
 function withoutPassword(value: unknown): unknown {
   return typeof value === "string" ? value.replace(/^(rediss?(?:\+unix)?:\/\/[^/@]*:)[^/@]*@/, "$1***@") : value;
 }
