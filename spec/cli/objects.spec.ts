@@ -7,7 +7,7 @@ import { decode, encode, register, unregister } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
 import { decodeText } from "../../src/text-file.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { output, run, start } from "./plasmid.ts";
 
@@ -304,4 +304,12 @@ test("get -o keeps links, file modes and pipes, and put is refused by a store th
       err: expect.stringContaining("1.9 MiB asked"),
     });
   expect(store.contains("x")).toBe(false);
+});
+
+test("put --create leaves no store behind if it fails", async () => {
+  const store = freshName();
+  for (const rest of [["--json"], [join(directory, "missing")]]) {
+    expect((await run(["put", "value", ...rest, "--create", "--store", store], "{")).code).toBe(1);
+    expect(Store.list({ directory })).not.toContain(store);
+  }
 });

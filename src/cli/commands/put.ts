@@ -62,15 +62,18 @@ put
     const { store, isNew } = openTarget(options);
     using _ = store;
     const how: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
-    await interruptible(signal =>
+    const putting = interruptible(() =>
       readingFile(file, async (reader, fd) => {
-        if (isNew) signal.addEventListener("abort", () => destroyUnused(store, options));
         const of = sizeOf(fd);
         using _ = new Progress(name, () => ({ bytes: reader.position, of }));
         if (kinds[0] === undefined) await putBytes(store, reader, of, how);
         else await store.putAsync(await parse(kinds[0], await readAll(reader), file), how);
       }),
     );
+    await putting.catch(error => {
+      if (isNew) destroyUnused(store, options);
+      throw error;
+    });
   });
 
 function openTarget(options: Options): { store: Store; isNew: boolean } {
