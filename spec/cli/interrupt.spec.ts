@@ -142,3 +142,19 @@ test("an interrupted load --replace keeps the objects that it has already replac
   await end(child, "SIGINT");
   expect(to.peek<string>("first")).toBe("new");
 }, 60_000);
+
+test("Ctrl-C ends get while it turns a large value into JSON", async () => {
+  const store = freshStore();
+  store.put(new Array(2 ** 31), { name: "long", pin: true });
+  const child = start(["get", "long", "--json", "--store", store.name]);
+  try {
+    // The conversion takes minutes, and begins when the program has used its first second.
+    const ticks = () => Number(readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]!.split(" ")[11]);
+    while (ticks() < 100) await Bun.sleep(20);
+    child.kill("SIGINT");
+    await Promise.race([child.exited, Bun.sleep(5000)]);
+    expect(child.signalCode).toBe("SIGINT");
+  } finally {
+    child.kill("SIGKILL");
+  }
+}, 60_000);

@@ -59,22 +59,23 @@ get.action(async (name: string, options: Options) => {
     convert: false,
   });
   using _ = store;
-  await interruptible(async signal => {
-    const lease = await leaseOf(store, parseTarget(store, name), signal);
-    await lease.use(async message => {
-      const value = await decodeObject(message as EncodedValue);
-      if (options.output === undefined && process.stdout.isTTY && (kinds[0] === undefined || kinds[0] === "json")) {
-        print(kinds[0] === "json" ? nearestJson(value, 2) : readable(value, options.depth));
-        return;
-      }
-      if (options.output === undefined && process.stdout.isTTY)
-        throw new Failure(`--${kinds[0]} is not for a terminal: write it to a file with -o, or to a pipe`);
-      const bytes = bytesOf(value, kinds[0]);
-      await writingFile(options.output ?? "-", signal, async writer => {
+  const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
+  // A large value takes long to become text. A handler of Ctrl-C could not run meanwhile, so there is none.
+  await lease.use(async message => {
+    const value = await decodeObject(message as EncodedValue);
+    if (options.output === undefined && process.stdout.isTTY && (kinds[0] === undefined || kinds[0] === "json")) {
+      print(kinds[0] === "json" ? nearestJson(value, 2) : readable(value, options.depth));
+      return;
+    }
+    if (options.output === undefined && process.stdout.isTTY)
+      throw new Failure(`--${kinds[0]} is not for a terminal: write it to a file with -o, or to a pipe`);
+    const bytes = bytesOf(value, kinds[0]);
+    await interruptible(signal =>
+      writingFile(options.output ?? "-", signal, async writer => {
         using _ = new Progress(name, () => ({ bytes: writer.position, of: bytes.length }));
         await writer.write(bytes);
-      });
-    });
+      }),
+    );
   });
 });
 
