@@ -149,3 +149,15 @@ while True:
   },
   30_000,
 );
+
+test("the log names the options that an adopted store does not follow", async () => {
+  using folder = new TestFolder();
+  using spill = new TestFolder();
+  const args = (size: number) => ["--capacity", `${size}`, "--spill", spill.path];
+  Store.open("main", { directory: folder.path, capacity: "2MiB" }).close();
+  await using adopting = await ServeProcess.start(folder.path, args(5_000_001));
+  expect(adopting.log).toMatch(/option="capacity" advice="the store exists with 2.0 MiB.*\n.*option="spill"/);
+  using other = new TestFolder();
+  await using making = await ServeProcess.start(other.path, args(5_000_001));
+  expect(making.log).not.toContain("not applied");
+});

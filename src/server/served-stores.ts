@@ -1,7 +1,9 @@
 import { StoreDestroyedError, StoreNotFoundError } from "../errors.ts";
+import { sizeText } from "../size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
 import { POOL_CLIENTS } from "../tasks/host/child.ts";
+import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { OccupiedError } from "./settings/settings-error.ts";
 
@@ -10,10 +12,11 @@ export class ServedStores {
   readonly #stores = new Map<string, Store>();
 
   /** Opens the stores, and makes those that are missing. @throws OccupiedError if another server has one of them */
-  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings) {
+  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log) {
     const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && { maxClients: POOL_CLIENTS }) };
     try {
       for (const name of new Set(stores)) this.#stores.set(name, openServed(name, wanted));
+      for (const store of this.#stores.values()) reportUnused(store, wanted, log);
     } catch (error) {
       this.close();
       throw error;
@@ -74,4 +77,15 @@ function openServed(name: string, { spill, directory, checksum, ...options }: Wa
   if (server === 0) return store;
   store.close();
   throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);
+}
+
+/** Says which options an adopted store does not follow. Otherwise nobody would notice before the store is full. */
+function reportUnused(store: Store, { capacity = 0, spill }: Wanted, log: Log): void {
+  const stats = store.stats();
+  const report = (option: string, advice: string) =>
+    log.write("option not applied", { store: store.name, option, advice });
+  if (stats.capacity < capacity)
+    report("capacity", `the store exists with ${sizeText(stats.capacity)}: raise that with plasmid resize`);
+  if (spill.length > 0 && stats.spillFolders === 0)
+    report("spill", "the store exists without spilling: save and destroy it, then load it with --spill");
 }

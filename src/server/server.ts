@@ -70,7 +70,7 @@ export class PlasmidServer {
   private constructor(settings: ServeSettings, log: Log, routes: readonly Route<ServerContext>[]) {
     this.#log = log;
     this.#router = new Router(routes);
-    const stores = new ServedStores(settings);
+    const stores = new ServedStores(settings, log);
     this.#context = {
       settings,
       stores,
