@@ -4,17 +4,23 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { testRoot } from "../../scripts/leftovers.ts";
 import { ROUTES } from "../../src/server/server.ts";
+import type { CommandLine } from "../../src/server/settings/resolve.ts";
 import { TestServer } from "./client.ts";
 
 const READ = "a-token-that-reads";
 const WRITE = "a-token-that-writes";
 
 /** Starts a server on TCP with a token of each kind. */
-async function start() {
+async function start(options: CommandLine = {}) {
   const folder = mkdtempSync(join(testRoot(), "plasmid-tokens-"));
   const file = join(folder, "tokens");
   writeFileSync(file, `# tokens\nread ${READ}\r\nwrite ${WRITE}\n`, { mode: 0o600 });
-  const server = await TestServer.start({ listen: "127.0.0.1:0", "token-file": file, "stall-timeout": "2" });
+  const server = await TestServer.start({
+    listen: "127.0.0.1:0",
+    "token-file": file,
+    "stall-timeout": "2",
+    ...options,
+  });
   rmSync(folder, { recursive: true });
   const url = server.addresses[1]!;
   const ask = (path: string, headers: Record<string, string> = {}, method = "GET") =>
@@ -66,3 +72,11 @@ test("a client that sends one byte each second is disconnected", async () => {
   clearInterval(timer);
   expect((await server.fetch("/v1/stores/main/objects/slow")).status).toBe(404);
 }, 20_000);
+
+test("allow-host adds names of the server, in any case of letters, with and without a port", async () => {
+  const { server, ask } = await start({ "allow-host": ["Store.example", "proxy.example:8443", "fd00::7"] });
+  await using _ = server;
+  for (const host of ["store.example", "STORE.example:80", "proxy.example:8443", "[fd00::7]:80"])
+    expect([host, (await ask("/healthz", { host })).status]).toEqual([host, 200]);
+  expect((await ask("/healthz", { host: "other.example" })).status).toBe(421);
+});

@@ -13,8 +13,13 @@ const LOOPBACK = ["localhost", "127.0.0.1", "[::1]"];
 
 /** The names of a TCP listener: this machine's, the address that it listens on, and those of --allow-host. */
 export function hostsOf(address: string, allowed: readonly string[]): Set<string> {
-  const own = address.includes(":") && !address.startsWith("[") ? `[${address}]` : address;
-  return new Set([...LOOPBACK, own, ...allowed].map(host => host.toLowerCase()));
+  // Only an IPv6 address without brackets has no name in this form.
+  return new Set([...LOOPBACK, address, ...allowed].map(host => nameOf(host) ?? `[${host.toLowerCase()}]`));
+}
+
+/** The name in `HOST` or `HOST:PORT`. */
+function nameOf(host: string): string | undefined {
+  return /^(\[[^\]]*\]|[^:]*)(?::\d+)?$/.exec(host)?.[1]?.toLowerCase();
 }
 
 /**
@@ -25,7 +30,7 @@ export function hostsOf(address: string, allowed: readonly string[]): Set<string
  */
 export function checkSender({ headers }: IncomingMessage, { hosts }: Guard): void {
   if (hosts !== undefined) {
-    const host = /^(\[[^\]]*\]|[^:]*)(?::\d+)?$/.exec(headers.host ?? "")?.[1]?.toLowerCase();
+    const host = nameOf(headers.host ?? "");
     if (host === undefined || !hosts.has(host)) {
       throw new HttpError(
         421,
