@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { TestServer } from "./client.ts";
@@ -97,3 +97,32 @@ test("a missing certificate ends the server at once with the reason", async () =
   expect(await server.child.exited).toBe(2);
   expect(server.log).toContain("/nowhere/cert.pem");
 }, 30_000);
+
+test("a store without space on disk refuses to evict with the reason, and loses no object", async () => {
+  using folder = new TestFolder();
+  using spill = new TestFolder();
+  const limited = { directories: [spill.path], limit: "4MiB" };
+  using _ = Store.open("main", { directory: folder.path, capacity: "8MiB", spill: limited });
+  await using server = await TestServer.start({ directory: folder.path, capacity: "8MiB" });
+  // The housekeeping fails to spill this object, too.
+  const body = new Uint8Array(7 * MIB).fill(7);
+  expect((await server.fetch(`${OBJECTS}/large?pin`, { method: "PUT", body })).status).toBe(201);
+  await Bun.sleep(300);
+  const refused = await server.fetch(`${OBJECTS}/large/evict`, { method: "POST" });
+  expect([refused.status, ((await refused.json()) as Refused).error.code]).toEqual([507, "ERR_PLASMID_SPILL"]);
+  expect((await (await server.fetch(`${OBJECTS}/large`)).bytes()).at(-1)).toBe(7);
+}, 30_000);
+
+test("a connection beyond max-connections is closed, and the others are served", async () => {
+  await using server = await TestServer.start({ "max-connections": "2" });
+  const sockets: Socket[] = [];
+  const ask = () =>
+    new Promise<string>(resolve => {
+      const socket = connect(join(server.directory, "serve.sock")).on("error", () => {});
+      sockets.push(socket);
+      socket.once("data", part => resolve(String(part).slice(9, 12))).once("close", () => resolve("closed"));
+      socket.write("GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    });
+  expect([await ask(), await ask(), await ask()]).toEqual(["200", "200", "closed"]);
+  for (const socket of sockets) socket.destroy();
+});
