@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { type Table, tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import { decode, encode } from "../../src/codec/index.ts";
 import { register, Store } from "../../src/index.ts";
+import { pageText } from "../../src/server/routes/list-objects.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -396,4 +397,16 @@ test("a wrong cursor is refused as a cursor, with and without an order", async (
     const response = await server.fetch(`${OBJECTS}?${query}`);
     expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("the cursor is not")]);
   }
+});
+
+test("other work runs while a long page becomes JSON", async () => {
+  using folder = new TestFolder();
+  using store = Store.open("main", { directory: folder.path, capacity: "1MiB" });
+  store.put(1, { name: "one", pin: true });
+  const page = { objects: new Array(10_000).fill([...store.objects()][0]), cursor: null };
+  let hasRun = false;
+  setImmediate(() => {
+    hasRun = true;
+  });
+  expect([await pageText(page), hasRun]).toEqual([`${JSON.stringify(page)}\n`, true]);
 });

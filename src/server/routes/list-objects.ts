@@ -38,6 +38,13 @@ export function listObjects(store: Store, query: URLSearchParams): Promise<Objec
   return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : placeOf(cursor));
 }
 
+/** The JSON of a page. That of 10,000 objects takes too long to be made at once. */
+export async function pageText({ objects, cursor }: ObjectPage): Promise<string> {
+  const rows: string[] = [];
+  for await (const info of inTurns(objects)) rows.push(JSON.stringify(info));
+  return `{"objects":[${rows.join(",")}],"cursor":${JSON.stringify(cursor)}}\n`;
+}
+
 async function listInPlace(
   store: Store,
   matches: (info: ObjectInfo) => boolean,

@@ -12,7 +12,7 @@ import { HttpError } from "../http/http-error.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendBytes, sendJson } from "../http/send.ts";
 import { endOf } from "./end-of.ts";
-import { listObjects } from "./list-objects.ts";
+import { listObjects, pageText } from "./list-objects.ts";
 import { flag, seconds } from "./query.ts";
 
 type ObjectCall = Call<ServerContext>;
@@ -311,7 +311,8 @@ function routesFor(path: string): Route<ServerContext>[] {
 async function listOrRead(call: ObjectCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
   const store = call.context.stores.get(call.path.store!);
-  sendJson(call.response, 200, await listObjects(store, call.query));
+  const body = Buffer.from(await pageText(await listObjects(store, call.query)));
+  call.response.writeHead(200, { "content-type": "application/json", "content-length": body.length }).end(body);
 }
 
 export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
