@@ -157,7 +157,7 @@ const LISTED = [
     name: "stall-timeout",
     kind: "seconds",
     value: "SECONDS",
-    about: "cut off clients that send or take less than 1 KiB/s for so long",
+    about: "cut off clients whose request or response makes almost no progress for so long",
     usual: "30",
   },
 ] as const satisfies readonly Setting[];
