@@ -51,3 +51,13 @@ test("a client is refused at once if the process may have no more descriptors", 
       () => 0,
     );
 }, 30_000);
+
+test("a server without TCP gives most of its descriptors to the connections of its socket", async () => {
+  using folder = new TestFolder();
+  const limited = ["sh", "-c", 'ulimit -n 256; exec "$@"', "sh", process.execPath, join(root, "src", "cli", "main.ts")];
+  await using server = await ServeProcess.startProgram(limited, folder.path, ["--capacity", "1MiB"], process.env);
+  const sockets: Socket[] = [];
+  for (let i = 0; i < 128; i++) sockets.push(await connected(server.socket));
+  expect((await server.fetch("/v1/stores")).status).toBe(200);
+  for (const socket of sockets) socket.destroy();
+}, 30_000);

@@ -104,18 +104,18 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
   return { address, reload, close };
 }
 
-/** The share of the free descriptors that the connections of a listener may take. There are two listeners, and stores and workers need some. */
-const DESCRIPTOR_SHARE = 0.4;
+/** The share of the free descriptors that the connections of all listeners may take. Stores and workers need the others. */
+const DESCRIPTOR_SHARE = 0.8;
 
 /** Without a free descriptor, the event loop tries to accept a connection again and again, and new clients wait. */
-function mostConnections(): number {
+function mostConnections(listeners: number): number {
   const limit = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity;
-  return Math.ceil((Number(limit) - readdirSync("/proc/self/fd").length) * DESCRIPTOR_SHARE);
+  return Math.ceil(((Number(limit) - readdirSync("/proc/self/fd").length) * DESCRIPTOR_SHARE) / listeners);
 }
 
 /** Sets the limits of a server that listens. Returns a function that ends it with all of its connections. */
-function limit(server: Server, { maxConnections, idleTimeout }: ServeSettings): () => void {
-  server.maxConnections = Math.min(maxConnections, mostConnections());
+function limit(server: Server, { maxConnections, idleTimeout, listen }: ServeSettings): () => void {
+  server.maxConnections = Math.min(maxConnections, mostConnections(listen === undefined ? 1 : 2));
   // Otherwise Bun closes connections 5 s after their last request. It closes those without a request after 12 s in any case.
   server.keepAliveTimeout = idleTimeout * 1000;
   const idle = new IdleWatch(server, idleTimeout);
