@@ -52,6 +52,13 @@ test("tasks share the amount of a named resource", async () => {
   expect(() => tasks.span.with({ resources: { tpu: 1 } }).submit(1)).toThrow(/the pool has 0/);
 });
 
+test("a resource is whole again after tasks have taken fractions of it", async () => {
+  await using pool = await open("fractions", { workers: 1, resources: { gpu: 1 } });
+  const sleep = (gpu: number, ms: number) => tasks.sleep.with({ cpus: 0, resources: { gpu } }).submit(ms);
+  await pool.store.get([sleep(0.3, 1), sleep(0.1, 50)]);
+  expect(await pool.get(sleep(1, 1), { timeoutMs: 4000 })).toBe(1);
+});
+
 test("short tasks do not wait behind a long one while another worker is idle", async () => {
   await using pool = await open("long", { workers: 2 });
   // Workers get many short tasks at once.

@@ -2,6 +2,9 @@ import { InvalidArgumentError } from "../../errors.ts";
 import type { TaskCall } from "../task-call.ts";
 import type { Job } from "./job.ts";
 
+/** The part of a resource that a job may lack. Sums of fractions are not exact, so less may come back than was taken. */
+const ROUNDING = 1e-9;
+
 /** The workers and named resources of a host, and which jobs have them. */
 export class Resources {
   readonly #workers: number;
@@ -40,7 +43,7 @@ export class Resources {
   take(job: Job, idle: number): boolean {
     const { cpus = 1, resources = {} } = job.call.options;
     const needs = Object.entries(resources);
-    if (needs.some(([name, amount]) => this.#free[name]! < amount)) return false;
+    if (needs.some(([name, amount]) => amount - this.#free[name]! > this.#totals[name]! * ROUNDING)) return false;
     if (idle < Math.max(1, cpus)) {
       if (!this.idleWorkersAreClaimed) this.#waiting = job;
       return false;
