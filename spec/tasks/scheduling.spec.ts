@@ -59,6 +59,17 @@ test("a resource is whole again after tasks have taken fractions of it", async (
   expect(await pool.get(sleep(1, 1), { timeoutMs: 4000 })).toBe(1);
 });
 
+test("a task takes its resources only when its parameters are there", async () => {
+  await using pool = await open("chain", { workers: 1, resources: { gpu: 1 } });
+  const add = (gpu: number) => tasks.add.with({ resources: { gpu } });
+  const half = add(0.5).submit(add(1).submit(1, 1), 1);
+  const [dropped, last] = [add(1).submit(half, 1), add(1).submit(half, 1)];
+  pool.cancel(dropped);
+  expect(await pool.get(last, { timeoutMs: 4000 })).toBe(4);
+  await expect(pool.get(dropped)).rejects.toThrow(/cancelled/);
+  await expect(pool.get(add(1).submit(tasks.fail.submit("early"), 1))).rejects.toThrow(/early/);
+});
+
 test("short tasks do not wait behind a long one while another worker is idle", async () => {
   await using pool = await open("long", { workers: 2 });
   // Workers get many short tasks at once.

@@ -132,7 +132,7 @@ export abstract class PoolClient implements TaskPool {
     while (results.length < count) results.push(this.store.promise());
     const { module, name } = task;
     const consumes = args.some(mayFreeSpace);
-    const needs = this.isNode ? args.filter(isRef) : [];
+    const needs = this.isNode || rules.resources !== undefined ? args.filter(isRef) : [];
     const { near } = options;
     const send = (given: ObjectRef): RefsOfCall => {
       this.add({

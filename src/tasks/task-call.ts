@@ -19,7 +19,7 @@ export interface TaskCall extends NamedTask {
   readonly consumes?: boolean;
   /** The task is a generator. */
   readonly stream?: boolean;
-  /** In a cluster: the refs among the parameters. They decide where the task runs, and are there before it takes a worker. */
+  /** In a cluster, or with `resources`: the refs among the parameters. They decide where the task runs, and are there before it takes those. */
   readonly needs?: readonly ObjectRef[];
   /** In a cluster: the task runs where this object is, instead. */
   readonly near?: ObjectRef;

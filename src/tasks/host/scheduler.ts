@@ -46,6 +46,8 @@ export class Scheduler {
   readonly #queue: JobQueue;
   /** The callers of `ended`, by their jobs. */
   readonly #awaited = new Map<Job, (() => void)[]>();
+  /** The jobs that enter the queue when their parameters are there. */
+  readonly #held = new Map<Job, AbortController>();
   #lastEnd = 0;
   #ownCount = 0;
   #numbers = 0;
@@ -105,7 +107,7 @@ export class Scheduler {
     if (!isPacked) {
       const owned = withOwnArgs(this.#store, call);
       this.#resources.check(owned);
-      this.#queue.add(this.#jobFor(owned, owner, parent));
+      this.#enqueue(this.#jobFor(owned, owner, parent));
     }
     if (parent === undefined) this.#ownCount++;
     if (this.workers.size === 0) this.#workers.startAll();
@@ -140,6 +142,24 @@ export class Scheduler {
       return;
     }
     job.state = "queued";
+    this.#enqueue(job);
+    this.#assignSoon();
+  }
+
+  // A job keeps its named resources while it waits in a worker. The tasks that make its parameters may need them first.
+  #enqueue(job: Job): void {
+    const { needs, options } = job.call;
+    const open = options.resources && needs?.filter(ref => this.#store.node.isPromised(wordsOf(ref)));
+    if (open === undefined || open.length === 0) this.#queue.add(job);
+    else void this.#enqueueAfter(job, open);
+  }
+
+  async #enqueueAfter(job: Job, open: readonly ObjectRef[]): Promise<void> {
+    const controller = new AbortController();
+    this.#held.set(job, controller);
+    // The worker reports why a parameter cannot be read.
+    await this.#store.wait(open, { signal: controller.signal }).catch(() => undefined);
+    if (!this.#held.delete(job)) return;
     this.#queue.add(job);
     this.#assignSoon();
   }
@@ -311,7 +331,8 @@ export class Scheduler {
 
   #dequeue(job: Job): void {
     job.state = "cancelled";
-    this.#queue.remove(job);
+    this.#held.get(job)?.abort();
+    if (!this.#held.delete(job)) this.#queue.remove(job);
   }
 
   // Calls of the same turn share a message.
