@@ -7,6 +7,7 @@ import { type ActorProxy, actor, Pool, type RefStream, task, taskContext } from 
 export const add = task(import.meta, "add", (a: number, b: number) => a + b);
 export const sum = task(import.meta, "sum", (rows: Float64Array) => rows.reduce((a, b) => a + b, 0));
 export const fill = task(import.meta, "fill", (length: number, value: number) => new Float64Array(length).fill(value));
+export const zeros = task(import.meta, "zeros", (length: number) => new Uint8Array(length));
 export const lengthOf = task(import.meta, "lengthOf", (bytes: Uint8Array) => bytes.length);
 export const fail = task(import.meta, "fail", (what: string): number => {
   throw new RangeError(what);

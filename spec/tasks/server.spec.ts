@@ -98,6 +98,11 @@ test("invalid arguments fail their call, and the connection stays open", async (
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
 });
 
+test("a result can take the space of a ref that its task has waited for", async () => {
+  const submit = () => tasks.next.with({ resources: { gpu: 1 } }).submit(tasks.zeros.submit(35_000_000));
+  expect(await pool.get(tasks.lengthOf.submit(submit()), { timeoutMs: 15_000 })).toBe(35_000_000);
+}, 20_000);
+
 test("the tasks of a killed program are cancelled", async () => {
   const child = startClient("stubborn");
   const { value } = await child.stdout.getReader().read();

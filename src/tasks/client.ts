@@ -145,7 +145,7 @@ export abstract class PoolClient implements TaskPool {
         args: given,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
-        ...(needs.length > 0 && { needs }),
+        ...(needs.length > 0 && { needs: needs.map(ref => this.store.borrow(wordsOf(ref))) }),
         ...(near !== undefined && { near }),
       });
       const [first, second] = results as [ObjectRef, ObjectRef];

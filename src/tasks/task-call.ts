@@ -19,7 +19,10 @@ export interface TaskCall extends NamedTask {
   readonly consumes?: boolean;
   /** The task is a generator. */
   readonly stream?: boolean;
-  /** In a cluster, or with `resources`: the refs among the parameters. They decide where the task runs, and are there before it takes those. */
+  /**
+   * In a cluster, or with `resources`: the refs among the parameters. They decide where the task runs, and it takes its resources after their
+   * arrival. Only `args` keeps their objects, because the result may need their space.
+   */
   readonly needs?: readonly ObjectRef[];
   /** In a cluster: the task runs where this object is, instead. */
   readonly near?: ObjectRef;

@@ -285,7 +285,7 @@ export class TaskHost {
         args: bind(args),
         results: named.stream ? withoutValues(this.#store, promised) : promised,
         options,
-        ...(needs !== undefined && { needs: needs.map(bind) }),
+        ...(needs !== undefined && { needs: needs.map(words => this.#store.borrow(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
       // A bundle brings the modules of the tasks that it submits.
