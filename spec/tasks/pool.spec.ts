@@ -152,4 +152,16 @@ describe("workers", () => {
     const third = await tasks.sleep.submitAsync(3);
     expect(await pool.store.get([...first, third])).toEqual([20, 1, 3]);
   });
+
+  test("keep the limit of their queue for calls that wait at once, also if one is invalid", async () => {
+    const options = { workers: 0, queue: 1, capacity: "16MiB", lifetime: "last-close", directory } as const;
+    await using pool = await Pool.open("one-by-one", options);
+    const calls = [1, new WeakMap() as never, 2, 3].map(async ms => {
+      await tasks.sleep.submitAsync(ms);
+      const { waiting, running } = pool.progress();
+      return waiting + running;
+    });
+    const counts = await Promise.all(calls.map(call => call.catch(error => error.code)));
+    expect(counts).toEqual([1, "ERR_PLASMID_ENCODE", 1, 1]);
+  });
 });

@@ -222,6 +222,8 @@ test("a killed server also fails the requests that it has not read, and all late
   expect(await made).toBeInstanceOf(WorkerDiedError);
   expect(() => tasks.add.submit(1, 2)).toThrow(NodeUnavailableError);
   expect(() => counter.add(1)).toThrow(NodeUnavailableError);
+  await expect(tasks.add.submitAsync(1, 2)).rejects.toThrow(NodeUnavailableError);
+  await expect(connected.map(tasks.sleep, [1])).rejects.toThrow(NodeUnavailableError);
   controller.abort();
 }, 30_000);
 

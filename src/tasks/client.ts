@@ -76,6 +76,8 @@ export abstract class PoolClient implements TaskPool {
   readonly #code = new WeakMap<Task, ObjectRef>();
   /** For each actor, the last of its calls that could not be sent at once. */
   readonly #delayed = new Map<string, Promise<void>>();
+  /** Calls of `submitAsync` that wait for space in the queue. */
+  readonly #waiting: (() => void)[] = [];
 
   /** @internal Whether the tasks may run on other nodes. */
   protected get isNode(): boolean {
@@ -107,10 +109,32 @@ export abstract class PoolClient implements TaskPool {
     options: SubmitOptions = {},
     each = false,
   ): Promise<RefsOfCall> {
-    await this.space();
-    const { list, send } = this.#prepare(task, args, options, each);
-    const given = this.#putWhenFits(list);
-    return send(given instanceof Promise ? await this.#withSpace(given) : given);
+    try {
+      // Other calls may take the space between the end of a wait and this turn.
+      do await this.#space();
+      while (this.isQueueFull);
+      this.checkSpace();
+      const { list, send } = this.#prepare(task, args, options, each);
+      const given = this.#putWhenFits(list);
+      if (!(given instanceof Promise)) return send(given);
+      const stored = await given;
+      while (this.isQueueFull) await this.#space();
+      this.checkSpace();
+      return send(stored);
+    } catch (error) {
+      // This call leaves its space to the next one.
+      this.wake(1);
+      throw error;
+    }
+  }
+
+  #space(): Promise<void> | undefined {
+    return this.isQueueFull ? new Promise(resolve => this.#waiting.push(resolve)) : undefined;
+  }
+
+  /** @internal Lets so many of the calls that wait for space in the queue look again. */
+  protected wake(count: number): void {
+    for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
   }
 
   // Makes the promises for the results. `send` takes the list of parameters. With `each` the task runs once for each of them, and
@@ -164,14 +188,6 @@ export abstract class PoolClient implements TaskPool {
     return this.store.writer.putWhenFits(list, { timeoutMs: FULL_MS, isBare: this.takesBareRefs });
   }
 
-  // The parameters, once the queue has space for their task again.
-  async #withSpace(given: Promise<ObjectRef>): Promise<ObjectRef> {
-    const ref = await given;
-    await this.space();
-    this.checkSpace();
-    return ref;
-  }
-
   /**
    * Calls a method of an actor. `token` keeps the actor until the call is sent.
    *
@@ -222,8 +238,8 @@ export abstract class PoolClient implements TaskPool {
     openGate(this.store, gate, goesOn);
   }
 
-  /** @internal Resolves when the queue has space for another task. */
-  protected abstract space(): Promise<void>;
+  /** @internal Whether `submitAsync` must wait. False after the end of the pool, so that the call fails. */
+  protected abstract get isQueueFull(): boolean;
 
   /**
    * Ends a task: one that waits never runs, and one that runs gets a signal (see `taskContext`). A second call ends the worker of a task that

@@ -65,8 +65,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly #host: TaskHost;
   readonly #inline: InlineRunner | undefined;
   readonly #bar: ProgressBar | undefined;
-  /** Calls of `submitAsync` that wait for space. */
-  readonly #waiting: (() => void)[] = [];
   readonly #leave: () => void;
   readonly #forget: () => void;
   #isClosed = false;
@@ -85,7 +83,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       ...(maxTasksPerWorker !== undefined && { maxTasksPerWorker }),
       ...(maxMemory !== undefined && { maxMemory }),
     });
-    const onEnd = () => this.#waiting.shift()?.();
+    const onEnd = () => this.wake(1);
     this.#host.onEnd = onEnd;
     if (workers === 0) {
       const inline = new InlineRunner(store, onEnd);
@@ -160,12 +158,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal */
-  protected async space(): Promise<void> {
-    while (this.#jobCount >= this.#limit && !this.#isClosed) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      this.#waiting.push(resolve);
-      await promise;
-    }
+  protected get isQueueFull(): boolean {
+    return this.#jobCount >= this.#limit && !this.#isClosed;
   }
 
   /**
@@ -243,7 +237,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     try {
       await this.#host.close();
     } finally {
-      for (const resolve of this.#waiting.splice(0)) resolve();
+      this.wake(Infinity);
       this.store.close();
     }
   }

@@ -32,7 +32,6 @@ export interface ConnectOptions extends OpenOptions {
 export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #link: ServerLink;
   readonly #limit: number;
-  readonly #waiting: (() => void)[] = [];
   readonly #leave: () => void;
   #jobCount = 0;
   #isClosed = false;
@@ -67,12 +66,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  override async space(): Promise<void> {
-    while (this.#jobCount >= this.#limit && !this.#isClosed && !this.#isLost) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      this.#waiting.push(resolve);
-      await promise;
-    }
+  protected override get isQueueFull(): boolean {
+    return this.#jobCount >= this.#limit && !this.#isClosed && !this.#isLost;
   }
 
   /** @internal */
@@ -80,7 +75,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     super.receive(message);
     if (!("ended" in message)) return;
     this.#jobCount -= message.ended;
-    for (const resolve of this.#waiting.splice(0, message.ended)) resolve();
+    this.wake(message.ended);
   }
 
   /**
@@ -98,7 +93,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#isClosed = true;
     this.#leave();
     this.#link.close();
-    for (const resolve of this.#waiting.splice(0)) resolve();
+    this.wake(Infinity);
     this.store.close();
   }
 
@@ -147,7 +142,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     if (this.#isClosed) return;
     this.#isLost = true;
     this.failKept("the server of the pool ended before it took the task");
-    for (const resolve of this.#waiting.splice(0)) resolve();
+    this.wake(Infinity);
   }
 
   #gone(): Error {

@@ -40,7 +40,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   // A task must not wait for space that only its own end makes.
   /** @internal */
-  protected async space(): Promise<void> {}
+  protected get isQueueFull(): boolean {
+    return false;
+  }
 
   /**
    * See `PoolClient.cancel`.
