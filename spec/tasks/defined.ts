@@ -137,6 +137,7 @@ export const useActor = task(import.meta, "useActor", async (counter: { add(by: 
 });
 
 export const split = task(import.meta, "split", (text: string) => [text.slice(0, 1), text.slice(1)], { returns: 2 });
+export const wrap = task(import.meta, "wrap", (value: number) => [value], { returns: 1 });
 export const wrongCount = task(import.meta, "wrongCount", () => [1, 2, 3], { returns: 2 });
 /** Gives numbers up to `count`, and appends each one to a file. */
 export const numbers = task(import.meta, "numbers", async function* (count: number, file?: string) {

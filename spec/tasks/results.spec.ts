@@ -25,6 +25,26 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     for (const ref of tasks.wrongCount.submit()) expect(pool.get(ref)).rejects.toThrow(/a list of 2 values/);
   });
 
+  test("takes the value out of the list if the task returns 1", async () => {
+    const sent = task(
+      import.meta,
+      "sent",
+      capture(
+        (x: number) => [x],
+        () => ({}),
+      ) as typeof tasks.wrap.run,
+      { returns: 1, code: true },
+    );
+    expect(await pool.store.get([...tasks.wrap.submit(5), ...sent.submit(6)])).toEqual([5, 6]);
+    expect(await pool.map<number, number[]>(tasks.wrap as never, [7])).toEqual([[7]]);
+  });
+
+  test("retries only the item of a chunk that fails", async () => {
+    using folder = temporaryFolder("chunk");
+    const files = ["a", "b", "c"].map(name => join(folder.path, name));
+    expect(await pool.map(tasks.flaky, files, { chunk: 3 })).toEqual([2, 2, 2]);
+  });
+
   test("delivers more values of a generator than the store can hold", async () => {
     let count = 0;
     for await (const ref of tasks.frames.submit(30)) expect((await pool.get(ref))[0]).toBe(count++);

@@ -333,7 +333,7 @@ export abstract class PoolClient implements TaskPool {
   #codeOf(task: Task): ObjectRef {
     let ref = this.#code.get(task);
     if (ref === undefined) {
-      ref = putFunction(this.store, { run: task.run, retryOn: task.options.retryOn });
+      ref = putFunction(this.store, task);
       this.#code.set(task, ref);
     }
     return ref;

@@ -109,11 +109,10 @@ export class InlineRunner {
       return this.#end(job, true);
     }
     let retries = options.retries;
-    const isRetried = (error: unknown) => retries-- > 0 && found.options.retryOn?.(error) === true;
-    const call = { ...job.call, code, run: found.run, isRetried };
+    const call = { ...job.call, code, defined: found };
     let outcome: CallOutcome = "failed";
     try {
-      do outcome = await runCall(this.#store, call, job.controller);
+      do outcome = await runCall(this.#store, { ...call, mayRetry: retries-- > 0 }, job.controller);
       while (outcome === "retry" && this.#jobs.has(job));
     } catch (error) {
       // The pool may have been closed meanwhile.

@@ -84,10 +84,10 @@ export class ActorRunner {
     const call = {
       task,
       code: false,
-      run,
+      defined: { run, options: {} },
       args: this.#store.borrow(args),
       results: [this.#store.borrow(result)],
-      isRetried: () => false,
+      mayRetry: false,
     };
     await runCall(this.#store, call, new Cancellation());
     this.#running--;

@@ -13,16 +13,17 @@ export interface ResultsOf {
   readonly used: UsedParameters;
 }
 
-/** Makes the results of a task from what its function returned. "failed": that failed, and the results are the failure. */
+/** Makes the results of a task from what its function returned. `isList`: that has a value for each result. "failed": the results are a failure. */
 export async function giveResults(
   store: Store,
   { task, results, cancellation, used }: ResultsOf,
   value: unknown,
+  isList: boolean,
 ): Promise<"done" | "failed" | "cancelled"> {
   try {
     if (isIterator(value)) {
       if (!(await sendStream(store, { task, results, cancellation, used }, value))) return "cancelled";
-    } else if (results.length === 1) {
+    } else if (!isList) {
       await fulfilWhenFits(store, results[0]!, value, used);
     } else {
       // The first one tells that the task is done.

@@ -3,11 +3,10 @@ import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { resolveParameters } from "../parameters.ts";
+import { retriesOf } from "../task.ts";
 import { contextOf, type JobContext, runInContext } from "./context.ts";
 import { giveResults } from "./results.ts";
-import { functionOf, type SentFunction } from "./sent-functions.ts";
-
-type Run = (...args: never[]) => unknown;
+import { functionOf, type TaskFunction } from "./sent-functions.ts";
 
 /** A call whose function is known. */
 export interface RunnableCall {
@@ -18,12 +17,12 @@ export interface RunnableCall {
   readonly code?: boolean;
   readonly each?: boolean;
   /** Not used with `code`. */
-  readonly run: Run;
+  readonly defined: TaskFunction;
   /** The list of parameters. */
   readonly args: ObjectRef;
   readonly results: readonly ObjectRef[];
-  /** Whether the task may run again after this error. `retryOn`: the rule that came with `code`. */
-  readonly isRetried: (error: unknown, retryOn?: SentFunction["retryOn"]) => boolean;
+  /** The task may run again after an error of its `retryOn`. */
+  readonly mayRetry: boolean;
   /** The task runs again after the death of this process. */
   readonly outlivesDeath?: boolean;
   /** Called before the function, when its parameters are there. False: it was cancelled. */
@@ -39,13 +38,13 @@ export async function runCall(
   call: RunnableCall,
   cancellation: { readonly signal: AbortSignal },
 ): Promise<CallOutcome> {
-  const { task, job, args, results, isRetried, outlivesDeath = false } = call;
+  const { task, job, args, results, mayRetry, each, outlivesDeath = false } = call;
   const context = contextOf(task, job, cancellation);
   let returned: { readonly value: unknown } | undefined;
-  let sent: SentFunction | undefined;
+  let { options } = call.defined;
   try {
-    returned = await callFunction(store, call, context, cancellation, found => {
-      sent = found;
+    returned = await callFunction(store, call, context, cancellation, sent => {
+      options = sent.options;
     });
     if (returned === undefined) return "cancelled";
   } catch (error) {
@@ -53,7 +52,7 @@ export async function runCall(
     if (cancellation.signal.aborted) return "cancelled";
     let reason = error;
     try {
-      if (isRetried(error, sent?.retryOn)) return "retry";
+      if (mayRetry && !each && options.retryOn?.(error) === true) return "retry";
     } catch (own) {
       reason = own; // `retryOn` is code of the user, too.
     }
@@ -62,33 +61,46 @@ export async function runCall(
   }
   const { value } = returned;
   const used = { args, isNeeded: outlivesDeath };
+  const isList = results.length > 1 || (!each && options.returns === 1);
   // The body of a generator runs here.
-  return await runInContext(context, () => giveResults(store, { task, results, cancellation, used }, value));
+  return await runInContext(context, () => giveResults(store, { task, results, cancellation, used }, value, isList));
 }
 
 // Undefined: the call was cancelled before the function began. `runCall` has no variables with the parameters, because its result may wait for
 // their space.
 async function callFunction(
   store: Store,
-  { code, each, run, args, mayBegin }: RunnableCall,
+  { code, each, defined, args, mayBegin }: RunnableCall,
   context: JobContext,
   cancellation: { readonly signal: AbortSignal },
-  onSent: (sent: SentFunction) => void,
+  onSent: (sent: TaskFunction) => void,
 ): Promise<{ readonly value: unknown } | undefined> {
   const [...list] = (await store.get(args)) as unknown[];
-  let found = run;
-  if (code) {
-    const sent = await functionOf(store, list.shift() as ObjectRef<Uint8Array>);
-    onSent(sent);
-    found = sent.run;
-  }
+  const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
+  if (code) onSent(found);
+  const { run } = found;
   const given = await resolveParameters(store, list, cancellation);
   if (cancellation.signal.aborted || mayBegin?.() === false) return undefined;
-  return { value: await runInContext(context, () => (each ? runEach(found, given) : found(...given))) };
+  return {
+    value: await runInContext(context, () => (each ? runEach(found, given, cancellation.signal) : run(...given))),
+  };
 }
 
-async function runEach(run: Run, items: readonly never[]): Promise<unknown[]> {
+// Each item has its own retries, because those before it must not run again.
+async function runEach(
+  { run, options }: TaskFunction,
+  items: readonly never[],
+  signal: AbortSignal,
+): Promise<unknown[]> {
   const results: unknown[] = [];
-  for (const item of items) results.push(await run(item));
+  for (let retries = retriesOf(options); results.length < items.length; ) {
+    signal.throwIfAborted();
+    try {
+      results.push(await run(items[results.length]!));
+      retries = retriesOf(options);
+    } catch (error) {
+      if (retries-- === 0 || options.retryOn?.(error) !== true) throw error;
+    }
+  }
   return results;
 }

@@ -17,7 +17,7 @@ import { findTask, type Task } from "../task.ts";
 import type { OwnState } from "../worker-state.ts";
 import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
-import { type CallOutcome, type RunnableCall, runCall } from "./run-call.ts";
+import { type CallOutcome, runCall } from "./run-call.ts";
 
 /** How often the runner looks whether its tasks only wait. */
 const LOOK_MS = 1;
@@ -148,7 +148,7 @@ export class Runner {
   }
 
   async #run(call: QueuedCall): Promise<void> {
-    const { job, claim, results, mayRetry, code = false } = call;
+    const { job, claim, results, code = false } = call;
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
     if (call.isLight) this.#light++;
@@ -160,10 +160,9 @@ export class Runner {
     } else {
       const why = this.#broken.get(call.module);
       const run = found === undefined ? () => undefined : why === undefined ? found.run : explained(found.run, why);
-      const isRetried: RunnableCall["isRetried"] = (error, retryOn = found?.options.retryOn) =>
-        mayRetry && retryOn?.(error) === true;
+      const defined = { run, options: found?.options ?? {} };
       const mayBegin = () => this.#state.begin(claim);
-      outcome = await runCall(this.#store, { ...call, code, run, isRetried, mayBegin }, cancellation);
+      outcome = await runCall(this.#store, { ...call, code, defined, mayBegin }, cancellation);
     }
     if (call.isLight) this.#light--;
     if (outcome === "retry") {
