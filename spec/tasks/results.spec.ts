@@ -45,6 +45,12 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.map(tasks.flaky, files, { chunk: 3 })).toEqual([2, 2, 2]);
   });
 
+  // In a worker, the import of the module would count.
+  test.if(workers === 0)("does not count the wait for a parameter as the time of a task", async () => {
+    const late = tasks.sleep.with({ cpus: 0 }).submit(100);
+    expect(await pool.get(tasks.add.with({ timeoutMs: 50 }).submit(late, 1))).toBe(101);
+  });
+
   test("delivers more values of a generator than the store can hold", async () => {
     let count = 0;
     for await (const ref of tasks.frames.submit(30)) expect((await pool.get(ref))[0]).toBe(count++);

@@ -100,7 +100,13 @@ export class InlineRunner {
       job.controller.abort();
       timer = setTimeout(() => this.#drop(job), GRACE_MS).unref();
     };
-    let timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
+    let timer: Timer | undefined;
+    // As in a worker, each run has the whole time, which begins when the parameters are there.
+    const mayBegin = () => {
+      clearTimeout(timer);
+      if (timeoutMs !== undefined) timer = setTimeout(late, timeoutMs);
+      return true;
+    };
     const found = await taskOf(job);
     if (found === undefined) {
       const { module, task, results } = job.call;
@@ -109,7 +115,7 @@ export class InlineRunner {
       return this.#end(job, true);
     }
     let retries = options.retries;
-    const call = { ...job.call, code, defined: found };
+    const call = { ...job.call, code, defined: found, mayBegin };
     let outcome: CallOutcome = "failed";
     try {
       do outcome = await runCall(this.#store, { ...call, mayRetry: retries-- > 0 }, job.controller);
