@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
+import { getEventListeners } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Pool, TaskCancelledError } from "../../src/tasks/index.ts";
@@ -104,4 +105,17 @@ test("cancel() accepts only refs", () => {
   expect(() => pool.cancel(stream as never)).toThrow(/`done`/);
   expect(() => pool.cancel(undefined as never)).toThrow(/undefined/);
   pool.cancel(stream.done);
+});
+
+test("a signal that outlives many tasks has one listener, which cancels those that are not done", async () => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const first = tasks.aborted.with({ signal, cpus: 0 }).submit();
+  const add = tasks.add.with({ signal });
+  for (let i = 0; i < 3; i++) await pool.store.get(Array.from({ length: 100 }, () => add.submit(i, 1)));
+  const last = tasks.aborted.with({ signal }).submit();
+  const listeners = getEventListeners(signal, "abort").length;
+  controller.abort();
+  for (const ref of [first, last]) await expect(pool.get(ref)).rejects.toThrow(TaskCancelledError);
+  expect(listeners).toBe(1);
 });

@@ -10,6 +10,7 @@ import { giveFailure } from "./give-failure.ts";
 import { jobOptionsOf } from "./job-options.ts";
 import type { ActorAddress } from "./messages.ts";
 import { refOf, wordsOf } from "./ref-words.ts";
+import { Signals } from "./signals.ts";
 import { openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { isGenerator, type OrRef, type SubmitOptions, type Task } from "./task.ts";
 import type { TaskCall } from "./task-call.ts";
@@ -27,9 +28,6 @@ export interface MapOptions {
 }
 
 const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
-
-/** A task may go on for so long after its signal. */
-const GRACE_MS = 1000;
 
 /** The items of `map` that wait or run, for each worker. If they are short, there may be more: as many as are done in `AHEAD_MS`. */
 const LEAST_AHEAD = 2;
@@ -76,6 +74,7 @@ export abstract class PoolClient implements TaskPool {
   readonly #code = new WeakMap<Task, ObjectRef>();
   /** For each actor, the last of its calls that could not be sent at once. */
   readonly #delayed = new Map<string, Promise<void>>();
+  readonly #signals = new Signals(this);
   /** Calls of `submitAsync` that wait for space in the queue. */
   readonly #waiting: (() => void)[] = [];
 
@@ -173,7 +172,7 @@ export abstract class PoolClient implements TaskPool {
         ...(near !== undefined && { near }),
       });
       const [first, second] = results as [ObjectRef, ObjectRef];
-      this.#cancelBy(options.signal, first);
+      if (options.signal !== undefined) this.#signals.watch(options.signal, first);
       if (returns !== undefined) return results;
       if (!isStream) return first;
       const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
@@ -337,20 +336,6 @@ export abstract class PoolClient implements TaskPool {
       this.#code.set(task, ref);
     }
     return ref;
-  }
-
-  // A signal may live long, so its listener must not keep the result.
-  #cancelBy(signal: AbortSignal | undefined, result: ObjectRef): void {
-    if (signal === undefined) return;
-    const words = wordsOf(result);
-    const cancel = () => {
-      this.cancel(refOf(words));
-      // The second time ends the worker of a task that goes on.
-      const again = () => this.store.closed || !this.store.node.isPromised(words) || this.cancel(refOf(words));
-      setTimeout(again, GRACE_MS).unref();
-    };
-    if (signal.aborted) cancel();
-    else signal.addEventListener("abort", cancel, { once: true });
   }
 }
 
