@@ -624,7 +624,7 @@ export declare function actor<C extends ActorType>(meta: ImportMeta, name: strin
  * does that only `if (import.meta.main)`.
  *
  * @param meta the module's `import.meta`
- * @param name the task's name, which is unique in the module
+ * @param name the task's name, which is unique in the module unless the task has the option `code`
  * @throws InvalidArgumentError if an argument is invalid.
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */

@@ -174,6 +174,14 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.map(local, [1, 2, 3], { chunk: 2 })).toEqual([7, 14, 21]);
   });
 
+  test("runs the functions of a loop, which have the same name", async () => {
+    const refs = [2, 3].map(factor => {
+      const times = (x: number) => x * factor;
+      return task(import.meta, "times", capture(times, () => ({ factor })) as typeof times, { code: true }).submit(5);
+    });
+    expect(await pool.store.get(refs)).toEqual([10, 15]);
+  });
+
   test("retries a function that was sent by value after the errors that its task names", async () => {
     let runs = 0;
     const count = () => {

@@ -212,7 +212,7 @@ const keyOf = (module: string, name: string) => `${module}\n${name}`;
  * does that only `if (import.meta.main)`.
  *
  * @param meta the module's `import.meta`
- * @param name the task's name, which is unique in the module
+ * @param name the task's name, which is unique in the module unless the task has the option `code`
  * @throws InvalidArgumentError if an argument is invalid.
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */
@@ -242,13 +242,15 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
   }
   if ((options.returns ?? 0) > MOST_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `give at most ${MOST_RESULTS}`);
+  const defined = new Task(meta.path, name, run, options);
+  // Nobody finds such a task by its name, so a loop or a function may define it again and again.
+  if (options.code) return defined;
   const key = keyOf(meta.path, name);
   // A module that is evaluated again, as with --hot, defines its tasks again.
   if (fresh.has(key) && tasks.get(key)?.run !== run)
     throw new InvalidArgumentError(`two tasks have the name "${name}" in ${meta.path}`, {}, "give each its own name");
   if (fresh.size === 0) setTimeout(() => fresh.clear(), 0);
   fresh.add(key);
-  const defined = new Task(meta.path, name, run, options);
   tasks.set(key, defined);
   return defined;
 }

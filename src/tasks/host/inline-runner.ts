@@ -4,10 +4,11 @@ import { cancelledMessage, Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { freeParameters } from "../parameters.ts";
 import type { Progress } from "../progress.ts";
-import { findTask, type Task } from "../task.ts";
+import { findTask } from "../task.ts";
 import type { TaskCall } from "../task-call.ts";
 import { taskContext } from "../worker/context.ts";
 import { type CallOutcome, runCall } from "../worker/run-call.ts";
+import type { TaskFunction } from "../worker/sent-functions.ts";
 
 /** A task may go on for so long after its time is over. */
 const GRACE_MS = 1000;
@@ -107,7 +108,7 @@ export class InlineRunner {
       if (timeoutMs !== undefined) timer = setTimeout(late, timeoutMs);
       return true;
     };
-    const found = await taskOf(job);
+    const found = await functionOf(job);
     if (found === undefined) {
       const { module, task, results } = job.call;
       const message = `the module ${module} does not define task "${task}"`;
@@ -155,7 +156,9 @@ export class InlineRunner {
 }
 
 // An actor may submit tasks of modules that this process has not imported.
-async function taskOf({ call }: Job): Promise<Task | undefined> {
+async function functionOf({ call }: Job): Promise<TaskFunction | undefined> {
+  // The parameters bring the function.
+  if (call.code) return { run: () => undefined, options: {} };
   const found = findTask(call.module, call.task);
   if (found !== undefined) return found;
   await import(call.module).catch(() => undefined);
