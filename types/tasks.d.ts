@@ -454,6 +454,7 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
   /**
    * The same task with options for one call.
    *
+   * @throws InvalidArgumentError if the options are no object, or `pool` is no pool.
    * @example
    * ```ts
    * await pool.get(slow.with({ timeoutMs: 10 }).submit(60_000)); // throws a TaskCancelledError

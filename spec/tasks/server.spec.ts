@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
@@ -96,6 +96,28 @@ test("invalid arguments fail their call, and the connection stays open", async (
   for (const options of [{ near: 5 }, { signal: {} }, { resources: { gpu: Number.POSITIVE_INFINITY } }])
     expect(() => tasks.add.with(options as never).submit(1, 2)).toThrow(InvalidArgumentError);
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
+});
+
+test("options that would have no effect, or end the connection, are refused", async () => {
+  for (const options of [5000, { resources: 1 }, { timeoutMs: null }, { pool: "main" }])
+    expect(() => tasks.add.with(options as never).submit(1, 2)).toThrow(InvalidArgumentError);
+  for (const options of [3, { retryOn: true }, { returns: 2 }])
+    expect(() => task(import.meta, "refused", tasks.numbers.run, options as never)).toThrow(InvalidArgumentError);
+  const directory = folder.path;
+  const calls = [
+    () => tasks.Counter.create(5 as never),
+    () => tasks.Counter.create("name" as never),
+    () => Pool.connect("main", { directory, queue: 0 }),
+    () => Pool.open("refused", { directory, workers: 0, resources: 2 as never }),
+  ];
+  for (const call of calls) await expect(call()).rejects.toThrow(InvalidArgumentError);
+});
+
+test("a misspelt option causes a warning", () => {
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  // Only some of the later calls are checked.
+  for (let i = 0; i < 64; i++) tasks.add.with({ timeout: 5 } as never);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Did you mean "timeoutMs"?')]);
 });
 
 test("a result can take the space of a ref that its task has waited for", async () => {

@@ -1,6 +1,8 @@
+import { checkOnlyOptions } from "../arguments.ts";
 import { REDUCE } from "../codec/core/serializers.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { OptionNames } from "../option-names.ts";
 import type { PoolClient } from "./client.ts";
 import { currentPool, poolWith } from "./current.ts";
 import type { ActorAddress } from "./messages.ts";
@@ -30,6 +32,14 @@ export interface ActorOptions<A extends unknown[] = unknown[]> {
   /** The actor lives on when the program that created it ends, until its `using` block or its pool does. It needs a name. Default: false. */
   detached?: boolean;
 }
+
+const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", {
+  args: 1,
+  name: 1,
+  restarts: 1,
+  concurrency: 1,
+  detached: 1,
+});
 
 /** The options may be left out if the constructor needs no parameters. */
 type CreateParameters<A extends unknown[]> = [] extends A
@@ -182,6 +192,7 @@ export class Actor<C extends ActorType> {
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
+    checkOnlyOptions(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     if (!Array.isArray(options.args ?? []))
       throw new InvalidArgumentError("args is no list", {}, "write create({ args: [first, second] })");
     const actor = await actorPool().createActor(this.module, this.name, options);

@@ -347,6 +347,12 @@ function checkMap(task: unknown, items: unknown, options: MapOptions | undefined
       {},
       'give the result of task(import.meta, "name", function)',
     );
+  if (isGenerator((task as Task).run))
+    throw new InvalidArgumentError(
+      `map has the generator "${(task as Task).name}"`,
+      {},
+      "submit it for each item, or return a list",
+    );
   const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
   if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
     throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "give an array, or another iterable");

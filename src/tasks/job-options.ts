@@ -1,3 +1,4 @@
+import { shown } from "../arguments.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { checkRef } from "./ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
@@ -20,8 +21,14 @@ const LONGEST_MS = 2 ** 31 - 1;
 /** A time limit in whole milliseconds. @throws InvalidArgumentError */
 function limitOf(timeoutMs: number | undefined): number | undefined {
   if (timeoutMs === undefined || timeoutMs > LONGEST_MS) return undefined;
-  if (timeoutMs >= 0) return Math.ceil(timeoutMs);
-  throw new InvalidArgumentError(`timeoutMs is ${timeoutMs}`, {}, "give a number of milliseconds");
+  if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
+  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give a number of milliseconds");
+}
+
+/** @throws InvalidArgumentError if the amounts have no names */
+export function checkResources(resources: unknown): void {
+  if (typeof resources === "object" && resources !== null && !(Symbol.iterator in resources)) return;
+  throw new InvalidArgumentError(`resources is ${shown(resources)}`, {}, "give an object, such as { gpu: 1 }");
 }
 
 /** One object for most calls, because each of 100,000 waiting tasks has its options. */
@@ -41,6 +48,7 @@ export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions
     return !idempotent && retries === 0 ? PLAIN : { idempotent, retries };
   if (cpus !== undefined && !(Number.isInteger(cpus) && cpus >= 0))
     throw new InvalidArgumentError(`cpus is ${cpus}`, {}, "give a whole number from 0 on");
+  if (resources !== undefined) checkResources(resources);
   for (const [name, amount] of Object.entries(resources ?? {}))
     if (!(Number.isFinite(amount) && amount > 0))
       throw new InvalidArgumentError(`the task needs ${amount} of "${name}"`, {}, "give a number above 0");

@@ -1,8 +1,10 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { checkOnlyOptions } from "../arguments.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { OptionNames } from "../option-names.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";
@@ -14,6 +16,7 @@ import { TaskQueueFullError } from "./errors.ts";
 import { checkProgram, POOL_CLIENTS, WORKER_VARIABLE } from "./host/child.ts";
 import { InlineRunner } from "./host/inline-runner.ts";
 import { TaskHost } from "./host/task-host.ts";
+import { checkResources } from "./job-options.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 import type { ActorAddress } from "./messages.ts";
 import { type Progress, ProgressBar, progressOf } from "./progress.ts";
@@ -44,6 +47,16 @@ export interface PoolOptions extends OpenOptions {
   /** Draws a progress bar while tasks run, if the standard error is a terminal. Default: false. */
   progress?: boolean;
 }
+
+/** `Store.open` checks the others. */
+const OPEN_OPTION_NAMES = new OptionNames<Omit<PoolOptions, keyof OpenOptions>>("Pool.open", {
+  workers: 1,
+  queue: 1,
+  resources: 1,
+  maxTasksPerWorker: 1,
+  maxMemory: 1,
+  progress: 1,
+});
 
 /** The host's number for the program that opened the pool. */
 const SELF = 0;
@@ -118,6 +131,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * @example `await using one = await Pool.open("more", { workers: 1, capacity: "64MiB", lifetime: "last-close" });`
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
+    checkOnlyOptions(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
     const {
       workers: asked = availableParallelism(),
       queue,
@@ -130,9 +144,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     checkMain(name);
     if (!(Number.isInteger(asked) && asked >= 0 && asked <= 1000))
       throw new InvalidArgumentError(`workers is ${asked}`, { store: name }, "give a whole number from 0 to 1000");
-    for (const [option, value] of Object.entries({ queue, maxTasksPerWorker, maxMemory }))
-      if (value !== undefined && !(Number.isInteger(value) && value >= 1))
-        throw new InvalidArgumentError(`${option} is ${value}`, { store: name }, "give a whole number from 1 on");
+    checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
+    if (resources !== undefined) checkResources(resources);
     for (const [resource, amount] of Object.entries(resources ?? {}))
       if (!(Number.isFinite(amount) && amount >= 0))
         throw new InvalidArgumentError(`there is ${amount} of "${resource}"`, { store: name }, "give a number");
@@ -154,6 +167,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   static async connect(name: string, options: ConnectOptions = {}): Promise<ConnectedPool> {
     checkMain(name);
     checkShared("Pool.connect");
+    checkOnlyOptions(options, "{ queue: 1000 }");
+    checkLimits(name, { queue: options.queue });
     return await ConnectedPool.open(name, options);
   }
 
@@ -271,6 +286,12 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   protected override checkOpen(): void {
     if (this.#isClosed) throw new InvalidArgumentError("the pool is closed", { store: this.store.name });
   }
+}
+
+function checkLimits(store: string, limits: Readonly<Record<string, number | undefined>>): void {
+  for (const [option, value] of Object.entries(limits))
+    if (value !== undefined && !(Number.isInteger(value) && value >= 1))
+      throw new InvalidArgumentError(`${option} is ${value}`, { store }, "give a whole number from 1 on");
 }
 
 function checkMain(store: string): void {

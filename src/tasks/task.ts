@@ -1,6 +1,8 @@
+import { checkOnlyOptions, shown } from "../arguments.ts";
 import { REDUCE } from "../codec/core/serializers.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { OptionNames } from "../option-names.ts";
 import { currentPool, type TaskPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
 
@@ -100,6 +102,25 @@ export interface SubmitOptions {
   resources?: Readonly<Record<string, number>>;
 }
 
+const TASK_OPTION_NAMES = new OptionNames<TaskOptions>("task", {
+  retries: 1,
+  idempotent: 1,
+  retryOn: 1,
+  returns: 1,
+  code: 1,
+  cpus: 1,
+  resources: 1,
+});
+
+const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
+  pool: 1,
+  timeoutMs: 1,
+  signal: 1,
+  near: 1,
+  cpus: 1,
+  resources: 1,
+});
+
 /**
  * A call of a task with options.
  *
@@ -182,14 +203,18 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   /**
    * The same task with options for one call.
    *
+   * @throws InvalidArgumentError if the options are no object, or `pool` is no pool.
    * @example
    * ```ts
    * await pool.get(slow.with({ timeoutMs: 10 }).submit(60_000)); // throws a TaskCancelledError
    * ```
    */
   with(options: SubmitOptions): BoundTask<A, R, N> {
+    checkOnlyOptions(options, "{ timeoutMs: 5000 }", SUBMIT_OPTION_NAMES);
+    if (options?.pool !== undefined && typeof options.pool?.submit !== "function")
+      throw new InvalidArgumentError(`pool is ${shown(options.pool)}`, {}, "give the result of await Pool.open(name)");
     const self = this as unknown as Task;
-    const pool = () => options.pool ?? currentPool();
+    const pool = () => options?.pool ?? currentPool();
     return {
       submit: (...args) => pool().submit(self, args, options) as Results<R, N>,
       submitAsync: async (...args) => (await pool().submitAsync(self, args, options)) as Results<R, N>,
@@ -230,6 +255,19 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
       "a task needs a name and a function",
       {},
       'write task(import.meta, "name", function)',
+    );
+  checkOnlyOptions(options, "{ retries: 3 }", TASK_OPTION_NAMES);
+  if (options.retryOn !== undefined && typeof options.retryOn !== "function")
+    throw new InvalidArgumentError(
+      `retryOn is ${shown(options.retryOn)}`,
+      {},
+      "give a function, such as error => true",
+    );
+  if (options.returns !== undefined && isGenerator(run))
+    throw new InvalidArgumentError(
+      `the generator "${name}" has the option returns`,
+      {},
+      "leave it out, or return a list",
     );
   for (const [option, least] of [
     ["retries", 0],
