@@ -1,6 +1,6 @@
 /** A program that uses the tasks of a server: `client.ts DIRECTORY WORK`. */
 import { Pool } from "../../src/tasks/index.ts";
-import { Counter, stubborn } from "./defined.ts";
+import { Counter, Owner, stubborn } from "./defined.ts";
 
 if (import.meta.main) {
   const [directory, work] = process.argv.slice(2) as [string, string];
@@ -9,6 +9,10 @@ if (import.meta.main) {
     const kept = await Counter.create({ name: "kept", detached: true });
     await kept.add(10);
     await Counter.create({ name: "passing" });
+    const owner = await Owner.create({ args: [await Counter.create({ args: [7] })] });
+    await owner.make("inner");
+    pool.store.put(owner, { name: "handed-on", pin: true });
+    (await Counter.create()).call.wait();
     console.log("made");
     await pool.close();
   } else {

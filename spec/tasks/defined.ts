@@ -324,6 +324,9 @@ export const Owner = actor(
     add(by: number): Promise<number> {
       return this.#counter.add(by);
     }
+    async make(name: string): Promise<void> {
+      await Counter.create({ name });
+    }
     pid(): number {
       return process.pid;
     }

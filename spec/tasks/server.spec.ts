@@ -6,6 +6,7 @@ import { capture } from "../../src/codec/index.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../../src/errors.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import {
+  type ActorProxy,
   type ConnectedPool,
   Pool,
   TaskError,
@@ -85,7 +86,13 @@ test("actors are shared by name and end with their program unless they are detac
     }
   };
   await gone();
-});
+  await expect(tasks.Counter.lookup("inner")).rejects.toThrow(/No actor/);
+  // The actor with the endless call has neither a name nor a proxy.
+  const report = async () => (await (await server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
+  while ((await report()).actors.some(({ calls }) => calls > 0)) await Bun.sleep(10);
+  await using owner = (await pool.store.get("handed-on")) as ActorProxy<InstanceType<typeof tasks.Owner.type>>;
+  expect(await owner.add(1)).toBe(8);
+}, 20_000);
 
 test("invalid arguments fail their call, and the connection stays open", async () => {
   await using _first = await tasks.Counter.create({ name: "first" });

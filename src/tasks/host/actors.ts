@@ -24,8 +24,10 @@ const MOST_ENDED = 1000;
 interface Row {
   readonly host: ActorHost;
   readonly name: string | undefined;
-  /** The client with whose end the actor ends; undefined for a detached one. */
+  /** The client with whose end a named actor ends; undefined for a detached one. */
   readonly owner: number | undefined;
+  /** Its client has ended. From then on only proxies keep it, because a call of that client may never end. */
+  isOrphan: boolean;
   /** Proxies hold this object, and the host does not. Undefined for a named actor, which lives without proxies. */
   readonly token: ObjectRef | undefined;
   /** The object that kept the token at the last look: the token, or one that contains it. */
@@ -34,6 +36,9 @@ interface Row {
   denials: number;
   isAsking: boolean;
 }
+
+/** Takes a message of an actor. `owner`: the client that has created it; undefined for a detached one. */
+type ActorListener = (message: FromWorker, child: ActorProcess, owner: number | undefined) => void;
 
 /** The needs of other nodes in a cluster. */
 export interface OtherNodes {
@@ -57,7 +62,7 @@ export interface ActorReport {
 export class Actors {
   readonly #store: Store;
   readonly #workers: WorkerSettings;
-  readonly #onMessage: (message: FromWorker, child: ActorProcess) => void;
+  readonly #onMessage: ActorListener;
   readonly #rows = new Map<number, Row>();
   /** The last actors that have ended. */
   readonly #ended = new Map<number, EndedActor>();
@@ -69,7 +74,7 @@ export class Actors {
   /** Undefined if there are none. */
   others: OtherNodes | undefined;
 
-  constructor(store: Store, workers: WorkerSettings, onMessage: (message: FromWorker, child: ActorProcess) => void) {
+  constructor(store: Store, workers: WorkerSettings, onMessage: ActorListener) {
     this.#store = store;
     this.#workers = workers;
     this.#onMessage = onMessage;
@@ -91,12 +96,13 @@ export class Actors {
     const number = ++this.#numbers;
     const made = this.#store.promise();
     const settings = { module, type, args, restarts, concurrency };
-    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#onMessage);
+    const creator = detached ? undefined : owner;
+    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator));
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     // The token in the row holds nothing, so that the end of the proxies shows.
     const held = token && refOf(wordsOf(token));
     const keepers = { token: held, keeper: held, denials: 0, isAsking: false };
-    const row = { host, name, owner: detached ? undefined : owner, ...keepers };
+    const row = { host, name, owner: creator, isOrphan: false, ...keepers };
     this.#rows.set(number, row);
     try {
       await this.#store.get(made);
@@ -106,6 +112,11 @@ export class Actors {
     }
     this.#watch();
     return { number, ...(token !== undefined && { token }) };
+  }
+
+  // A function that `create` makes would keep all of its variables, the token among them.
+  #listenerFor(owner: number | undefined): (message: FromWorker, child: ActorProcess) => void {
+    return (message, child) => this.#onMessage(message, child, owner);
   }
 
   /** The living actor with a name. */
@@ -137,9 +148,10 @@ export class Actors {
     this.#ending.delete(ended);
   }
 
-  /** Ends the actors of a client that has ended. */
+  /** Ends the named actors of a client that has ended. Other programs may have proxies of those without a name. */
   async endAllOf(owner: number): Promise<void> {
-    await this.#endWhere(row => row.owner === owner);
+    for (const row of this.#rows.values()) if (row.owner === owner) row.isOrphan = true;
+    await this.#endWhere(row => row.owner === owner && row.name !== undefined);
   }
 
   async endAll(): Promise<void> {
@@ -175,8 +187,7 @@ export class Actors {
     for (const [number, row] of this.#rows) {
       const { host, token } = row;
       if (host.hasEnded) void this.end(number);
-      // A call may outlive the proxy that made it.
-      if (token === undefined || host.report.calls > 0 || this.#isKept(row.keeper)) continue;
+      if (token === undefined || isKeptByCall(row) || this.#isKept(row.keeper)) continue;
       const needed: ObjectRef[] = [];
       row.keeper = this.#keeperOf(token, needed);
       if (row.keeper !== undefined) row.denials = 0;
@@ -190,7 +201,7 @@ export class Actors {
     const isKept = await this.others!.keep(needed).catch(() => true);
     row.isAsking = false;
     row.denials = isKept ? 0 : row.denials + 1;
-    if (row.denials >= DENIALS && row.host.report.calls === 0) await this.end(number);
+    if (row.denials >= DENIALS && !isKeptByCall(row)) await this.end(number);
   }
 
   /** Whether more than cached objects keeps an object of another node here. */
@@ -231,6 +242,11 @@ export class Actors {
   #invalid(what: string, advice: string): InvalidArgumentError {
     return new InvalidArgumentError(what, { store: this.#store.name }, advice);
   }
+}
+
+// A call may outlive the proxy that made it.
+function isKeptByCall({ host, isOrphan }: Row): boolean {
+  return !isOrphan && host.report.calls > 0;
 }
 
 function isCount(value: unknown, least: number): boolean {

@@ -125,8 +125,9 @@ export class TaskHost {
       ...(program !== undefined && { program }),
     };
 
-    this.#actors = new Actors(store, settings, (message, child) => {
-      if (isRequest(message)) this.receive(message, child, 0);
+    this.#actors = new Actors(store, settings, (message, child, owner = 0) => {
+      // The actors of an actor belong to its program. Its tasks do not count for the queue of that program.
+      if (isRequest(message)) this.receive(message, child, "createActor" in message ? owner : 0);
     });
     this.scheduler = new Scheduler(store, settings, limits, this.#history, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
@@ -196,7 +197,7 @@ export class TaskHost {
     return owner;
   }
 
-  /** Ends what a program has started: its tasks, and its actors that are not detached. */
+  /** Ends what a program has started: its tasks, and its named actors that are not detached. */
   disconnect(owner: number): void {
     this.#clients.delete(owner);
     this.scheduler.cancelAll(owner);
