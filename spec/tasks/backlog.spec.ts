@@ -103,6 +103,20 @@ test("parameters wait for space in a store that cannot hold all of them", async 
   expect(await pool.store.get(refs)).toEqual(lengths);
 }, 30_000);
 
+test("a chunk of map can have refs to more bytes than the store holds in memory", async () => {
+  using folder = temporaryFolder("spilled-items");
+  const spill = { directories: [folder.path] };
+  await using pool = await Pool.open("spilled", {
+    workers: 1,
+    capacity: "8MiB",
+    lifetime: "last-close",
+    directory,
+    spill,
+  });
+  const refs = Array.from({ length: 12 }, () => pool.store.put(new Uint8Array(1_000_000)));
+  expect(await pool.map(lengthOf, refs, { chunk: 12 })).toEqual(refs.map(() => 1_000_000));
+}, 20_000);
+
 test("a worker pauses while too many results wait for space in the store", async () => {
   using folder = temporaryFolder("unstored");
   const file = join(folder.path, "begun");

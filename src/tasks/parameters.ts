@@ -1,6 +1,7 @@
 import { StoreDestroyedError } from "../errors.ts";
 import { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
+import { wordsOf } from "./ref-words.ts";
 
 /** The parameters as the function gets them: the objects of those that are refs. Refs inside of a parameter stay refs. The signal ends the wait. */
 export async function resolveParameters(
@@ -12,6 +13,12 @@ export async function resolveParameters(
   const get = (ref: ObjectRef) => store.get(ref, cancellation && { signal: cancellation.signal });
   const values = await Promise.all(given.map(one => (one instanceof ObjectRef ? get(one) : one)));
   return values as never[];
+}
+
+/** Waits for the parameters that are future results, without reading them. The signal ends the wait. */
+export async function awaitParameters(store: Store, given: readonly unknown[], signal: AbortSignal): Promise<void> {
+  const open = given.filter(one => one instanceof ObjectRef && store.node.isPromised(wordsOf(one))) as ObjectRef[];
+  if (open.length > 0) await store.wait(open, { signal });
 }
 
 /** Frees the list of a call's parameters. Nobody else has it, and as cache it would keep the refs in it. */

@@ -1,8 +1,8 @@
-import type { ObjectRef } from "../../object/ref.ts";
+import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
-import { resolveParameters } from "../parameters.ts";
+import { awaitParameters, resolveParameters } from "../parameters.ts";
 import { retriesOf } from "../task.ts";
 import { contextOf, type JobContext, runInContext } from "./context.ts";
 import { giveResults } from "./results.ts";
@@ -79,24 +79,29 @@ async function callFunction(
   const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
   if (code) onSent(found);
   const { run } = found;
-  const given = await resolveParameters(store, list, cancellation);
+  let given: never[] = [];
+  if (each) await awaitParameters(store, list, cancellation.signal);
+  else given = await resolveParameters(store, list, cancellation);
   if (cancellation.signal.aborted || mayBegin?.() === false) return undefined;
-  return {
-    value: await runInContext(context, () => (each ? runEach(found, given, cancellation.signal) : run(...given))),
-  };
+  const work = () => (each ? runEach(store, found, list, cancellation.signal) : run(...given));
+  return { value: await runInContext(context, work) };
 }
 
-// Each item has its own retries, because those before it must not run again.
+// Refs are read one by one, because the store may not hold all of their objects at once. Each item has its own retries, because those before it
+// must not run again.
 async function runEach(
+  store: Store,
   { run, options }: TaskFunction,
-  items: readonly never[],
+  items: readonly unknown[],
   signal: AbortSignal,
 ): Promise<unknown[]> {
   const results: unknown[] = [];
   for (let retries = retriesOf(options); results.length < items.length; ) {
     signal.throwIfAborted();
+    const item = items[results.length];
+    const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
     try {
-      results.push(await run(items[results.length]!));
+      results.push(await run(value as never));
       retries = retriesOf(options);
     } catch (error) {
       if (retries-- === 0 || options.retryOn?.(error) !== true) throw error;
