@@ -281,7 +281,8 @@ export declare abstract class PoolClient {
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
   /**
-   * Gives refs in the order in which their objects are there. Failed tasks count, too.
+   * Gives refs in the order in which their objects are there. Failed tasks count, too. After `timeoutMs` without a result, the loop ends
+   * without the remaining refs.
    *
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */

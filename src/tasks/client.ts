@@ -259,7 +259,8 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
-   * Gives refs in the order in which their objects are there. Failed tasks count, too.
+   * Gives refs in the order in which their objects are there. Failed tasks count, too. After `timeoutMs` without a result, the loop ends
+   * without the remaining refs.
    *
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
