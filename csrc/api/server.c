@@ -8,6 +8,7 @@
 #include "api/store.h"
 #include "platform/clock.h"
 #include "platform/datagram.h"
+#include "process/notifier.h"
 #include "segment/waiters.h"
 
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text) {
@@ -45,7 +46,8 @@ static void set_server(pm_client *client, uint32_t serves) {
 		client->super->servers++;
 		pm_notify_all(client);
 	}
-	own->serves = serves;
+	pm_store_relaxed(&own->serves, serves);
+	pm_notifier_wake(client); /* it reaps for a server */
 }
 
 void pm_server_end(pm_client *client) {

@@ -187,7 +187,9 @@ static void *run(void *argument) {
 		drain(client);
 		bool over = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
 		bool loop_waiting = !over && pm_load(&record->loop_waiting) != 0;
-		uint64_t sleep_ns = loop_waiting ? check_other_clients(client) : IDLE_NS;
+		/* A server reaps here, because its other threads may be busy with requests or with the disk. */
+		bool serves = !over && pm_load_relaxed(&record->serves) != 0;
+		uint64_t sleep_ns = loop_waiting || serves ? check_other_clients(client) : IDLE_NS;
 		if (premap(client, &ahead))
 			continue;
 		if (pm_load(&client->late) != 0) {

@@ -17,6 +17,7 @@
 
 #define SLOTS_PER_SECTION 2048u /* slots per critical section */
 #define EVERY_NS 100000000ull
+#define SERVER_EVERY_NS 50000000ull
 #define CLAIM_EVERY_NS 10000000ull /* while a thread waits for a claim, whose owner may die */
 #define PREFETCH_DISTANCE 32u      /* slots that are prefetched, because the table is in no CPU cache */
 
@@ -61,7 +62,8 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
-		if (pm_load(&dead->epoch) != epoch) {
+		/* Another client has taken the slot, another reaper has finished, or the client has closed the store after all. */
+		if (pm_load(&dead->epoch) != epoch || pm_load(&dead->state) == PM_CLIENT_FREE) {
 			pm_unlock(client);
 			return 0;
 		}
@@ -86,7 +88,7 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 			pm_queue_drop(client, record);
 			pm_store(&dead->awaited_groups, 0);
 			super->servers += dead->serves != 0;
-			dead->serves = 0;
+			pm_store_relaxed(&dead->serves, 0);
 			pm_store(&dead->state, PM_CLIENT_FREE);
 			/* Waiters for space, or for a draft of the dead client, check again. */
 			pm_notify_all(client);
@@ -141,7 +143,9 @@ int32_t pm_reap_dead(pm_client *client) {
 
 uint64_t pm_reap_when_due(pm_client *client) {
 	uint64_t now = pm_monotonic_ns(), last = pm_load_relaxed(&client->reaped_ns);
-	uint64_t every = now - pm_load_relaxed(&client->claimed_ns) < PM_CLAIM_RECENT_NS ? CLAIM_EVERY_NS : EVERY_NS;
+	uint64_t every = pm_load_relaxed(&client->records[client->slot].serves) != 0 ? SERVER_EVERY_NS : EVERY_NS;
+	if (now - pm_load_relaxed(&client->claimed_ns) < PM_CLAIM_RECENT_NS)
+		every = CLAIM_EVERY_NS;
 	if (now - last < every)
 		return every - (now - last);
 	/* One thread checks for the whole process. */

@@ -15,9 +15,9 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch);
 /* Reaps all dead clients. Returns their number, or LOCK_TIMEOUT. Without the lock. */
 int32_t pm_reap_dead(pm_client *client);
 
-/* Reaps dead clients if no thread of this process has checked for them in the last 100 ms. Every wait calls this before
- * it sleeps. Returns the nanoseconds until the next check is due, and the caller sleeps no longer than that. Wake-ups
- * in between do not delay the check. */
+/* Reaps dead clients if no thread of this process has checked for them in the last 100 ms (a server: 50 ms). Every wait
+ * calls this before it sleeps. Returns the nanoseconds until the next check is due, and the caller sleeps no longer than
+ * that. Wake-ups in between do not delay the check. */
 uint64_t pm_reap_when_due(pm_client *client);
 
 /* Ends the pins that this process owns, and the objects that it was to have made, when it closes its last store. Without

@@ -10,6 +10,7 @@
 
 #include "segment/client.h"
 #include "platform/atomic.h"
+#include "recovery/reap.h"
 
 /* The children open stores, whose threads the sanitizer would not have in a fork. */
 #ifdef __SANITIZE_THREAD__
@@ -431,6 +432,23 @@ static void places_of_the_dead_are_taken_again(void) {
 	finish(store);
 }
 
+/* Both have found it dead before either has the lock. */
+static void two_reapers_count_one_death(void) {
+	begin();
+	plasmid_store *store = open_store(0);
+	pm_client *client = store->client;
+	pid_t pid = start(hold_things);
+	hear(1);
+	end(pid);
+	uint32_t record = 0;
+	while (client->records[record].pid != (uint32_t)pid)
+		CHECK(++record < client->plan.max_clients);
+	for (int turn = 0; turn < 2; turn++)
+		WELL(pm_reap(client, record, client->records[record].epoch));
+	CHECK(client->super->reaped == 1);
+	finish(store);
+}
+
 int main(void) {
 #ifdef __SANITIZE_THREAD__
 	printf("the children open stores: their threads may hang in a fork that the thread sanitizer watches\n");
@@ -444,5 +462,6 @@ int main(void) {
 	one_that_exits_without_a_word_is_reaped();
 	one_that_lost_its_lock_alive_is_refused();
 	places_of_the_dead_are_taken_again();
+	two_reapers_count_one_death();
 	return 0;
 }

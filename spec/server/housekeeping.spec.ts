@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
+import { OpenFlag } from "../../src/native/code.ts";
+import { Segment } from "../../src/native/segment.ts";
 import type { Order, Report } from "../../src/server/housekeeping.ts";
 import { Log } from "../../src/server/log.ts";
 import { damageCount, damagePayload } from "../store/damage.ts";
@@ -67,6 +69,42 @@ test("the server frees the space of a dead process while no program uses the sto
   await until("the process is reaped", () => store.stats().reapedTotal > reapedTotal);
   expect(store.stats().used).toBeLessThan(used);
 }, 30_000);
+
+test("a server reaps a dead process while none of its threads runs JavaScript", async () => {
+  using folder = new TestFolder();
+  using store = Store.open("main", { directory: folder.path, capacity: "1MiB" });
+  store.server.claim();
+  const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
+    Store.open("main", { directory: ${JSON.stringify(folder.path)} });
+    process.kill(process.pid, "SIGKILL");`;
+  Bun.spawnSync([process.execPath, "-e", program]);
+  for (let i = 0; i < 500 && store.stats().reapedTotal === 0; i++) Bun.sleepSync(20);
+  expect(store.stats().reapedTotal).toBe(1);
+}, 30_000);
+
+test.each([
+  ["without a spill folder", false],
+  ["with a spill folder", true],
+])(
+  "the server of a crowded store with some cache asks programs to collect garbage, %s",
+  async (_, spills) => {
+    using folder = new TestFolder();
+    using spill = new TestFolder();
+    const options = { directory: folder.path, capacity: "16MiB", ...(spills && { spill: [spill.path] }) };
+    using store = Store.open("main", options);
+    store.server.release([store.put(new Uint8Array(1000), { name: "cache" })]);
+    for (let i = 0; i < 14; i++) store.put(new Uint8Array(1_000_000), { pin: true });
+    // A Store would take the request itself.
+    const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 1000, flags: OpenFlag.EXISTING };
+    const segment = Segment.open(folder.path, "main", settings);
+    const isAsked = () => segment.core.plasmid_collection_asked(segment.at) === 1;
+    expect(isAsked()).toBe(false);
+    await using _server = await TestServer.start({ directory: folder.path });
+    await until("a collection is requested", isAsked);
+    segment.close();
+  },
+  30_000,
+);
 
 test("the server checks its stores periodically, reports a fault, and repairs it", async () => {
   const log = new Log("text");

@@ -32,9 +32,9 @@ export interface Listener {
   destroyed(store: string): void;
 }
 
-/** Between two looks for dead processes. */
-const REAP_MS = 50;
-/** Other work is due at every so many looks. */
+/** Between two looks at the store, and so between two passes of a spill. */
+const LOOK_MS = 50;
+/** Work is due at every so many looks. */
 const SPILL_EVERY = 4;
 const COMPACT_EVERY = 200;
 /** The sum of the cache visits all objects under the lock, so the pause after it is this many times as long. */
@@ -43,7 +43,7 @@ const LONGEST_PAUSE_MS = 10_000;
 /** A timer cannot wait longer. */
 const MOST_MS = 2 ** 31 - 1;
 
-/** Keeps one store in order: reaps dead processes, and makes space before somebody needs it. */
+/** Checks one store, and makes space in it before somebody needs it. The core reaps dead processes on a thread of its own. */
 export class Housekeeper {
   readonly #segment: Segment;
   readonly #household: Household;
@@ -60,7 +60,7 @@ export class Housekeeper {
     this.#segment = Segment.open(household.directory, household.store, settings);
     this.#household = household;
     this.#listener = listener;
-    this.#timers.push(setInterval(() => this.#look(), REAP_MS));
+    this.#timers.push(setInterval(() => this.#look(), LOOK_MS));
     const { checkEvery } = household;
     if (checkEvery > 0) this.#timers.push(setInterval(() => this.#check(), Math.min(checkEvery * 1000, MOST_MS)));
   }
@@ -72,7 +72,6 @@ export class Housekeeper {
 
   #look(): void {
     const { core, at } = this.#segment;
-    core.plasmid_reap(at);
     if (++this.#looks % SPILL_EVERY === 0 || this.#isSpilling) this.#makeSpace();
     if (this.#looks % COMPACT_EVERY === 0) core.plasmid_compact(at);
   }
@@ -95,18 +94,26 @@ export class Housekeeper {
     const used = this.#used();
     const capacity = u64(this.#stats, Stats.capacity);
     if (used === undefined || used < capacity * share) return;
-    // Cache needs no disk: a put evicts it at once. Refs that programs have dropped may keep objects until a collection.
     core.plasmid_drain(at);
-    const hasCache = this.#stats[Stats.evictable >> 2] !== 0;
+    // Cache needs no disk: a put evicts it at once.
+    const evictable = this.#stats[Stats.evictable >> 2]!;
     if (this.#stats[Stats.spillFolders >> 2] === 0) {
-      if (!hasCache && core.plasmid_collection_due(at) > 0) core.plasmid_request_collection(at);
+      // The count must do: a full cache is the normal state of many stores, and the sum takes the lock.
+      if (evictable <= this.#stats[Stats.objects >> 2]! * (1 - spillFrom)) this.#requestCollection();
       return;
     }
-    const cache = hasCache ? this.#cacheBytes() : 0;
+    const cache = evictable === 0 ? 0 : this.#cacheBytes();
     if (cache === undefined || used - cache < capacity * share) return;
+    this.#requestCollection();
     const goal = capacity * spillTo + cache;
     // A pass moves a limited number of objects, so the next look may have to continue.
     if (core.plasmid_spill(at, Math.ceil(used - goal)) > 0) this.#isSpilling = (this.#used() ?? 0) > goal;
+  }
+
+  /** Refs that programs have dropped keep their objects until a collection. The core spaces requests that do not help. */
+  #requestCollection(): void {
+    const { core, at } = this.#segment;
+    if (core.plasmid_collection_due(at) > 0) core.plasmid_request_collection(at);
   }
 
   /** Reads the figures of the store. Returns the bytes in use; undefined if the store is locked or destroyed. */
