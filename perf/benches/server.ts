@@ -70,6 +70,8 @@ store.free("large");
 for (let i = 0; i < OBJECTS; i++) store.put(i);
 await reportStore("/metrics", "metrics of", 20);
 await reportStore(`/v1/stores/${store.name}/usage`, "usage of");
+await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
+await reportStore(`${OBJECT_PATH}?sort=bytes`, "the largest of");
 await server[Symbol.asyncDispose]();
 endStore(store);
 
