@@ -4,7 +4,7 @@ import {
   FreedError,
   InvalidArgumentError,
   ObjectLostError,
-  type ObjectRef,
+  ObjectRef,
   type Store,
   StoreClosedError,
 } from "../../src/index.ts";
@@ -389,4 +389,21 @@ test("a frozen ref reads a large object as it reads a small one", () => {
   const store = freshStore();
   const ref = Object.freeze(store.put(new Uint8Array(50_000))) as ObjectRef<Uint8Array>;
   expect(store.peek(ref)!.buffer).toBe(store.peek(ref)!.buffer);
+});
+
+test("a parsed ref that is frozen works like any other, and keeps its object", async () => {
+  const store = freshStore();
+  const first = store.put([1, 2]);
+  const ref = Object.freeze(ObjectRef.parse<number[]>(String(first))) as ObjectRef<number[]>;
+  expect([store.contains(ref), store.getSync(ref), await store.get([ref])]).toEqual([true, [1, 2], [[1, 2]]]);
+  first[Symbol.dispose]();
+  Bun.gc(true);
+  expect([store.stats().evictable, store.peek(ref)]).toEqual([0, [1, 2]]);
+});
+
+test("the block of a frozen ref ends without an error", () => {
+  const store = freshStore();
+  const ref = Object.freeze(store.put(1)) as ObjectRef<number>;
+  ref[Symbol.dispose]();
+  expect(store.peek(ref)).toBe(1);
 });

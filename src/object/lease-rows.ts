@@ -36,6 +36,8 @@ const releasedRefs = new WeakMap<ArrayBuffer, number>();
 
 /** Ends what one ref keeps. Refs that share a handle keep their objects until the last of them is released. */
 export function releaseRef(segment: Segment, ref: ObjectRef): void {
+  // A frozen ref could not remember its release, so it keeps its object until it is collected.
+  if (Object.isFrozen(ref)) return;
   const { handle } = ref;
   ref.handle = null;
   if (handle === null || handle.detached) return;

@@ -95,6 +95,7 @@ export class Refs {
   bind(ref: ObjectRef): ObjectRef {
     this.#check(ref);
     if (ref.home !== null && !ref.home.closed) return ref;
+    if (Object.isFrozen(ref)) return this.bind(twinOf(ref));
     const { core, at } = this.#segment;
     const code = core.plasmid_retain(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
     const origin = code === Code.LOST ? parsedOriginOf(ref) : undefined;
@@ -243,4 +244,11 @@ export class Refs {
       "pass what put() gave, ObjectRef.parse(text), or the object's name",
     );
   }
+}
+
+/** A frozen ref cannot get a handle. Its twin gets it, and lives as long. */
+const twins = new WeakMap<ObjectRef, ObjectRef>();
+
+function twinOf(ref: ObjectRef): ObjectRef {
+  return twins.getOrInsertComputed(ref, () => ObjectRef.parse(String(ref)));
 }
