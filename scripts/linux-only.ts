@@ -8,7 +8,7 @@ const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|grou
 /** The code that runs only with a core for Linux, or only with other processes. All other code runs on all systems. */
 const ALLOWED = [
   "src/native/{elf,library,platform,private-folder,symbols}.ts",
-  "src/store/admin/{directory,memory-limit}.ts", // stores in one process use neither
+  "src/store/admin/{directory,memory-limit,site-file}.ts", // stores in one process use none of them
   "src/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
   "src/capture/start.ts", // without user ids, no folder is private
   "src/{server,cluster,cli}/**",

@@ -378,12 +378,26 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(store.contains(kept)).toBe(false);
 
     await page.evaluate('location.hash = "#/main/object?name=models/weights"');
-    await page.getByText("open the store there with callSites: true, and print store.usage()").waitFor();
+    await page.getByText(/The call site is unknown.*callSites: true/).waitFor();
     await page.getByRole("button", { name: "Evict…" }).click();
     await page.getByRole("button", { name: "Evict", exact: true }).click();
     await page.getByText(/stays in memory: a process has views of it/).waitFor();
     expect(store.contains("<script>alert(1)</script>")).toBe(false);
     expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("shows the call site of an object as text", async () => {
+    using store = Store.open("main", { directory: server.directory, callSites: true });
+    const makeAt = join(folder.path, "<img src=x onerror=alert(1)>.ts");
+    writeFileSync(makeAt, "export const make = store => [store.put(1)];");
+    const [ref] = (await import(makeAt)).make(store);
+    await using opened = await open({}, READ, `#/main/object?name=${encodeURIComponent(ref)}`);
+    const { page, faults } = opened;
+    await page.locator("dd", { hasText: `${makeAt}:1:` }).waitFor();
+    expect(await page.getByText("The call site is unknown").count()).toBe(0);
+    await shoot(page, "call-site");
+    expect(faults).toEqual([]);
+    store.free(ref);
   }, 60_000);
 
   test("loads a long list while the user scrolls, and keeps few elements", async () => {

@@ -149,7 +149,7 @@ export class Store implements RefHome, Disposable {
       if (last) this.close();
     });
     waits.attach(this.#wakeLoop);
-    this.#callSites = options.callSites === true ? new CallSites() : undefined;
+    this.#callSites = options.callSites === true ? new CallSites(segment.name) : undefined;
   }
 
   /**

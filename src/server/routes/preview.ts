@@ -1,5 +1,6 @@
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
+import { siteSteps } from "../../store/admin/site-file.ts";
 import { Store } from "../../store/store.ts";
 import type { StructureName } from "../../store/structure-name.ts";
 import type { ServerContext } from "../context.ts";
@@ -42,7 +43,9 @@ export const PREVIEW_ROUTE: Route<ServerContext> = {
       type: "boolean",
     },
   ],
-  answers: { 200: "as JSON" },
+  answers: {
+    200: "as JSON. `object.site` is the line of the program that made the object. It is there while that program has the store open with `callSites`.",
+  },
   async handle({ context, path, query, response }) {
     const store = context.stores.get(path.store!);
     const name = query.get("name");
@@ -53,6 +56,7 @@ export const PREVIEW_ROUTE: Route<ServerContext> = {
     const holders = store.holders(ref);
     const object = store.server.objectInfo(ref);
     if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
+    if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
     const containers = object.contained === 0 ? [] : await finishInTurns(store.server.containerSteps(ref));
     const containedIn = relatedOf(store, containers);
     if (object.structure !== undefined) {

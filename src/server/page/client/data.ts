@@ -119,7 +119,7 @@ export interface Related {
 }
 
 export interface ObjectDetails {
-  object: ObjectRow;
+  object: ObjectRow & { site?: string };
   holders: { pid: number; kind: string; count: number }[];
   contains: Related[];
   containedIn: Related[];

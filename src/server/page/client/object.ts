@@ -45,6 +45,7 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
       State: object.state,
       "Kept by": reasonsOf(object),
       Made: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${object.creator}`}`,
+      ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
     actions(shown, object),
@@ -64,21 +65,17 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
             pid === 0 ? "" : (commands.get(pid) ?? "ended"),
           ]),
         ),
-    ...(holders.some(({ pid }) => pid !== 0) ? [el("p", {}, ...CALL_SITES)] : []),
+    ...(object.site === undefined && object.structure === undefined ? [withoutSite()] : []),
     ...(isNode ? [el("h2", {}, "Nodes that have it"), holdersOf(object.ref, signal)] : []),
     ...related(store, "Objects in it", contains, object.references),
     ...related(store, "Objects that contain it", containedIn, object.contained),
   );
 }
 
-/** Another process cannot ask for the lines, because only the program's own memory has them. */
-const CALL_SITES = [
-  "Which line of a program put an object, only its process knows: open the store there with ",
-  el("code", {}, "callSites: true"),
-  ", and print ",
-  el("code", {}, "store.usage()"),
-  ".",
-];
+function withoutSite(): HTMLElement {
+  const text = "The call site is unknown. It shows while the program that made the object has the store open with ";
+  return el("p", {}, text, el("code", {}, "callSites: true"), ".");
+}
 
 /** Links to related objects. The server may send fewer than there are. */
 function related(store: string, title: string, objects: readonly Related[], count: number): HTMLElement[] {
