@@ -313,3 +313,12 @@ test("put --create leaves no store behind if it fails", async () => {
     expect(Store.list({ directory })).not.toContain(store);
   }
 });
+
+test("unpin with the text of an exported ref removes only the pin of that text", async () => {
+  const store = freshStore();
+  const ref = store.put("kept", { name: "kept", pin: true });
+  const args = ["unpin", ref.export({ ttlMs: 60_000 }), "--store", store.name];
+  await output(args);
+  expect((await run(args)).code).toBe(1);
+  expect(() => store.unpin(ref)).not.toThrow();
+});

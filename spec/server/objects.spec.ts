@@ -410,3 +410,19 @@ test("other work runs while a long page becomes JSON", async () => {
   });
   expect([await pageText(page), hasRun]).toEqual([`${JSON.stringify(page)}\n`, true]);
 });
+
+test("unpin with the text of an exported ref removes only the pin of that text", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  const unpin = async (text: string, headers = {}) =>
+    (await server.fetch(`${OBJECTS}/${encodeURIComponent(text)}/unpin`, { method: "POST", headers })).status;
+  for (const headers of [{}, { "if-match": "*" }]) {
+    const ref = store.put("kept", { pin: true });
+    const text = ref.export({ ttlMs: 60_000 });
+    expect([await unpin(text, headers), await unpin(text, headers)]).toEqual([204, 409]);
+    expect(await unpin(String(ref), headers)).toBe(204);
+    expect(store.holders(ref).map(({ kind }) => kind)).toEqual(["handle"]);
+    ref[Symbol.dispose]();
+    expect(store.holders(String(ref))).toEqual([]);
+  }
+});

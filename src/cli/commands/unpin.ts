@@ -11,5 +11,6 @@ export const unpin = withStoreOptions(
 )
   .argument("<name...>")
   .action((names: string[], options: StoreOptions) => {
-    forEachTarget(options, names, (store, target) => store.unpin(target));
+    // The text of an exported ref may name its pin, and the parsed ref does not.
+    forEachTarget(options, names, (store, _, text) => store.unpin(text));
   });

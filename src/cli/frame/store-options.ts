@@ -73,12 +73,12 @@ export function openStore(options: StoreOptions): Store {
 export function forEachTarget(
   options: StoreOptions,
   names: readonly string[],
-  work: (store: Store, target: Target) => unknown,
+  work: (store: Store, target: Target, text: string) => unknown,
 ): void {
   using store = openStore(options);
   for (const name of names) {
     try {
-      if (work(store, parseTarget(store, name)) !== false && options.json) printJson({ name });
+      if (work(store, parseTarget(store, name), name) !== false && options.json) printJson({ name });
     } catch (error) {
       if (!(error instanceof PlasmidError)) throw error;
       report(error.message);

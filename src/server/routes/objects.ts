@@ -52,7 +52,7 @@ function changeOf(call: ObjectCall, store: Store): string {
   if (call.request.headers["if-match"] === undefined) return text;
   const ref = lookUp(store, text);
   checkMatch(call, ref);
-  return ref.toString();
+  return isRefText(text) ? text : ref.toString();
 }
 
 /** Waits for the object if the client wants that. Returns undefined if there is nothing to wait for. */
@@ -262,7 +262,8 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     about: "Keeps an object until it is unpinned or freed.",
     act: (store, name) => store.pin(parseTarget(store.server, name)),
   },
-  unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(parseTarget(store.server, name)) },
+  // The text of an exported ref may name its pin, and the parsed ref does not.
+  unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(name) },
   touch: {
     about: "Counts as a use: the object is evicted later.",
     act: (store, name) => store.touch(parseTarget(store.server, name)),
