@@ -37,3 +37,8 @@ for (const [shell, { args, program }] of Object.entries(SHELLS)) {
     expect(shown).toMatch(/ran <top --live *>/);
   });
 }
+
+test("completion --json prints the shell and its script", async () => {
+  const [json, text] = await Promise.all([output(["completion", "fish", "--json"]), output(["completion", "fish"])]);
+  expect(JSON.parse(json)).toEqual({ shell: "fish", script: text.trimEnd() });
+});

@@ -1,7 +1,7 @@
 import type { Command, Option } from "commander";
-import { command } from "../frame/command.ts";
+import { command, JSON_OPTION } from "../frame/command.ts";
 import { UsageError } from "../frame/errors.ts";
-import { print } from "../frame/output.ts";
+import { print, printJson } from "../frame/output.ts";
 
 export const completion = command("completion", {
   usage: "bash|zsh|fish",
@@ -14,11 +14,14 @@ export const completion = command("completion", {
   ],
 })
   .argument("<shell>")
-  .action((shell: string) => {
+  .option(...JSON_OPTION)
+  .action((shell: string, { json }: { json?: true }) => {
     const scripts: Record<string, (commands: readonly Command[]) => string> = { bash, zsh, fish };
     if (!Object.hasOwn(scripts, shell))
       throw new UsageError(`there is a completion for bash, zsh and fish, not for "${shell}"`);
-    print(scripts[shell]!(completion.parent!.commands));
+    const script = scripts[shell]!(completion.parent!.commands);
+    if (json) printJson({ shell, script });
+    else print(script);
   });
 
 const names = (commands: readonly Command[]) => commands.map(command => command.name()).join(" ");
