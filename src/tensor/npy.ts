@@ -1,11 +1,22 @@
 import { InvalidArgumentError } from "../errors.ts";
-import { arrayOf, type DType, type TensorData } from "./dtype.ts";
+import { arrayOf, type DType } from "./dtype.ts";
 import { columnMajor, isLaidOut, rowMajor, sizeOf } from "./layout.ts";
 import { Tensor } from "./tensor.ts";
 
 const MAGIC = "\x93NUMPY";
 /** The elements begin at a multiple of this, so that every typed array can lie over them. */
 const ALIGNMENT = 64;
+/** @internal So many bytes at the start of a file tell the length of its header. */
+export const NPY_PREFIX_BYTES = 12;
+
+/** @internal The contents of a header. */
+export interface NpyLayout {
+  readonly dtype: DType;
+  readonly shape: readonly number[];
+  readonly strides: readonly number[];
+  /** The offset of the elements. They end with the file. */
+  readonly start: number;
+}
 
 /** The types of elements by their codes in a file, without the byte order. */
 const dtypes: ReadonlyMap<string, DType> = new Map([
@@ -37,14 +48,10 @@ export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
   if (!(bytes instanceof Uint8Array)) {
     throw new InvalidArgumentError("fromNpy() needs the bytes of a file", {}, "Pass await Bun.file(path).bytes().");
   }
-  const { text, end } = headerOf(bytes);
-  const dtype = dtypeIn(text);
-  const order = /(["'])fortran_order\1\s*:\s*(True|False)\b/.exec(text)?.[2];
-  const lengths = /(["'])shape\1\s*:\s*\(((?:\s*\d+L?\s*,?)*)\s*\)/.exec(text)?.[2];
-  if (order === undefined || lengths === undefined) throw damaged(`its header is ${JSON.stringify(text.trim())}`);
-  const shape = (lengths.match(/\d+/g) ?? []).map(Number);
-  const strides = order === "True" ? columnMajor(shape) : rowMajor(shape);
-  return new Tensor(elements(bytes, end, arrayOf(dtype), sizeOf(shape)), shape, strides, dtype);
+  const layout = npyLayout(bytes, bytes.length);
+  const at = bytes.byteOffset + layout.start;
+  if (at % arrayOf(layout.dtype).BYTES_PER_ELEMENT === 0) return tensorOf(layout, bytes.buffer, at);
+  return tensorOf(layout, bytes.buffer.slice(at, bytes.byteOffset + bytes.length));
 }
 
 /**
@@ -73,18 +80,42 @@ export function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer> {
   return file;
 }
 
-/** Returns the text of the header, and the offset of the elements. */
-function headerOf(bytes: Uint8Array): { text: string; end: number } {
-  const latin1 = (from: number, to: number) => String.fromCharCode(...bytes.subarray(from, to));
-  if (latin1(0, 6) !== MAGIC) throw damaged("it does not begin as one");
-  const version = bytes[6]!;
+/** @internal Returns the offset of the elements. `head` has the prefix of the file, or all of a shorter one. */
+export function npyHeaderEnd(head: Uint8Array, fileBytes: number): number {
+  if (String.fromCharCode(...head.subarray(0, 6)) !== MAGIC) throw damaged("it does not begin as one");
+  const version = head[6]!;
   if (!(version >= 1 && version <= 3)) throw damaged(`its version ${version} is unknown`);
-  const start = version === 1 ? 10 : 12;
-  if (bytes.length < start) throw damaged("its end is missing");
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const length = version === 1 ? view.getUint16(8, true) : view.getUint32(8, true);
-  if (start + length > bytes.length) throw damaged("its end is missing");
-  return { text: new TextDecoder().decode(bytes.subarray(start, start + length)), end: start + length };
+  const start = textStart(head);
+  if (fileBytes < start) throw damaged("its end is missing");
+  const view = new DataView(head.buffer, head.byteOffset, head.length);
+  const end = start + (version === 1 ? view.getUint16(8, true) : view.getUint32(8, true));
+  if (end > fileBytes) throw damaged("its end is missing");
+  return end;
+}
+
+/** @internal Reads the header in `head`, and checks that the rest of the file has the length of its array. */
+export function npyLayout(head: Uint8Array, fileBytes: number): NpyLayout {
+  const start = npyHeaderEnd(head, fileBytes);
+  const text = new TextDecoder().decode(head.subarray(textStart(head), start));
+  const dtype = dtypeIn(text);
+  const order = /(["'])fortran_order\1\s*:\s*(True|False)\b/.exec(text)?.[2];
+  const lengths = /(["'])shape\1\s*:\s*\(((?:\s*\d+L?\s*,?)*)\s*\)/.exec(text)?.[2];
+  if (order === undefined || lengths === undefined) throw damaged(`its header is ${JSON.stringify(text.trim())}`);
+  const shape = (lengths.match(/\d+/g) ?? []).map(Number);
+  const length = sizeOf(shape) * arrayOf(dtype).BYTES_PER_ELEMENT;
+  const found = fileBytes - start;
+  if (found < length) throw damaged(`its array has ${length} bytes, but only ${found} are there`);
+  if (found > length) throw damaged(`${found - length} bytes follow its array`);
+  return { dtype, shape, strides: order === "True" ? columnMajor(shape) : rowMajor(shape), start };
+}
+
+/** @internal Makes the Tensor of a header over the elements at `at`, without reading them. */
+export function tensorOf({ dtype, shape, strides }: NpyLayout, buffer: ArrayBufferLike, at = 0): Tensor {
+  return new Tensor(new (arrayOf(dtype))(buffer, at, sizeOf(shape)), shape, strides, dtype);
+}
+
+function textStart(head: Uint8Array): number {
+  return head[6] === 1 ? 10 : NPY_PREFIX_BYTES;
 }
 
 function dtypeIn(header: string): DType {
@@ -99,16 +130,6 @@ function dtypeIn(header: string): DType {
     throw unsupported(`big-endian elements (${type})`, `Save array.astype("<${type.slice(1)}").`);
   }
   return dtype;
-}
-
-function elements(bytes: Uint8Array, start: number, type: ReturnType<typeof arrayOf>, count: number): TensorData {
-  const length = count * type.BYTES_PER_ELEMENT;
-  const found = bytes.length - start;
-  if (found < length) throw damaged(`its array has ${length} bytes, but only ${found} are there`);
-  if (found > length) throw damaged(`${found - length} bytes follow its array`);
-  const at = bytes.byteOffset + start;
-  if (at % type.BYTES_PER_ELEMENT === 0) return new type(bytes.buffer, at, count);
-  return new type(bytes.buffer.slice(at, at + length));
 }
 
 function damaged(reason: string): InvalidArgumentError {

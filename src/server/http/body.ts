@@ -34,31 +34,63 @@ export function discard(part: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === part.length) buffer.transfer(0);
 }
 
-/** Passes the parts of a body on, one at a time. @throws HttpError if the client stalls or breaks off */
+/** Copies a part to `at` of its body's array, and frees it. Returns the offset of the next part. */
+export function copyPart(part: Uint8Array, to: Uint8Array, at: number): number {
+  const end = at + part.length;
+  if (end > to.length) throw new HttpError(400, "ERR_PLASMID_BODY", "the body is longer than its Content-Length");
+  to.set(part, at);
+  discard(part);
+  return end;
+}
+
+/** @throws HttpError if no array is so long */
+export function checkArrayBytes(bytes: number): void {
+  if (bytes > 2 ** 32)
+    throw new HttpError(413, "ERR_PLASMID_BODY", "an array has at most 4 GiB: put the body in parts");
+}
+
+/**
+ * Passes the parts of a body on, one at a time. If `take` returns a promise, the next part and the result wait for it.
+ *
+ * @throws HttpError if the client stalls or breaks off; the error of such a promise
+ */
 export async function eachPart(
   request: IncomingMessage,
   stalls: StallWatch,
-  take: (part: Uint8Array) => void,
+  take: (part: Uint8Array) => Promise<void> | void,
 ): Promise<void> {
   askForBody(request);
   let bytes = 0;
   let stalled = false;
-  const done = stalls.watch(
-    () => bytes,
-    () => {
-      stalled = true;
-      request.destroy();
-    },
-  );
+  const cutOff = () => {
+    stalled = true;
+    request.destroy();
+  };
+  let done = stalls.watch(() => bytes, cutOff);
+  let paused: Promise<void> | undefined;
+  const pauseFor = async (work: Promise<void>) => {
+    request.pause();
+    // The client is not to blame for this time.
+    done();
+    await work;
+    done = stalls.watch(() => bytes, cutOff);
+    request.resume();
+  };
   try {
     await new Promise<void>((resolve, reject) => {
+      const fail = (error: unknown) => {
+        request.removeAllListeners("data");
+        reject(error);
+      };
       request.on("data", (part: Uint8Array) => {
         bytes += part.length;
         try {
-          take(part);
+          const work = take(part);
+          if (work === undefined) return;
+          paused = pauseFor(work);
+          paused.catch(fail);
         } catch (error) {
-          request.removeAllListeners("data");
-          reject(error);
+          fail(error);
         }
       });
       request.once("end", resolve);
@@ -74,6 +106,7 @@ export async function eachPart(
       stalled ? "the body came too slowly" : "the body is not complete",
     );
   } finally {
+    await paused;
     done();
   }
   const announced = lengthOf(request);
@@ -89,7 +122,7 @@ export async function readBody(request: IncomingMessage, limit: number, stalls: 
     throw new HttpError(
       413,
       "ERR_PLASMID_BODY",
-      `the body is larger than ${sizeText(limit)}: see --max-body, or send application/octet-stream with a Content-Length`,
+      `the body is larger than ${sizeText(limit)}: see --max-body, or send application/octet-stream or application/x-npy with a Content-Length`,
     );
   };
   check(lengthOf(request) ?? 0);

@@ -5,6 +5,7 @@ import { toJson } from "../../forms/to-json.ts";
 import { HttpError } from "./http-error.ts";
 
 export const OCTETS = "application/octet-stream";
+export const NPY = "application/x-npy";
 
 export const FORM_TYPES: readonly string[] = FORMS.map(({ type }) => type);
 
@@ -27,9 +28,16 @@ export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
   if (form === undefined) {
     throw new HttpError(415, "ERR_PLASMID_TYPE", `there is no value for ${type}: send ${FORM_TYPES.join(", ")}`);
   }
+  // A program's text stays as it is. Only a file that a person saved may have other line ends.
+  return asBodyOf(type, () =>
+    form.name === "text" ? decodeExactly(body, request.headers["content-type"]) : form.read(body),
+  );
+}
+
+/** Runs `read`, which reads a body of this type or a part of it. @throws HttpError if it fails */
+export function asBodyOf<T>(type: string, read: () => T): T {
   try {
-    // A program's text stays as it is. Only a file that a person saved may have other line ends.
-    return form.name === "text" ? decodeExactly(body, request.headers["content-type"]) : form.read(body);
+    return read();
   } catch (error) {
     if (error instanceof HttpError) throw error;
     throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${(error as Error).message}`);

@@ -6,18 +6,17 @@ import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerContext } from "../context.ts";
-import { discard, eachPart, lengthOf, readBody } from "../http/body.ts";
-import { bodyOf, FORM_TYPES, OCTETS, parseBody, typeOf } from "../http/forms.ts";
+import { checkArrayBytes, copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
+import { bodyOf, FORM_TYPES, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendBytes, sendJson } from "../http/send.ts";
 import { endOf } from "./end-of.ts";
 import { listObjects, pageText } from "./list-objects.ts";
+import { putNpy } from "./put-npy.ts";
 import { flag, seconds } from "./query.ts";
 
 type ObjectCall = Call<ServerContext>;
-
-const LARGEST_ARRAY = 2 ** 32;
 
 const NAME = { name: "name", about: 'the name; for "." and "..", which clients remove from paths' } as const;
 
@@ -172,21 +171,17 @@ async function put(call: ObjectCall, store: Store, options: PutOptions): Promise
   const { request, context } = call;
   const type = typeOf(request);
   const length = lengthOf(request);
-  if (type !== OCTETS || length === undefined || length === 0) {
+  if ((type !== OCTETS && type !== NPY) || length === undefined || length === 0) {
     const body = await readBody(request, context.settings.maxBody, context.stalls);
     return await store.putAsync(parseBody(request, body), options);
   }
-  if (length > LARGEST_ARRAY)
-    throw new HttpError(413, "ERR_PLASMID_BODY", "an array has at most 4 GiB: put the body in parts");
+  if (type === NPY) return await putNpy(call, store, length, options);
+  checkArrayBytes(length);
   // The body goes straight into the object.
   using draft = await store.writer.allocateBytes(length, options, () => ({ signal: endOf(call) }));
   let at = 0;
   await eachPart(request, context.stalls, part => {
-    if (at + part.length > length)
-      throw new HttpError(400, "ERR_PLASMID_BODY", "the body is longer than its Content-Length");
-    draft.ownView.set(part, at);
-    at += part.length;
-    discard(part);
+    at = copyPart(part, draft.ownView, at);
   });
   return draft.seal();
 }
@@ -238,7 +233,8 @@ const WAIT = { name: "wait", about: "wait for the object so long, such as 5s" } 
 
 const PUT = {
   method: "PUT",
-  about: "Makes an object of the body. An octet stream with Content-Length goes straight into the store.",
+  about:
+    "Makes an object of the body. An octet stream or a .npy file with Content-Length goes straight into the store.",
   access: "write",
   accepts: FORM_TYPES,
   answers: {

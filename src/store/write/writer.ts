@@ -359,10 +359,33 @@ export class Writer implements DraftHome {
    */
   allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
     this.#gc.answer();
-    const bytes = message.buffers.reduce((end, length) => bufferStart(end) + length, 0);
-    const items = new Items([{ ...message, buffers: [], flags: flagsOf(options), name: nameOf(options) }]);
-    items.reserve(message.buffers);
+    const bytes = messageBytes(message);
+    const items = messageItems(message, options);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, bytes, options);
+    return this.#draftOfMessage(token, items, bytes);
+  }
+
+  /** As `allocateMessage`, but waits for space as `allocateBytes` does. */
+  async allocateMessageAsync(
+    message: MessageLayout,
+    options: PutOptions,
+    wait: () => WaitOptions,
+  ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
+    const bytes = messageBytes(message);
+    let draft: Draft<Uint8Array<ArrayBuffer>> | undefined;
+    const attempt = () => {
+      const items = messageItems(message, options);
+      const token = this.#core.plasmid_create(this.#at, items.words);
+      if (token >= 0) draft = this.#draftOfMessage(token, items, bytes);
+      return token;
+    };
+    if (SpaceReclaimer.isOutOfSpace(attempt()))
+      await this.#reclaimer.reclaimAsync(attempt, bytes, { timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
+    // It knows what to do about other errors.
+    return draft ?? this.allocateMessage(message, options);
+  }
+
+  #draftOfMessage(token: number, items: Items, bytes: number): Draft<Uint8Array<ArrayBuffer>> {
     const { address, context } = items.reserved;
     const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
     return this.#draft(new Draft(this, token, words, Uint8Array, this.segment.view(address, bytes, context)));
@@ -532,6 +555,16 @@ export class Writer implements DraftHome {
 /** The start of a buffer behind one that ends at `end`, in the view of `allocateMessage`. */
 export function bufferStart(end: number): number {
   return Math.ceil(end / 64) * 64;
+}
+
+function messageBytes({ buffers }: MessageLayout): number {
+  return buffers.reduce((end, length) => bufferStart(end) + length, 0);
+}
+
+function messageItems(message: MessageLayout, options: PutOptions | undefined): Items {
+  const items = new Items([{ ...message, buffers: [], flags: flagsOf(options), name: nameOf(options) }]);
+  items.reserve(message.buffers);
+  return items;
 }
 
 function flagsOf(options: PutOptions | undefined): number {

@@ -1,0 +1,106 @@
+import { Encoder } from "../../codec/index.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { sizeText } from "../../size-text.ts";
+import type { PutOptions } from "../../store/options.ts";
+import type { Store } from "../../store/store.ts";
+import type { Draft } from "../../store/write/draft.ts";
+import type { MessageLayout } from "../../store/write/writer.ts";
+import { NPY_PREFIX_BYTES, type NpyLayout, npyHeaderEnd, npyLayout, tensorOf } from "../../tensor/npy.ts";
+import type { Tensor } from "../../tensor/tensor.ts";
+import type { ServerContext } from "../context.ts";
+import { checkArrayBytes, copyPart, eachPart } from "../http/body.ts";
+import { asBodyOf, NPY } from "../http/forms.ts";
+import { HttpError } from "../http/http-error.ts";
+import type { Call } from "../http/router.ts";
+import { endOf } from "./end-of.ts";
+
+/** A header of this size is always allowed, whatever `max-body` is. No header of version 1 is longer. */
+const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
+
+/** Makes a Tensor of a `.npy` body of `length` (not 0) bytes. Large elements go straight into the object. @throws HttpError */
+export async function putNpy(
+  call: Call<ServerContext>,
+  store: Store,
+  length: number,
+  options: PutOptions,
+): Promise<ObjectRef> {
+  const { request, context } = call;
+  const header = new Header(length, Math.max(HEADER_BYTES, context.settings.maxBody));
+  checkArrayBytes(length - header.limit);
+  let draft: Draft<Uint8Array<ArrayBuffer>> | undefined;
+  let small: Tensor | undefined;
+  let elements: Uint8Array | undefined;
+  let at = 0;
+  const begin = async (layout: NpyLayout, first: Uint8Array) => {
+    const bytes = length - layout.start;
+    checkArrayBytes(bytes);
+    if (bytes < BUFFER_THRESHOLD) {
+      // The message itself has the elements of a small Tensor, so they have no place in a draft.
+      const buffer = new ArrayBuffer(bytes);
+      small = asBodyOf(NPY, () => tensorOf(layout, buffer));
+      elements = new Uint8Array(buffer);
+    } else {
+      const message = messageOf(store, layout, bytes);
+      draft = await store.writer.allocateMessageAsync(message, options, () => ({ signal: endOf(call) }));
+      elements = draft.ownView;
+    }
+    at = copyPart(first, elements, 0);
+  };
+  try {
+    await eachPart(request, context.stalls, part => {
+      if (elements !== undefined) {
+        at = copyPart(part, elements, at);
+        return undefined;
+      }
+      const found = header.add(part);
+      return found && begin(found.layout, found.rest);
+    });
+    return draft?.seal() ?? (await store.putAsync(small, options));
+  } finally {
+    draft?.[Symbol.dispose]();
+  }
+}
+
+/** Collects the first parts of a body until they contain its header. */
+class Header {
+  readonly #parts: Uint8Array[] = [];
+  #bytes = 0;
+  /** The next look at the parts needs so many bytes. */
+  #needed: number;
+
+  constructor(
+    readonly bodyBytes: number,
+    readonly limit: number,
+  ) {
+    this.#needed = Math.min(bodyBytes, NPY_PREFIX_BYTES);
+  }
+
+  /** Returns the complete header and the bytes behind it, or undefined if it needs more parts. @throws HttpError */
+  add(part: Uint8Array): { layout: NpyLayout; rest: Uint8Array } | undefined {
+    this.#parts.push(part);
+    this.#bytes += part.length;
+    if (this.#bytes < this.#needed) return undefined;
+    const head = Buffer.concat(this.#parts);
+    this.#needed = asBodyOf(NPY, () => npyHeaderEnd(head, this.bodyBytes));
+    if (this.#needed > this.limit) {
+      const message = `the header of the .npy file is larger than ${sizeText(this.limit)}: see --max-body`;
+      throw new HttpError(413, "ERR_PLASMID_BODY", message);
+    }
+    if (this.#bytes < this.#needed) return undefined;
+    this.#parts.length = 0;
+    const layout = asBodyOf(NPY, () => npyLayout(head, this.bodyBytes));
+    return { layout, rest: head.subarray(layout.start) };
+  }
+}
+
+/** Encodes the Tensor over a placeholder, because only the kind and length of an out-of-band array matter. */
+function messageOf(store: Store, layout: NpyLayout, bytes: number): MessageLayout {
+  const placeholder = store.writer.segment.placeholder(bytes);
+  try {
+    const tensor = asBodyOf(NPY, () => tensorOf(layout, placeholder));
+    return { inband: new Encoder({ bufferThreshold: 1 }).encode(tensor), buffers: [bytes], references: [] };
+  } finally {
+    placeholder.transfer(0);
+  }
+}
