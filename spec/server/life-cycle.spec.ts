@@ -3,6 +3,9 @@ import { chmodSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
+import { Log } from "../../src/server/log.ts";
+import { ServedStores } from "../../src/server/served-stores.ts";
+import { collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 import { readRest, requestAndStall } from "./slow-client.ts";
 
@@ -160,4 +163,42 @@ test("the log names the options that an adopted store does not follow", async ()
   using other = new TestFolder();
   await using making = await ServeProcess.start(other.path, args(5_000_001));
   expect(making.log).not.toContain("not applied");
+});
+
+test("a server that cannot start removes the stores that it has made, and keeps an adopted one", async () => {
+  using folder = new TestFolder();
+  const directory = folder.path;
+  Store.open("old", { directory, capacity: "16MiB" }).close();
+  const file = join(directory, "no-socket");
+  writeFileSync(file, "");
+  const cases = [
+    ["--socket", file],
+    ["--socket", file, "--workers", "1"],
+    ["--listen", "127.0.0.1:0", "--token-file", join(directory, "missing")],
+    ["--workers", "1", "--modules", join(directory, "missing")],
+    ["n".repeat(300)],
+  ];
+  for (const args of cases) {
+    await using server = await ServeProcess.start(directory, ["old", ...CAPACITY, ...args]);
+    expect(await server.child.exited).not.toBe(0);
+    expect({ args, stores: Store.list({ directory }) }).toEqual({ args, stores: ["old"] });
+    expect(server.log.trim().split("\n")).toHaveLength(1);
+  }
+}, 30_000);
+
+test("a failed start keeps a new store that a program already uses", async () => {
+  using folder = new TestFolder();
+  const directory = folder.path;
+  const line = { stores: ["filled", "open", "unused"], capacity: "16MiB", directory };
+  const stores = new ServedStores(resolveSettings(collectSettings(line, undefined, {})), new Log("text"));
+  stores.get("filled").put(1, { name: "one", pin: true });
+  const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
+    using store = Store.open("open", { directory: process.argv[1] });
+    console.log("open");
+    await Bun.stdin.text();`;
+  await using child = Bun.spawn([process.execPath, "-e", program, directory], { stdin: "pipe" });
+  await child.stdout.getReader().read();
+  stores.removeMade();
+  stores.close();
+  expect(Store.list({ directory })).toEqual(["filled", "open"]);
 });

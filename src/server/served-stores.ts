@@ -1,4 +1,4 @@
-import { StoreDestroyedError, StoreNotFoundError } from "../errors.ts";
+import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../errors.ts";
 import { sizeText } from "../size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
@@ -10,14 +10,23 @@ import { OccupiedError } from "./settings/settings-error.ts";
 /** The stores of a server, by name. */
 export class ServedStores {
   readonly #stores = new Map<string, Store>();
+  /** The stores that did not exist before. */
+  readonly #made = new Set<Store>();
+  readonly #directory: string | undefined;
 
   /** Opens the stores, and makes those that are missing. @throws OccupiedError if another server has one of them */
   constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log) {
     const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && { maxClients: POOL_CLIENTS }) };
+    this.#directory = directory;
     try {
-      for (const name of new Set(stores)) this.#stores.set(name, openServed(name, wanted));
+      for (const name of new Set(stores)) {
+        const { store, isMade } = openServed(name, wanted);
+        this.#stores.set(name, store);
+        if (isMade) this.#made.add(store);
+      }
       for (const store of this.#stores.values()) reportUnused(store, wanted, log);
     } catch (error) {
+      this.removeMade();
       this.close();
       throw error;
     }
@@ -47,6 +56,21 @@ export class ServedStores {
     return all;
   }
 
+  /** Removes the stores that a failed start has made: the next start would adopt them, and ignore its own options. */
+  removeMade(): void {
+    for (const store of this.#made) {
+      try {
+        store.server.reap();
+        // A program may have begun to use the store meanwhile.
+        const { objects, clients } = store.stats();
+        if (objects === 0 && clients === 1) Store.destroy(store.name, { directory: this.#directory });
+      } catch (error) {
+        // The reason of the failed start matters more.
+        if (!(error instanceof PlasmidError)) throw error;
+      }
+    }
+  }
+
   close(): void {
     for (const store of this.#stores.values()) {
       // The process may keep views, or have the store open elsewhere, and then stays a client.
@@ -64,17 +88,22 @@ interface Wanted {
   maxClients?: number;
 }
 
-function openServed(name: string, { spill, directory, checksum, ...options }: Wanted): Store {
+function openServed(
+  name: string,
+  { spill, directory, checksum, ...options }: Wanted,
+): { store: Store; isMade: boolean } {
   let store: Store;
+  let isMade = false;
   try {
     // An existing store keeps its capacity and its folders.
     store = Store.open(name, { directory, checksum, mustExist: true });
   } catch (error) {
     if (!(error instanceof StoreNotFoundError)) throw error;
     store = Store.open(name, { directory, checksum, ...options, ...(spill.length > 0 && { spill }) });
+    isMade = true;
   }
   const server = store.server.claim();
-  if (server === 0) return store;
+  if (server === 0) return { store, isMade };
   store.close();
   throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);
 }

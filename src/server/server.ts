@@ -102,6 +102,9 @@ export class PlasmidServer {
         server.#context.tasks.join(settings.stores[0]!, node, report);
       }
     } catch (error) {
+      // Workers would keep the process alive.
+      await server.#context.tasks.stop(0);
+      server.#context.stores.removeMade();
       server.#close();
       throw error;
     }
@@ -176,6 +179,7 @@ function tasksOf(stores: ServedStores, settings: ServeSettings): ServedTasks {
   try {
     return new ServedTasks(stores, settings);
   } catch (error) {
+    stores.removeMade();
     stores.close();
     throw error;
   }
