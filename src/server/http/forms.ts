@@ -100,7 +100,10 @@ export function bodyOf(value: unknown, accept: string | undefined): Body {
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
     // A message can't have refs in it.
     if (!(error instanceof EncodeError)) throw error;
-    if (!hasJson) throw unacceptable("the value has no message outside of its store: get it as application/json");
+    if (!hasJson)
+      throw unacceptable(
+        `the value has no message outside of its store, so get it as application/json: ${error.message}`,
+      );
     return nearestJson(value);
   }
   const fitting = FORMS.filter(form => form.fits(value));
