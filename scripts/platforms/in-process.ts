@@ -98,10 +98,11 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/tasks/results.spec.ts": [
     [OTHERS, "the death of a worker", "a trace contains the latest task", "tasks that free space run first"],
   ],
+  "spec/cache/cache.spec.ts": [[OTHERS, "of another process do not keep a full cache"]],
   "spec/cache/compute.spec.ts": [[OTHERS, "with other processes"]],
   "spec/sync/counter.spec.ts": [[OTHERS, "several threads use one counter"]],
   "spec/sync/lock.spec.ts": [[OTHERS, "a killed owner", "Workers acquire a lock"]],
-  "spec/channel/channel.spec.ts": [[DISK, "messages on disk"]],
+  "spec/channel/channel.spec.ts": [[DISK, "messages on disk", "while a message is restored"]],
 };
 
 /** The specs of tasks that also run without workers. */
