@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { type Table, tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import { decode, encode } from "../../src/codec/index.ts";
 import { register, Store } from "../../src/index.ts";
-import { pageText } from "../../src/server/routes/list-objects.ts";
+import { pageBytes } from "../../src/server/routes/list-objects.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -408,7 +408,7 @@ test("other work runs while a long page becomes JSON", async () => {
   setImmediate(() => {
     hasRun = true;
   });
-  expect([await pageText(page), hasRun]).toEqual([`${JSON.stringify(page)}\n`, true]);
+  expect([String(await pageBytes(page)), hasRun]).toEqual([`${JSON.stringify(page)}\n`, true]);
 });
 
 test("unpin with the text of an exported ref removes only the pin of that text", async () => {

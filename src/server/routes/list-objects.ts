@@ -2,10 +2,11 @@ import { isRefText } from "../../object/ref.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import type { Store } from "../../store/store.ts";
 import { HttpError } from "../http/http-error.ts";
-import { inTurns } from "../turns.ts";
+import { finishInTurns, inTurns } from "../turns.ts";
 import { wholeNumber } from "./query.ts";
 
 const MOST = 10_000;
+const PART_ROWS = 100;
 
 /** The properties by which objects can be sorted. Names ascend; the others descend, so that the largest and newest come first. */
 const KEYS = {
@@ -38,11 +39,19 @@ export function listObjects(store: Store, query: URLSearchParams): Promise<Objec
   return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : placeOf(cursor));
 }
 
-/** The JSON of a page. That of 10,000 objects takes too long to be made at once. */
-export async function pageText({ objects, cursor }: ObjectPage): Promise<string> {
-  const rows: string[] = [];
-  for await (const info of inTurns(objects)) rows.push(JSON.stringify(info));
-  return `{"objects":[${rows.join(",")}],"cursor":${JSON.stringify(cursor)}}\n`;
+/** The JSON of a page. That of 10,000 objects takes too long to be made, or even joined as text, at once. */
+export function pageBytes(page: ObjectPage): Promise<Buffer> {
+  return finishInTurns(pageSteps(page));
+}
+
+function* pageSteps({ objects, cursor }: ObjectPage): Generator<void, Buffer> {
+  const parts = [Buffer.from('{"objects":[')];
+  for (let start = 0; start < objects.length; start += PART_ROWS) {
+    const rows = JSON.stringify(objects.slice(start, start + PART_ROWS)).slice(1, -1);
+    parts.push(Buffer.from(start === 0 ? rows : `,${rows}`));
+    yield;
+  }
+  return Buffer.concat([...parts, Buffer.from(`],"cursor":${JSON.stringify(cursor)}}\n`)]);
 }
 
 async function listInPlace(

@@ -12,7 +12,7 @@ import { HttpError } from "../http/http-error.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendBytes, sendJson } from "../http/send.ts";
 import { endOf } from "./end-of.ts";
-import { listObjects, pageText } from "./list-objects.ts";
+import { listObjects, pageBytes } from "./list-objects.ts";
 import { putNpy } from "./put-npy.ts";
 import { flag, seconds } from "./query.ts";
 
@@ -308,7 +308,7 @@ function routesFor(path: string): Route<ServerContext>[] {
 async function listOrRead(call: ObjectCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
   const store = call.context.stores.get(call.path.store!);
-  const body = Buffer.from(await pageText(await listObjects(store, call.query)));
+  const body = await pageBytes(await listObjects(store, call.query));
   call.response.writeHead(200, { "content-type": "application/json", "content-length": body.length }).end(body);
 }
 
