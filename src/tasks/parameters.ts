@@ -15,9 +15,14 @@ export async function resolveParameters(
   return values as never[];
 }
 
+/** Returns the parameters that are future results. */
+export function futureRefs(store: Store, given: readonly unknown[]): ObjectRef[] {
+  return given.filter(one => one instanceof ObjectRef && store.node.isPromised(wordsOf(one))) as ObjectRef[];
+}
+
 /** Waits for the parameters that are future results, without reading them. The signal ends the wait. */
 export async function awaitParameters(store: Store, given: readonly unknown[], signal: AbortSignal): Promise<void> {
-  const open = given.filter(one => one instanceof ObjectRef && store.node.isPromised(wordsOf(one))) as ObjectRef[];
+  const open = futureRefs(store, given);
   if (open.length > 0) await store.wait(open, { signal });
 }
 

@@ -4,7 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { type FromClient, type FromWorker, LONG_MS, REPORT_WORDS } from "../messages.ts";
-import { freeParameters } from "../parameters.ts";
+import { freeParameters, futureRefs } from "../parameters.ts";
 import { wordsOf } from "../ref-words.ts";
 import type { TaskCall } from "../task-call.ts";
 import type { WorkerSettings } from "./child.ts";
@@ -149,7 +149,7 @@ export class Scheduler {
   // A job keeps its named resources while it waits in a worker. The tasks that make its parameters may need them first.
   #enqueue(job: Job): void {
     const { needs, options } = job.call;
-    const open = options.resources && needs?.filter(ref => this.#store.node.isPromised(wordsOf(ref)));
+    const open = options.resources && needs && futureRefs(this.#store, needs);
     if (open === undefined || open.length === 0) this.#queue.add(job);
     else void this.#enqueueAfter(job, open);
   }
