@@ -1,6 +1,6 @@
 /**
- * The call sites of a process, for the server. They are in a memfd, which ends with the process and takes no space from a store or its file
- * system. The server opens it through /proc, so the program need not answer.
+ * A process publishes its call sites in a memfd, which ends with the process and takes no space from a store or its file system. The server
+ * opens it through /proc, so the program need not answer.
  *
  * All Stores and threads of a process share one file, because a terminated worker could not close its own. The file is a table of records:
  * a checksum (8 bytes), the length of the text (1 byte), and the text in UTF-8. The checksum also covers the ref, so a reader rejects both
