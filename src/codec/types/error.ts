@@ -1,22 +1,24 @@
 import * as c from "../core/constants.ts";
 import type { Allowed, Composite } from "../core/extension.ts";
-import { accepts, classNow, getterOf, isEngineClass, isForeign, withoutStack } from "../core/intrinsics.ts";
+import {
+  accepts,
+  classNow,
+  engineClass,
+  getterOf,
+  isEngineClass,
+  isForeign,
+  withoutStack,
+} from "../core/intrinsics.ts";
 import { type Callable, nameOf } from "../core/names.ts";
 import { memberStep, type Step } from "../core/path.ts";
-import { constructorOf, isNative, ownConstructor } from "../core/unsupported-reasons.ts";
+import { constructorOf, isNative, nativeAncestor, ownConstructor } from "../core/unsupported-reasons.ts";
 
 /** The engine's classes of errors, by what messages call them. */
 const KINDS: ReadonlyMap<string, ErrorConstructor> = new Map(
   [
-    Error,
-    EvalError,
-    RangeError,
-    ReferenceError,
-    SyntaxError,
-    TypeError,
-    URIError,
-    AggregateError,
-    (globalThis as unknown as { SuppressedError?: ErrorConstructor }).SuppressedError,
+    ...["", "Eval", "Range", "Reference", "Syntax", "Type", "URI", "Aggregate", "Suppressed"].map(prefix =>
+      engineClass<ErrorConstructor | undefined>(`${prefix}Error`),
+    ),
     WebAssembly.CompileError,
     WebAssembly.LinkError,
     WebAssembly.RuntimeError,
@@ -46,13 +48,13 @@ export const error: Composite<Error> = {
   partsToCreate: 2,
 
   owns(value, key) {
-    if (key === "stack" || ORIGIN.has(key)) return true;
+    if (key === "stack" || isOrigin(value, key)) return true;
     return HIDDEN.includes(key as string) && isHidden(value, key as string);
   },
 
   parts(value, encoder) {
     const isPlain = isPlainError(value, encoder);
-    if (!isError(value) && !isPlain) throw new TypeError("no error");
+    if (!isError(value) && !isPlain && !isMadeByFunction(value)) throw new TypeError("no error");
     const parts: unknown[] = [null, kindOf(value)];
     for (const key of HIDDEN)
       if (isHidden(value, key)) parts.push(key, (value as unknown as Record<string, unknown>)[key]);
@@ -70,7 +72,7 @@ export const error: Composite<Error> = {
   create([mark, name]) {
     const kind = mark === null ? KINDS.get(name as string) : undefined;
     if (kind === undefined) return null;
-    const made = withoutStack(() => (kind === (AggregateError as unknown) ? new AggregateError([]) : new kind()));
+    const made = withoutStack(() => (name === "AggregateError" ? new kind([] as never) : new kind()));
     for (const key of [...HIDDEN, ...ORIGIN]) Reflect.deleteProperty(made, key as string);
     return made;
   },
@@ -87,6 +89,26 @@ export const error: Composite<Error> = {
   },
 };
 
+/**
+ * Whether a property holds the place where the engine created the error. The errors of parsers have a `line` and `column` of their own: an
+ * assignment leaves these hidden, but the stack then names another place.
+ */
+function isOrigin(value: object, key: string | symbol): boolean {
+  if (!ORIGIN.has(key) || !isHidden(value, key as string)) return false;
+  if (key !== "line" && key !== "column") return true;
+  const { stack, sourceURL, [key]: position } = value as Record<string, unknown>;
+  if (typeof position !== "number") return false;
+  const behindFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
+  const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(behindFile ?? "")?.groups?.[key];
+  return named === undefined || Number(named) === position;
+}
+
+/** Whether a function made the object and only inherits from Error, as classes did before ES2015. It is decoded as a real error. */
+export function isMadeByFunction(value: object): boolean {
+  const maker = isError(value) ? undefined : constructorOf(value);
+  return maker !== undefined && !isNative(maker) && KINDS.has(nativeAncestor(value) ?? "");
+}
+
 /** Whether an error is written as one of the engine's, because a reader may not know its class. */
 export function isPlainError(value: object, { plainErrors }: Allowed): boolean {
   if (!plainErrors || !(value instanceof Error) || kindOfPrototype.has(Object.getPrototypeOf(value) as object))
@@ -94,7 +116,7 @@ export function isPlainError(value: object, { plainErrors }: Allowed): boolean {
   const maker = constructorOf(value);
   if (maker === undefined || nameOf(maker) !== undefined) return false;
   // The errors of modules that Bun cannot load have no data of an Error, but getters for the same properties.
-  return isError(value) || isNative(maker) || accepts(domName, value);
+  return isError(value) || isNative(maker) || isMadeByFunction(value) || accepts(domName, value);
 }
 
 /** The properties that an error inherits from its class, and would lose without it. */
@@ -143,7 +165,7 @@ export const domException: Composite<DOMException> = {
   pairs: false,
   step: () => "",
   partsToCreate: 2,
-  owns: (value, key) => key === "stack" || ORIGIN.has(key) || isForeign(EngineDOMException, value),
+  owns: (value, key) => key === "stack" || isOrigin(value, key) || isForeign(EngineDOMException, value),
 
   parts(value, encoder) {
     const foreign = isForeign(EngineDOMException, value);

@@ -20,7 +20,7 @@ import { isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
 import { nullObject } from "./collections.ts";
 import { reduced, serialized } from "./custom.ts";
 import { dirent } from "./dirent.ts";
-import { isPlainError } from "./error.ts";
+import { error, isMadeByFunction, isPlainError } from "./error.ts";
 import { instance } from "./instance.ts";
 import { misplacedReason } from "./misplaced.ts";
 import { named } from "./named.ts";
@@ -78,6 +78,7 @@ function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
 /** Whether an object is of a type that holds nothing but its properties. */
 function mayBeMisplaced(value: object, base: Leaf | Composite | null, native: string | null): boolean {
   if (base === null) return !Array.isArray(value);
+  if (base === (error as unknown)) return isMadeByFunction(value);
   return base === (nullObject as unknown) || (base === (instance as unknown) && native === null);
 }
 
