@@ -13,6 +13,7 @@ const RIGHT = [
 
 for (const [program, what] of [
   ["extended", "the codec works when subclasses replace built-in classes"],
+  ["renamed", "the codec works when subclasses with other names replace built-in classes"],
   ["frozen", "the codec works with frozen prototypes"],
 ] as const) {
   test(what, async () => {

@@ -13,20 +13,10 @@ function BufferView(buffer: ArrayBuffer, byteOffset: number, length: number): Bu
   return Buffer.from(buffer, byteOffset, length);
 }
 
-export const TYPED_ARRAYS: readonly ViewConstructor[] = [
-  Int8Array,
-  Uint8Array,
-  Uint8ClampedArray,
-  Int16Array,
-  Uint16Array,
-  Int32Array,
-  Uint32Array,
-  Float16Array,
-  Float32Array,
-  Float64Array,
-  BigInt64Array,
-  BigUint64Array,
-].map(({ name }) => engineClass<ViewConstructor>(name));
+export const TYPED_ARRAYS: readonly ViewConstructor[] =
+  "Int8 Uint8 Uint8Clamped Int16 Uint16 Int32 Uint32 Float16 Float32 Float64 BigInt64 BigUint64"
+    .split(" ")
+    .map(element => engineClass<ViewConstructor>(`${element}Array`));
 
 /** The kinds of views, by their byte in a message. The numbers belong to the format, so new kinds go to the end. */
 const CONSTRUCTORS: readonly ViewConstructor[] = [...TYPED_ARRAYS, engineClass<ViewConstructor>("DataView")];

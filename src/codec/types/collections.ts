@@ -1,16 +1,19 @@
 import * as types from "node:util/types";
 import * as c from "../core/constants.ts";
 import type { Composite } from "../core/extension.ts";
-import { getterOf } from "../core/intrinsics.ts";
+import { engineClass, getterOf } from "../core/intrinsics.ts";
 import { entryStep, memberStep, valueStep } from "../core/path.ts";
 import { setProperty } from "../core/property.ts";
 import { hasMembersAlone, hasNothingOfItsOwn } from "./ordinary.ts";
 
+const mapPrototype = engineClass<MapConstructor>("Map").prototype;
+const setPrototype = engineClass<SetConstructor>("Set").prototype;
+
 // A class that extends these may say otherwise.
-const forEachEntry = Map.prototype.forEach;
-const forEachMember = Set.prototype.forEach;
-const mapSize = getterOf<ReadonlyMap<unknown, unknown>, number>(Map.prototype, "size");
-const setSize = getterOf<ReadonlySet<unknown>, number>(Set.prototype, "size");
+const forEachEntry = mapPrototype.forEach;
+const forEachMember = setPrototype.forEach;
+const mapSize = getterOf<ReadonlyMap<unknown, unknown>, number>(mapPrototype, "size");
+const setSize = getterOf<ReadonlySet<unknown>, number>(setPrototype, "size");
 
 /** How many entries a Map has; 0 for what only has the prototype of one. */
 export function sizeOfMap(value: object): number {
@@ -20,7 +23,7 @@ export function sizeOfMap(value: object): number {
 export const map: Composite<Map<unknown, unknown>> = {
   kind: "composite",
   code: c.EXT_MAP,
-  prototypes: [Map.prototype],
+  prototypes: [mapPrototype],
   isInstance: types.isMap,
   isBare: hasNothingOfItsOwn,
   pairs: true,
@@ -48,7 +51,7 @@ export const map: Composite<Map<unknown, unknown>> = {
 export const set: Composite<Set<unknown>> = {
   kind: "composite",
   code: c.EXT_SET,
-  prototypes: [Set.prototype],
+  prototypes: [setPrototype],
   isInstance: types.isSet,
   isBare: hasNothingOfItsOwn,
   pairs: false,

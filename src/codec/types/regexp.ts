@@ -1,9 +1,10 @@
 import * as types from "node:util/types";
 import * as c from "../core/constants.ts";
 import type { Composite } from "../core/extension.ts";
-import { getterOf } from "../core/intrinsics.ts";
+import { engineClass, getterOf } from "../core/intrinsics.ts";
 
-const sourceOf = getterOf<RegExp, string>(RegExp.prototype, "source");
+const { prototype } = engineClass<RegExpConstructor>("RegExp");
+const sourceOf = getterOf<RegExp, string>(prototype, "source");
 /** Each flag and its getter, in the order of `flags`, which itself asks the object's own properties. */
 const FLAGS = [
   ["d", "hasIndices"],
@@ -14,7 +15,7 @@ const FLAGS = [
   ["u", "unicode"],
   ["v", "unicodeSets"],
   ["y", "sticky"],
-].map(([flag, name]) => [flag!, getterOf<RegExp, boolean>(RegExp.prototype, name!)] as const);
+].map(([flag, name]) => [flag!, getterOf<RegExp, boolean>(prototype, name!)] as const);
 
 const FEW_NAMES = 50;
 /** The engine compares the name of each group with all before it. */
@@ -26,11 +27,11 @@ function countOf(text: string, part: string): number {
   return count;
 }
 
-const allFlags = getterOf<RegExp, string>(RegExp.prototype, "flags");
+const allFlags = getterOf<RegExp, string>(prototype, "flags");
 
 function flagsOf(value: RegExp): string {
   // Most have nothing but their `lastIndex`, and no class of their own.
-  const isBare = Reflect.ownKeys(value).length === 1 && Object.getPrototypeOf(value) === RegExp.prototype;
+  const isBare = Reflect.ownKeys(value).length === 1 && Object.getPrototypeOf(value) === prototype;
   if (isBare) return allFlags.call(value);
   let flags = "";
   for (const [flag, has] of FLAGS) if (has.call(value)) flags += flag;
@@ -41,7 +42,7 @@ function flagsOf(value: RegExp): string {
 export const regexp: Composite<RegExp> = {
   kind: "composite",
   code: c.EXT_REGEXP,
-  prototypes: [RegExp.prototype],
+  prototypes: [prototype],
   isInstance: types.isRegExp,
   isBare: value => Reflect.ownKeys(value).length === 1 && Object.isExtensible(value),
   pairs: false,

@@ -13,7 +13,7 @@ import * as c from "../core/constants.ts";
 import type { Decoder } from "../core/decoder.ts";
 import type { Encoder } from "../core/encoder.ts";
 import type { Leaf, PayloadReader } from "../core/extension.ts";
-import { isEngineClass } from "../core/intrinsics.ts";
+import { engineClass, isEngineClass } from "../core/intrinsics.ts";
 import { LoneView } from "../core/lone-view.ts";
 import { shortView } from "../core/short-view.ts";
 import { bareView, isOutOfBounds, tracksLength } from "../core/tracking.ts";
@@ -37,7 +37,7 @@ const uint8Slice = Uint8Array.prototype.slice as (
 
 export const arrayBuffer: Leaf<ArrayBuffer> = {
   kind: "leaf",
-  prototypes: [ArrayBuffer.prototype],
+  prototypes: [engineClass<ArrayBufferConstructor>("ArrayBuffer").prototype],
   isInstance: types.isArrayBuffer,
   isBare: hasNothingOfItsOwn,
   readers: new Map<number, PayloadReader>([
