@@ -104,7 +104,7 @@ describe("rewrite", () => {
 
   test("functions in JSX are captured", () => {
     expect(rewritten("const b = 1; const a = <p on={() => b}>{b}</p>;", "/module.tsx")).toContain(
-      "on={$plasmidCapture(() => b, () => ({ b }))}",
+      'on={$plasmidNamed({ "on": () => b }, "on", () => ({ b }))}',
     );
   });
 

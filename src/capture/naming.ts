@@ -6,8 +6,8 @@ type Loose = Node & Record<string, unknown>;
  * Returns the name that a function or class without one gets from its place, as a property key. An object with that property gives it the same
  * name. Empty if it gets none; null if the name is known only at run time.
  */
-export function naming(node: Node, parentNode: Node): string | null {
-  const parent = parentNode as Loose;
+export function naming(node: Node, parents: ReadonlyMap<Node, Node>): string | null {
+  const parent = parents.get(node) as Loose;
   switch (parent.type) {
     case "VariableDeclarator":
       return quoted(parent.id as Loose);
@@ -19,6 +19,8 @@ export function naming(node: Node, parentNode: Node): string | null {
       return parent.value === node ? keyOf(parent) : "";
     case "ExportDefaultDeclaration":
       return '"default"';
+    case "JSXExpressionContainer":
+      return attributeOf(parents.get(parent) as Loose);
     default:
       return "";
   }
@@ -26,6 +28,12 @@ export function naming(node: Node, parentNode: Node): string | null {
 
 function quoted(target: Loose): string {
   return target.type === "Identifier" ? JSON.stringify(target.name) : "";
+}
+
+/** JSX is compiled to an object with a property for each attribute. */
+function attributeOf(holder: Loose): string {
+  const name = holder.type === "JSXAttribute" ? (holder.name as Loose).name : undefined;
+  return typeof name === "string" && name !== "__proto__" ? JSON.stringify(name) : "";
 }
 
 function keyOf(parent: Loose): string | null {

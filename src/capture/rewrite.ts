@@ -157,7 +157,7 @@ class Rewriter {
     const { node } = closure;
     const isCalled = parent.type === "CallExpression" && (parent as Node & { callee: Node }).callee === node;
     if (isCalled) return;
-    const name = (node as FunctionNode).id ? "" : naming(node, parent);
+    const name = (node as FunctionNode).id ? "" : naming(node, this.module.parents);
     if (name === null) {
       if (this.isKeyed(node, parent)) this.addKeyed(closure, parent as Property);
       return;
