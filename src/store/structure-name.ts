@@ -1,6 +1,5 @@
 import { BadNameError } from "../errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
-import { nameOfBytes } from "./name.ts";
 
 /** The kinds of shared structures, each with the letter that begins its names in the store. */
 export const StructureKind = {
@@ -45,11 +44,18 @@ export function bytesOfStructure(kind: StructureKind, name: string, settings?: s
   throw new BadNameError(`the name ${shown} is not possible`, {}, `give a text of 1 to ${most} bytes of UTF-8`);
 }
 
-/** The name of an object, or the structure that it is, by the bytes that the core has. */
-export function namesOf(bytes: Uint8Array): { name: string | undefined; structure: StructureName | undefined } {
-  if (bytes[0] !== MARK) return { name: bytes.length === 0 ? undefined : nameOfBytes(bytes), structure: undefined };
-  const kind = KINDS.get(bytes[1]!) as StructureName["kind"];
-  const text = nameOfBytes(bytes.subarray(2));
+/** The name of an object, or the structure that it is. */
+export interface Names {
+  name: string | undefined;
+  structure: StructureName | undefined;
+}
+
+/** Reads the `length` bytes of a name at `at` of the core's rows. A view for each name would lengthen the collector's pauses. */
+export function namesOf(rows: Buffer, at: number, length: number): Names {
+  if (length === 0) return { name: undefined, structure: undefined };
+  if (rows[at] !== MARK) return { name: rows.toString("utf8", at, at + length), structure: undefined };
+  const kind = KINDS.get(rows[at + 1]!) as StructureName["kind"];
+  const text = rows.toString("utf8", at + 2, at + length);
   return {
     name: undefined,
     structure: { kind, name: kind === "limiter" ? text.slice(0, text.lastIndexOf(SETTINGS)) : text },

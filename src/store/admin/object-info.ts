@@ -2,7 +2,7 @@ import { Mine, ObjectState } from "../../native/code.ts";
 import { ObjectRow, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
-import { namesOf, type StructureName } from "../structure-name.ts";
+import { type Names, namesOf, type StructureName } from "../structure-name.ts";
 import type { CallSites } from "./call-sites.ts";
 
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
@@ -52,21 +52,77 @@ export interface ObjectInfo {
   site: string | undefined;
 }
 
-/** Pages of `plasmid_object_row`, from a slot on. A page is only valid until the next one. */
-function* pagesOf(segment: Segment, first: number): Generator<Uint8Array, void> {
-  const rows = new Uint8Array(ROWS * ObjectRow.size);
-  const next = new Uint32Array([first]);
+/** Memory for rows of `plasmid_object_row`, which the core fills. */
+export class ObjectRows {
+  /** The number of rows that `pagesOf` has filled. */
+  count = 0;
+  readonly words: Uint32Array;
+  readonly #bytes: Buffer;
+
+  constructor(capacity: number) {
+    const memory = new ArrayBuffer(capacity * ObjectRow.size);
+    this.words = new Uint32Array(memory);
+    this.#bytes = Buffer.from(memory);
+  }
+
+  names(row: number): Names {
+    return namesOf(this.#bytes, row * ObjectRow.size + ObjectRow.name, this.word(row, ObjectRow.nameBytes));
+  }
+
+  info(row: number, sites?: CallSites): ObjectInfo {
+    const word = (field: number) => this.word(row, field);
+    const wide = (field: number) => this.wide(row, field);
+    const ref = new ObjectRef(word(0), word(4), word(8), word(12), word(16), null, null).toString();
+    const { name, structure } = this.names(row);
+    const mine = word(ObjectRow.mine);
+    return {
+      ref,
+      name,
+      structure,
+      state: ObjectState[word(ObjectRow.state)] as ObjectInfo["state"],
+      bytes: wide(ObjectRow.bytes),
+      extent: wide(ObjectRow.extent),
+      made: new Date(wide(ObjectRow.madeMs)),
+      pins: word(ObjectRow.pins),
+      contained: word(ObjectRow.contained),
+      references: word(ObjectRow.references),
+      leases: word(ObjectRow.leases),
+      handles: word(ObjectRow.handles),
+      creator: word(ObjectRow.creator),
+      pinned: { forGood: (mine & Mine.PINNED) !== 0, byName: (mine & Mine.PINNED_BY_NAME) !== 0 },
+      mine: {
+        leased: (mine & Mine.LEASED) !== 0,
+        handled: (mine & Mine.HANDLED) !== 0,
+        made: (mine & Mine.MADE) !== 0,
+      },
+      site: sites?.of(ref),
+    };
+  }
+
+  /** A field of `ObjectRow` with 32 bits. The first word of `ref` is the slot. */
+  word(row: number, field: number): number {
+    return this.words[(row * ObjectRow.size + field) >> 2]!;
+  }
+
+  /** A field with 64 bits. */
+  wide(row: number, field: number): number {
+    return u64(this.words, row * ObjectRow.size + field);
+  }
+}
+
+/** The rows of all objects, or of those behind the one of the text `after`. A page is only valid until the next one. */
+export function* pagesOf(segment: Segment, after?: string): Generator<ObjectRows, void> {
+  const rows = new ObjectRows(ROWS);
+  const next = Uint32Array.of(after === undefined ? 1 : ObjectRef.parse(after).slot + 1);
   do {
-    const count = segment.check(segment.core.plasmid_list(segment.at, next[0]!, rows, ROWS, next));
-    yield rows.subarray(0, count * ObjectRow.size);
+    rows.count = segment.check(segment.core.plasmid_list(segment.at, next[0]!, rows.words, ROWS, next));
+    yield rows;
   } while (next[0] !== 0);
 }
 
 /** Every object of the store, or those behind the one of the text `after`. They are read a page at a time. */
 export function* objectsOf(segment: Segment, sites?: CallSites, after?: string): Generator<ObjectInfo, void> {
-  const first = after === undefined ? 1 : ObjectRef.parse(after).slot + 1;
-  for (const page of pagesOf(segment, first))
-    for (let at = 0; at < page.length; at += ObjectRow.size) yield infoOf(page, at, sites);
+  for (const rows of pagesOf(segment, after)) for (let row = 0; row < rows.count; row++) yield rows.info(row, sites);
 }
 
 /** As `objectsOf`. Printing the generator shows the first objects, and does not advance it. */
@@ -78,53 +134,17 @@ export function printableObjectsOf(...given: Parameters<typeof objectsOf>): Gene
 /** The object of a ref; undefined if it is not there. */
 export function objectInfoOf(segment: Segment, ref: ObjectRef): ObjectInfo | undefined {
   if (ref.slot === 0) return undefined;
-  const row = new Uint8Array(ObjectRow.size);
-  const count = segment.check(segment.core.plasmid_list(segment.at, ref.slot, row, 1, new Uint32Array(1)));
-  const info = count === 0 ? undefined : infoOf(row, 0, undefined);
+  const rows = new ObjectRows(1);
+  const count = segment.check(segment.core.plasmid_list(segment.at, ref.slot, rows.words, 1, new Uint32Array(1)));
+  const info = count === 0 ? undefined : rows.info(0);
   return info?.ref === localText(ref) ? info : undefined;
 }
 
-function namesIn(rows: Uint8Array, start: number): ReturnType<typeof namesOf> {
-  const lengthAt = start + ObjectRow.nameBytes;
-  const nameAt = start + ObjectRow.name;
-  // Two bytes tell the length, which is at most 512.
-  return namesOf(rows.subarray(nameAt, nameAt + rows[lengthAt]! + 256 * rows[lengthAt + 1]!));
-}
-
-/** Reads a `plasmid_object_row`. */
-export function infoOf(rows: Uint8Array, start: number, sites: CallSites | undefined): ObjectInfo {
-  const words = new Uint32Array(rows.buffer, start, ObjectRow.size / 4);
-  const [slot, a, b, c, d] = words;
-  const ref = new ObjectRef(slot!, a!, b!, c!, d!, null, null).toString();
-  const mine = words[ObjectRow.mine >> 2]!;
-  return {
-    ref,
-    ...namesIn(rows, start),
-    state: ObjectState[words[ObjectRow.state >> 2]!] as ObjectInfo["state"],
-    bytes: u64(words, ObjectRow.bytes),
-    extent: u64(words, ObjectRow.extent),
-    made: new Date(u64(words, ObjectRow.madeMs)),
-    pins: words[ObjectRow.pins >> 2]!,
-    contained: words[ObjectRow.contained >> 2]!,
-    references: words[ObjectRow.references >> 2]!,
-    leases: words[ObjectRow.leases >> 2]!,
-    handles: words[ObjectRow.handles >> 2]!,
-    creator: words[ObjectRow.creator >> 2]!,
-    pinned: { forGood: (mine & Mine.PINNED) !== 0, byName: (mine & Mine.PINNED_BY_NAME) !== 0 },
-    mine: {
-      leased: (mine & Mine.LEASED) !== 0,
-      handled: (mine & Mine.HANDLED) !== 0,
-      made: (mine & Mine.MADE) !== 0,
-    },
-    site: sites?.of(ref),
-  };
-}
-
-/** The names of all objects, as far as programs have named them. It takes a fifth of the time of `objectsOf`. */
+/** The names of all objects, as far as programs have named them. It takes a fraction of the time of `objectsOf`. */
 export function* objectNamesOf(segment: Segment): Generator<string, void> {
-  for (const page of pagesOf(segment, 1)) {
-    for (let at = 0; at < page.length; at += ObjectRow.size) {
-      const { name } = namesIn(page, at);
+  for (const rows of pagesOf(segment)) {
+    for (let row = 0; row < rows.count; row++) {
+      const { name } = rows.names(row);
       if (name !== undefined) yield name;
     }
   }

@@ -1,9 +1,9 @@
 import { CorruptError, type DamagedObject, InvalidArgumentError } from "../../errors.ts";
 import { Code } from "../../native/code.ts";
-import { ObjectRow, PayloadCheck, u64 } from "../../native/layout.ts";
+import { PayloadCheck, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { OptionNames } from "../../option-names.ts";
-import { infoOf } from "./object-info.ts";
+import { ObjectRows } from "./object-info.ts";
 
 /**
  * What `Store.check` verifies.
@@ -36,14 +36,14 @@ export interface CheckedPayloads {
 /** Compares the payloads in memory with their checksums. `repairs`: quarantines the damaged objects. @throws InvalidArgumentError without checksums */
 export function checkPayloads(segment: Segment, repairs: boolean): CheckedPayloads {
   const check = new Uint32Array(PayloadCheck.size / 4);
-  const rows = new Uint8Array(ROWS * ObjectRow.size);
+  const rows = new ObjectRows(ROWS);
   const damaged: DamagedObject[] = [];
   do {
-    const result = segment.core.plasmid_check_payloads(segment.at, repairs ? 1 : 0, check, rows, ROWS);
+    const result = segment.core.plasmid_check_payloads(segment.at, repairs ? 1 : 0, check, rows.words, ROWS);
     if (result === Code.INVALID) throw withoutChecksums(segment.name);
     const count = segment.check(result);
     for (let i = 0; i < count; i++) {
-      const { ref, name, bytes, state } = infoOf(rows, i * ObjectRow.size, undefined);
+      const { ref, name, bytes, state } = rows.info(i);
       damaged.push({ ref, name, bytes, recovered: state === "spilled" || state === "promised" });
     }
   } while (check[PayloadCheck.cursor >> 2] !== 0);

@@ -8,7 +8,7 @@ import type { Target } from "../target.ts";
 import { containersOf } from "./containers.ts";
 import { type HeapMap, heapMapOf } from "./heap-map.ts";
 import { type HolderRowSummary, holderSteps } from "./holders.ts";
-import { type ObjectInfo, objectInfoOf } from "./object-info.ts";
+import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "./object-info.ts";
 import { type Wait, waitsOf } from "./waits.ts";
 
 /** The calls of a Store that only a server makes. Long ones are read in short steps, between which it does other work. */
@@ -52,6 +52,11 @@ export class ServerAccess {
   /** The object of a ref, if it is there. */
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
     return objectInfoOf(this.#segment, ref);
+  }
+
+  /** See `pagesOf`. */
+  objectPages(after?: string): Generator<ObjectRows, void> {
+    return pagesOf(this.#segment, after);
   }
 
   /** The same ref with its slot in this store. It keeps nothing. Undefined if the object is not here. */

@@ -77,7 +77,7 @@ export interface GapEvent {
 export type StoreEvent = ObjectEvent | DeathEvent | GapEvent;
 
 /** The event in a row of `plasmid_next_events`. */
-export function eventOf(rows: Uint8Array, words: Uint32Array, start: number): StoreEvent {
+export function eventOf(rows: Buffer, words: Uint32Array, start: number): StoreEvent {
   const at = start >> 2;
   const kind = EventKind[words[at + (EventRow.kind >> 2)]!]!;
   if (kind === "gap") return { kind, missed: u64(words, start + EventRow.bytes) };
@@ -98,7 +98,7 @@ export function eventOf(rows: Uint8Array, words: Uint32Array, start: number): St
       null,
       null,
     ).toString(),
-    ...namesOf(rows.subarray(nameAt, nameAt + nameBytes)),
+    ...namesOf(rows, nameAt, nameBytes),
     bytes: u64(words, start + EventRow.bytes),
     pid,
     time,

@@ -49,7 +49,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   readonly #waits: WaitQueue;
   readonly #number: number;
   readonly #most: number;
-  readonly #rows = new Uint8Array(ROWS * EventRow.size);
+  readonly #rows = Buffer.from(new ArrayBuffer(ROWS * EventRow.size));
   readonly #words = new Uint32Array(this.#rows.buffer);
   /** The collection of this buffer ends the subscription. */
   readonly #handle: ArrayBuffer;
