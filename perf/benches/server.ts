@@ -71,7 +71,7 @@ for (let i = 0; i < OBJECTS; i++) store.put(i);
 await reportStore("/metrics", "metrics of", 20);
 await reportStore(`/v1/stores/${store.name}/usage`, "usage of");
 await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
-await reportStore(`${OBJECT_PATH}?sort=bytes`, "the largest of");
+await reportStore(`${OBJECT_PATH}?sort=bytes&limit=10000`, "the largest 10,000 of");
 await server[Symbol.asyncDispose]();
 endStore(store);
 
@@ -161,7 +161,7 @@ async function reportStore(path: string, what: string, mostMs?: number): Promise
     unit: "ms",
     measured,
     goal: `${mostMs === undefined ? "" : `under ${mostMs} ms, `}other requests blocked for under 5 ms`,
-    reached: measured.median < (mostMs ?? Number.POSITIVE_INFINITY) && blocked.median < 5,
+    reached: measured.median < (mostMs ?? Number.POSITIVE_INFINITY) && blocked.high < 5,
     note: `blocked for ${figure(blocked.median)} ms (${figure(blocked.low)}..${figure(blocked.high)})`,
   });
 }

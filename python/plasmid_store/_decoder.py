@@ -20,7 +20,7 @@ _DTYPES = tuple(
 
 _DATA_VIEW = 12
 _TENSOR = ("Tensor", "plasmid-store/tensor")
-_TABLE = ("tableOf", "plasmid-store/arrow")
+_TABLES = (("tableOf", "plasmid-store/arrow"), ("tableOfStream", "plasmid-store/arrow"))
 _TENSOR_DTYPES = frozenset(
     "bool int8 uint8 int16 uint16 int32 uint32 int64 uint64 float16 float32 float64".split()
 )
@@ -407,7 +407,7 @@ class Decoder:
         self._number(None)
         self._parts(0x90, 0xDC)
         name = self._name()
-        if name == _TABLE:
+        if name in _TABLES:
             self._fail("an Arrow table has no counterpart in Python: put typed arrays instead")
         if name != _TENSOR:
             self._fail(f"an instance of the class {name[0]}: put a plain object instead")

@@ -50,6 +50,7 @@ for (const [name, table] of Object.entries(tables)) {
     expect(rowsOf(arrow.tableFromIPC(stream))).toEqual(expected);
     const read = fromArrow(stream);
     expect(rowsOf(read)).toEqual(expected);
+    expect(rowsOf(arrow.tableFromIPC(toArrow(read)))).toEqual(expected);
     expect(rowsOf(decode(encode(read)) as flechette.Table)).toEqual(expected);
   });
 }

@@ -161,11 +161,11 @@ test("a store that cannot be opened yet delays only its own housekeeping", async
   worker.onmessage = ({ data }) => reports.push(data);
   const shares = { directory, spillFrom: 0.8, spillTo: 0.7, checkEvery: 0 };
   worker.postMessage({ households: ["bad", "good"].map(name => ({ store: name, ...shares })) } satisfies Order);
-  worker.postMessage({ evict: { id: 7, store: "good", target: "missing" } } satisfies Order);
+  worker.postMessage({ id: 7, job: { store: "good", evict: "missing" } } satisfies Order);
   await until("both are reported", () => reports.length === 2);
   expect(reports).toEqual([
     { delayed: { store: "bad", reason: expect.stringContaining("too short for a store") } },
-    { evicted: { id: 7, error: expect.objectContaining({ status: 404 }) } },
+    { id: 7, error: expect.objectContaining({ status: 404 }) },
   ]);
   worker.terminate();
 });

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { type Table, tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import { decode, encode } from "../../src/codec/index.ts";
 import { register, Store } from "../../src/index.ts";
-import { pageBytes } from "../../src/server/routes/list-objects.ts";
+import { listObjects } from "../../src/server/list-objects.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -399,16 +399,20 @@ test("a wrong cursor is refused as a cursor, with and without an order", async (
   }
 });
 
-test("other work runs while a long page becomes JSON", async () => {
+test.each(["", "&sort=bytes"])("other work runs while a long page is made: limit=10000%s", async sort => {
   using folder = new TestFolder();
-  using store = Store.open("main", { directory: folder.path, capacity: "1MiB" });
-  store.put(1, { name: "one", pin: true });
-  const page = { objects: new Array(10_000).fill([...store.objects()][0]), cursor: null };
+  using store = Store.open("main", { directory: folder.path, capacity: "16MiB", maxObjects: 20_000 });
+  for (let i = 0; i < 10_000; i++) store.put(i, { pin: true })[Symbol.dispose]();
   let hasRun = false;
   setImmediate(() => {
     hasRun = true;
   });
-  expect([String(await pageBytes(page)), hasRun]).toEqual([`${JSON.stringify(page)}\n`, true]);
+  const page = JSON.parse(
+    new TextDecoder().decode(await listObjects(store, new URLSearchParams(`limit=10000${sort}`))),
+  );
+  expect([page.cursor, hasRun]).toEqual([null, true]);
+  const rows = (objects: object[]) => objects.map(info => JSON.stringify(info)).sort();
+  expect(rows(page.objects)).toEqual(rows([...store.objects()]));
 });
 
 test("unpin with the text of an exported ref removes only the pin of that text", async () => {

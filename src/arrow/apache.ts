@@ -27,6 +27,7 @@ export interface ApacheArrow {
   readonly Schema: Constructor;
   readonly Vector: Constructor;
   readonly Data: Constructor;
+  tableFromIPC(bytes: Uint8Array): object;
 }
 
 /** Its class `Data`. */
@@ -94,6 +95,10 @@ export class Apache implements Library {
     });
     // A batch gives columns with the same name one type in its schema, and a table must have the same one.
     return new Table(made[0]?.schema ?? schema, made) as object;
+  }
+
+  parse(bytes: Uint8Array): object {
+    return this.#arrow.tableFromIPC(bytes);
   }
 
   #make(name: string, ...args: unknown[]): LibraryType {

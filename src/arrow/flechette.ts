@@ -1,6 +1,8 @@
 import { InvalidArgumentError } from "../errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { hasOffsets, hasValidity, parseFormat, Type } from "./format.ts";
+import { isFile } from "./ipc/metadata.ts";
+import { partsOfStream } from "./ipc/parts.ts";
 import { describe, type Library, type LibraryField, type LibraryType } from "./library.ts";
 import { carryOwnBytes } from "./own-bytes.ts";
 import {
@@ -28,6 +30,7 @@ export interface Flechette {
   readonly Column: Constructor;
   readonly batchType: AnyFunction;
   readonly dictionary: AnyFunction;
+  readonly tableFromIPC: AnyFunction;
 }
 
 /**
@@ -122,6 +125,20 @@ export class FlechetteLibrary implements Library {
       const { type } = schema.fields[i]!;
       const parts = batches.map(({ columns }) => this.#batch(type, field, columns[i]!, dictionaries));
       return new Column(parts, type) as object;
+    });
+    return new Table(schema, columns, this.#options.useProxy) as object;
+  }
+
+  parse(bytes: Uint8Array): object {
+    const { Column, Table, tableFromIPC } = this.#flechette;
+    // A file cannot replace a dictionary.
+    const parts = isFile(bytes) ? [] : partsOfStream(bytes);
+    if (parts.length < 2) return tableFromIPC(bytes, this.#options) as object;
+    const tables = parts.map(part => tableFromIPC(part, this.#options) as Table);
+    const { schema } = tables[0]!;
+    const columns = schema.fields.map(({ type }, i) => {
+      const batches = tables.flatMap(({ children }) => children[i]!.data);
+      return new Column(batches, type) as object;
     });
     return new Table(schema, columns, this.#options.useProxy) as object;
   }

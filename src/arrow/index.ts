@@ -4,6 +4,7 @@ import { InvalidArgumentError } from "../errors.ts";
 import { Apache, type ApacheArrow } from "./apache.ts";
 import { checkBatches } from "./check.ts";
 import { type Flechette, FlechetteLibrary, type FlechetteOptions } from "./flechette.ts";
+import { checkArrow } from "./ipc/check.ts";
 import type { Library } from "./library.ts";
 import type { StoredBatch, StoredSchema } from "./stored.ts";
 
@@ -55,10 +56,24 @@ function adapt(library: ApacheArrow | Flechette, options: FlechetteOptions): Lib
  * @throws InvalidArgumentError if the program has not chosen a library, or the parts do not make a table.
  */
 export function tableOf(schema: StoredSchema, batches: readonly StoredBatch[]): object {
-  if (reader !== undefined) {
-    checkBatches(schema, batches);
-    return reader.load(schema, batches);
-  }
+  const library = chosen();
+  checkBatches(schema, batches);
+  return library.load(schema, batches);
+}
+
+/**
+ * @internal Returns the table of a message that has its IPC stream or file: see docs/format.md.
+ *
+ * @throws InvalidArgumentError if the program has not chosen a library; the library's errors if the bytes do not make a table.
+ */
+export function tableOfStream(bytes: Uint8Array): object {
+  const library = chosen();
+  checkArrow(bytes);
+  return library.parse(bytes);
+}
+
+function chosen(): Library {
+  if (reader !== undefined) return reader;
   throw new InvalidArgumentError(
     "the value contains an Arrow table, but this program has no library for it",
     {},
@@ -66,4 +81,4 @@ export function tableOf(schema: StoredSchema, batches: readonly StoredBatch[]): 
   );
 }
 
-registerModule("plasmid-store/arrow", { tableOf });
+registerModule("plasmid-store/arrow", { tableOf, tableOfStream });

@@ -1,7 +1,11 @@
 import type * as flechette from "@uwdata/flechette";
-import { useArrow } from "../arrow/index.ts";
-import { joinStreams, partsOfStream, partsOfTable } from "./arrow-parts.ts";
-import { checkArrow } from "./check-arrow.ts";
+import { checkBatches } from "../arrow/check.ts";
+import { FlechetteLibrary } from "../arrow/flechette.ts";
+import { tableOfStream, useArrow } from "../arrow/index.ts";
+import { checkArrow } from "../arrow/ipc/check.ts";
+import { joinStreams, partsOfTable } from "./arrow-parts.ts";
+
+const OPTIONS = { useBigInt: true, useDate: true };
 
 let library: typeof flechette | undefined;
 
@@ -13,7 +17,7 @@ export async function loadArrow(): Promise<void> {
   } catch {
     return;
   }
-  useArrow(library, { useBigInt: true, useDate: true });
+  useArrow(library, OPTIONS);
 }
 
 export function isTable(value: unknown): value is flechette.Table {
@@ -26,7 +30,10 @@ function slice({ schema, children }: flechette.Table, from: number, to: number |
   return new library!.Table(schema, columns);
 }
 
-export function toArrow(table: flechette.Table): Uint8Array {
+export function toArrow(given: flechette.Table): Uint8Array {
+  // In a table of `parse`, columns can share a dictionary, and parts have types of their own. flechette cannot write that.
+  const adapter = new FlechetteLibrary(library!, OPTIONS);
+  const table = adapter.load(...adapter.store(given)) as flechette.Table;
   const write = (part: flechette.Table) => library!.tableToIPC(part, { format: "stream" })!;
   const starts = partsOfTable(table);
   return starts.length < 2
@@ -36,32 +43,26 @@ export function toArrow(table: flechette.Table): Uint8Array {
 
 export function fromArrow(bytes: Uint8Array): flechette.Table {
   if (library === undefined) throw new Error("Arrow's tables need the package @uwdata/flechette: install it");
-  const { Column, Table, tableFromIPC } = library;
-  const read = (source: Uint8Array | Uint8Array[]) => tableFromIPC(source, { useBigInt: true, useDate: true });
-  let table: flechette.Table;
-  let parts: Uint8Array[][] = [];
+  const adapter = new FlechetteLibrary(library, OPTIONS);
   try {
     checkArrow(bytes);
-    table = read(bytes);
-    if (!isFile(bytes)) parts = partsOfStream(bytes);
+    const table = adapter.parse(bytes) as flechette.Table;
+    // A stream that ends before it begins would be a table without columns.
+    if (table.schema.version === undefined) throw new Error("it is empty");
+    checkBatches(...adapter.store(table));
+    return table;
   } catch (error) {
     if (/compression codec/.test((error as Error).message))
       throw new Error("it is compressed: save it without compression");
     throw error instanceof TypeError || error instanceof RangeError ? new Error("it is damaged or cut off") : error;
   }
-  // A stream that ends before it begins would be a table without columns.
-  if (table.schema.version === undefined) throw new Error("it is empty");
-  if (parts.length < 2) return table;
-  const tables = parts.map(read);
-  const columns = table.children.map(
-    ({ type }, i) =>
-      new Column(
-        tables.flatMap(part => part.children[i]!.data),
-        type,
-      ),
-  );
-  return new Table(table.schema, columns);
 }
 
-/** Whether it is a file of Arrow, which cannot replace a dictionary. */
-const isFile = (bytes: Uint8Array) => Buffer.from(bytes.subarray(0, 6)).toString("latin1") === "ARROW1";
+/** A value that is stored as the bytes of a stream or file, and read as their table. */
+export class StoredStream {
+  constructor(readonly bytes: Uint8Array) {}
+
+  [Symbol.for("plasmid.reduce")]() {
+    return [tableOfStream, [this.bytes]];
+  }
+}

@@ -1,12 +1,13 @@
-/** The thread of the housekeeping. It evicts single objects here because a large one takes long to write to disk. */
+/** The thread of the housekeeping. It also evicts single objects and lists objects, because both can take long. */
 import { StoreNotFoundError } from "../errors.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Household, Housekeeper, type Listener } from "./housekeeper.ts";
-import type { Order, Report, Sweep } from "./housekeeping.ts";
+import type { Job, Order, Report, Sweep } from "./housekeeping.ts";
 import { httpErrorOf } from "./http/http-error.ts";
+import { listObjects } from "./list-objects.ts";
 
 declare const self: Worker;
 
@@ -45,10 +46,21 @@ function sweep(folders: Sweep): void {
   }
 }
 
-function evict(name: string, target: string): void {
-  using store = Store.open(name, { directory, mustExist: true });
-  // A ref of the store would keep the object in memory.
-  store.server.evict(parseTarget(ObjectRef, target));
+async function run(id: number, job: Job): Promise<void> {
+  try {
+    using store = Store.open(job.store, { directory, mustExist: true });
+    if ("list" in job) {
+      const body = await listObjects(store, new URLSearchParams(job.list));
+      self.postMessage({ id, body } satisfies Report, [body.buffer]);
+      return;
+    }
+    // A ref of the store would keep the object in memory.
+    store.server.evict(parseTarget(ObjectRef, job.evict));
+    report({ id });
+  } catch (error) {
+    const { status, code, message } = httpErrorOf(error);
+    report({ id, error: { status, code, message } });
+  }
 }
 
 self.onmessage = ({ data }: MessageEvent<Order>) => {
@@ -65,12 +77,5 @@ self.onmessage = ({ data }: MessageEvent<Order>) => {
     for (const housekeeper of housekeepers) housekeeper.use(data.shares);
     return;
   }
-  const { id, store, target } = data.evict;
-  try {
-    evict(store, target);
-    report({ evicted: { id } });
-  } catch (error) {
-    const { status, code, message } = httpErrorOf(error);
-    report({ evicted: { id, error: { status, code, message } } });
-  }
+  void run(data.id, data.job);
 };

@@ -16,33 +16,27 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** What the server sends to the thread: first the stores and the folders, then new shares, and objects that are to leave the memory. */
-export type Order =
-  | { households: Household[] }
-  | { sweep: Sweep }
-  | { shares: Shares }
-  | { evict: { id: number; store: string; target: string } };
+/** The work of a request: an object that is to leave the memory, by its name or ref, or the query of a listing. */
+export type Job = { store: string; evict: string } | { store: string; list: string };
+
+/** What the server sends to the thread: first the stores and the folders, then new shares and jobs. */
+export type Order = { households: Household[] } | { sweep: Sweep } | { shares: Shares } | { id: number; job: Job };
 
 /**
- * What the thread sends: a check that failed, a store whose housekeeping cannot begin yet, one that somebody has destroyed, or the end of an
- * eviction.
+ * What the thread sends: a check that failed, a store whose housekeeping cannot begin yet, one that somebody has destroyed, or the end of a
+ * job.
  */
 export type Report =
   | { delayed: { store: string; reason: string } }
   | { failedCheck: { store: string; reason: string } }
   | { destroyedStore: string }
-  | { evicted: { id: number; error?: { status: number; code: string; message: string } } };
+  | { id: number; body?: Uint8Array; error?: { status: number; code: string; message: string } };
 
-interface Eviction {
-  resolve(): void;
-  reject(error: Error): void;
-}
-
-/** A thread that keeps the server's stores in order. It also does the other work that waits for the disk. */
+/** A thread that keeps the server's stores in order. It also does the other work that would block the server's event loop. */
 export class Housekeeping {
   readonly #settings: ServeSettings;
   readonly #log: Log;
-  readonly #evictions = new Map<number, Eviction>();
+  readonly #jobs = new Map<number, PromiseWithResolvers<Uint8Array | undefined>>();
   /** The stores that somebody has destroyed. */
   readonly destroyed = new Set<string>();
   #worker: Worker | undefined;
@@ -68,7 +62,7 @@ export class Housekeeping {
     );
     worker.onerror = ({ message }) => {
       this.#log.write("housekeeping failed", { reason: message });
-      this.#refuse();
+      this.stop();
     };
     worker.onmessage = ({ data }: MessageEvent<Report>) => this.#receive(data);
     worker.postMessage({ households } satisfies Order);
@@ -83,20 +77,29 @@ export class Housekeeping {
   }
 
   /** Moves an object, named by its name or ref, out of memory. @throws HttpError */
-  evict(store: string, target: string): Promise<void> {
-    const worker = this.#worker;
-    return new Promise((resolve, reject) => {
-      if (worker === undefined) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
-      const id = ++this.#lastId;
-      this.#evictions.set(id, { resolve, reject });
-      worker.postMessage({ evict: { id, store, target } } satisfies Order);
-    });
+  async evict(store: string, target: string): Promise<void> {
+    await this.#run({ store, evict: target });
+  }
+
+  /** Returns the JSON of a page of objects. @throws HttpError */
+  async list(store: string, query: URLSearchParams): Promise<Uint8Array> {
+    return (await this.#run({ store, list: String(query) }))!;
   }
 
   stop(): void {
     this.#worker?.terminate();
     this.#worker = undefined;
-    this.#refuse();
+    for (const { reject } of this.#jobs.values()) reject(ended());
+    this.#jobs.clear();
+  }
+
+  #run(job: Job): Promise<Uint8Array | undefined> {
+    if (this.#worker === undefined) throw ended();
+    const id = ++this.#lastId;
+    const end = Promise.withResolvers<Uint8Array | undefined>();
+    this.#jobs.set(id, end);
+    this.#worker.postMessage({ id, job } satisfies Order);
+    return end.promise;
   }
 
   #receive(report: Report): void {
@@ -113,17 +116,14 @@ export class Housekeeping {
       this.#log.write("store destroyed", { store: report.destroyedStore, advice: "start the server again to make it" });
       return;
     }
-    const { id, error } = report.evicted;
-    const eviction = this.#evictions.get(id);
-    this.#evictions.delete(id);
-    if (error === undefined) eviction?.resolve();
-    else eviction?.reject(new HttpError(error.status, error.code, error.message));
+    const { id, body, error } = report;
+    const end = this.#jobs.get(id);
+    this.#jobs.delete(id);
+    if (error === undefined) end?.resolve(body);
+    else end?.reject(new HttpError(error.status, error.code, error.message));
   }
+}
 
-  /** Ends the evictions that no thread will answer. */
-  #refuse(): void {
-    const error = new HttpError(503, "ERR_PLASMID_STOPPING", "the server's housekeeping has ended");
-    for (const { reject } of this.#evictions.values()) reject(error);
-    this.#evictions.clear();
-  }
+function ended(): HttpError {
+  return new HttpError(503, "ERR_PLASMID_STOPPING", "the server's housekeeping has ended");
 }

@@ -1,7 +1,5 @@
 /** The longest piece of work before other requests get a turn. */
 const PIECE_MS = 1;
-/** Items between two looks at the clock. */
-const ITEMS = 64;
 
 /** Long work on the event loop, which other requests interrupt. */
 class Turn {
@@ -14,16 +12,6 @@ class Turn {
   async next(): Promise<void> {
     await new Promise(resolve => setImmediate(resolve));
     this.#since = performance.now();
-  }
-}
-
-/** Passes the items on, and lets the event loop run in between, so that a long list delays nobody. */
-export async function* inTurns<T>(items: Iterable<T>): AsyncGenerator<T, void> {
-  const turn = new Turn();
-  let count = 0;
-  for (const item of items) {
-    if (++count % ITEMS === 0 && turn.isOver) await turn.next();
-    yield item;
   }
 }
 

@@ -28,6 +28,7 @@ const constant: Route<ServerContext> = {
 const server = await PlasmidServer.start(settings, new Log("text"), [...ROUTES, constant]);
 respond(Number(new URL(server.addresses[1]!).port));
 
+// A loop that never sleeps would compete for a core with the server's other threads. The times include the millisecond of the timer.
 let longestMs = 0;
 let last = 0;
 let watched = false;
@@ -35,13 +36,13 @@ const watch = () => {
   const now = performance.now();
   longestMs = Math.max(longestMs, now - last);
   last = now;
-  if (watched) setImmediate(watch);
+  if (watched) setTimeout(watch, 1);
 };
 for await (const isWatched of requests<boolean>()) {
   respond(longestMs);
   longestMs = 0;
   last = performance.now();
-  if (isWatched && !watched) setImmediate(watch);
+  if (isWatched && !watched) setTimeout(watch, 1);
   watched = isWatched;
 }
 await server.stop();

@@ -3,7 +3,7 @@ const OWN = /^plasmid(?:-store)?(?=\/|$)/;
 
 /** The classes and functions of this package that messages name, by the modules that register them. */
 const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
-  ["plasmid-store/arrow", ["tableOf"]],
+  ["plasmid-store/arrow", ["tableOf", "tableOfStream"]],
   ["plasmid-store/tasks", ["actorProxy", "failedTask", "refStream", "sentActor", "sentTask"]],
   ["plasmid-store/tensor", ["Tensor"]],
 ]);

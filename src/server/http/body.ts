@@ -122,7 +122,7 @@ export async function readBody(request: IncomingMessage, limit: number, stalls: 
     throw new HttpError(
       413,
       "ERR_PLASMID_BODY",
-      `the body is larger than ${sizeText(limit)}: see --max-body, or send application/octet-stream or application/x-npy with a Content-Length`,
+      `the body is larger than ${sizeText(limit)}: see --max-body, or send an octet stream, a .npy file or an Arrow stream with a Content-Length`,
     );
   };
   check(lengthOf(request) ?? 0);

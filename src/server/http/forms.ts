@@ -6,6 +6,7 @@ import { HttpError } from "./http-error.ts";
 
 export const OCTETS = "application/octet-stream";
 export const NPY = "application/x-npy";
+export const ARROW = "application/vnd.apache.arrow.stream";
 
 export const FORM_TYPES: readonly string[] = FORMS.map(({ type }) => type);
 

@@ -14,14 +14,27 @@ export function sendJson(
   value: unknown,
   headers: Record<string, string> = {},
 ): void {
-  response.end(writeJsonHead(response, status, value, headers));
+  const body = jsonOf(value);
+  writeJsonHead(response, status, body, headers);
+  response.end(body);
 }
 
-/** Writes the headers, and returns the body. */
-function writeJsonHead(response: ServerResponse, status: number, value: unknown, headers: Record<string, string>) {
-  const body = Buffer.from(`${JSON.stringify(value)}\n`);
+/** Sends a long JSON text. Each step writes one part. */
+export function* sendJsonSteps(response: ServerResponse, body: Uint8Array): Generator<void, void> {
+  writeJsonHead(response, 200, body, {});
+  for (let at = 0; at < body.length && !response.destroyed; at += PART) {
+    response.write(body.subarray(at, at + PART));
+    yield;
+  }
+  response.end();
+}
+
+function jsonOf(value: unknown): Buffer {
+  return Buffer.from(`${JSON.stringify(value)}\n`);
+}
+
+function writeJsonHead(response: ServerResponse, status: number, body: Uint8Array, headers: Record<string, string>) {
   response.writeHead(status, { "content-type": "application/json", "content-length": body.length, ...headers });
-  return body;
 }
 
 /** How long the rest of a refused body may take. */
@@ -51,7 +64,8 @@ export function sendError(response: ServerResponse, error: HttpError, message = 
   const hasRest = isSending(request);
   // After the rest of a body, the connection is of no use. A stopping server wants no more requests.
   const ending: Record<string, string> = hasRest || status === 503 ? { connection: "close" } : {};
-  const body = writeJsonHead(response, status, { error: { code, message } }, { ...ending, ...headers });
+  const body = jsonOf({ error: { code, message } });
+  writeJsonHead(response, status, body, { ...ending, ...headers });
   if (!hasRest || isPostponed(request)) {
     response.end(body);
     return;

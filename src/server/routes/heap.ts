@@ -1,8 +1,8 @@
 import type { ServerContext } from "../context.ts";
+import { wholeNumber } from "../http/query.ts";
 import type { Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { finishInTurns } from "../turns.ts";
-import { wholeNumber } from "./query.ts";
 
 const MOST = 16_384;
 const DEFAULT = 1024;

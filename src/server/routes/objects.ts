@@ -6,15 +6,14 @@ import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerContext } from "../context.ts";
-import { checkArrayBytes, copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
-import { bodyOf, FORM_TYPES, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
+import { bodyOf, FORM_TYPES } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
+import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
-import { sendBytes, sendJson } from "../http/send.ts";
+import { sendBytes, sendJson, sendJsonSteps } from "../http/send.ts";
+import { finishInTurns } from "../turns.ts";
 import { endOf } from "./end-of.ts";
-import { listObjects, pageBytes } from "./list-objects.ts";
-import { putNpy } from "./put-npy.ts";
-import { flag, seconds } from "./query.ts";
+import { putBody } from "./put-body.ts";
 
 type ObjectCall = Call<ServerContext>;
 
@@ -155,7 +154,7 @@ async function write(call: ObjectCall): Promise<void> {
   const options: PutOptions = { name, replace: flag(query, "replace") && !onlyNew, pin };
   let ref: ObjectRef;
   try {
-    ref = await put(call, store, options);
+    ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
     throw error;
@@ -165,25 +164,6 @@ async function write(call: ObjectCall): Promise<void> {
   // Without a pin the object is a cache from now on.
   store.server.release([ref]);
   sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: etagOf(ref) });
-}
-
-async function put(call: ObjectCall, store: Store, options: PutOptions): Promise<ObjectRef> {
-  const { request, context } = call;
-  const type = typeOf(request);
-  const length = lengthOf(request);
-  if ((type !== OCTETS && type !== NPY) || length === undefined || length === 0) {
-    const body = await readBody(request, context.settings.maxBody, context.stalls);
-    return await store.putAsync(parseBody(request, body), options);
-  }
-  if (type === NPY) return await putNpy(call, store, length, options);
-  checkArrayBytes(length);
-  // The body goes straight into the object.
-  using draft = await store.writer.allocateBytes(length, options, () => ({ signal: endOf(call) }));
-  let at = 0;
-  await eachPart(request, context.stalls, part => {
-    at = copyPart(part, draft.ownView, at);
-  });
-  return draft.seal();
 }
 
 function remove(call: ObjectCall): void {
@@ -234,7 +214,7 @@ const WAIT = { name: "wait", about: "wait for the object so long, such as 5s" } 
 const PUT = {
   method: "PUT",
   about:
-    "Makes an object of the body. An octet stream or a .npy file with Content-Length goes straight into the store.",
+    "Makes an object of the body. With Content-Length, an octet stream, a .npy file or an Arrow stream goes straight into the store.",
   access: "write",
   accepts: FORM_TYPES,
   answers: {
@@ -308,8 +288,8 @@ function routesFor(path: string): Route<ServerContext>[] {
 async function listOrRead(call: ObjectCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
   const store = call.context.stores.get(call.path.store!);
-  const body = await pageBytes(await listObjects(store, call.query));
-  call.response.writeHead(200, { "content-type": "application/json", "content-length": body.length }).end(body);
+  const body = await call.context.housekeeping.list(store.name, call.query);
+  await finishInTurns(sendJsonSteps(call.response, body));
 }
 
 export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [

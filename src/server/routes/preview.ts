@@ -5,11 +5,11 @@ import { Store } from "../../store/store.ts";
 import type { StructureName } from "../../store/structure-name.ts";
 import type { ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
+import { flag } from "../http/query.ts";
 import type { Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { previewOf } from "../preview/preview.ts";
 import { finishInTurns } from "../turns.ts";
-import { flag } from "./query.ts";
 
 const MOST_RELATED = 1000;
 /** A larger object is only read from disk on request. */

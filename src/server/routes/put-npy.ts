@@ -1,11 +1,9 @@
-import { Encoder } from "../../codec/index.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { sizeText } from "../../size-text.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
-import type { MessageLayout } from "../../store/write/writer.ts";
 import { NPY_PREFIX_BYTES, type NpyLayout, npyHeaderEnd, npyLayout, tensorOf } from "../../tensor/npy.ts";
 import type { Tensor } from "../../tensor/tensor.ts";
 import type { ServerContext } from "../context.ts";
@@ -13,7 +11,7 @@ import { checkArrayBytes, copyPart, eachPart } from "../http/body.ts";
 import { asBodyOf, NPY } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
-import { endOf } from "./end-of.ts";
+import { allocateAround } from "./allocate-around.ts";
 
 /** A header of this size is always allowed, whatever `max-body` is. No header of version 1 is longer. */
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
@@ -41,8 +39,9 @@ export async function putNpy(
       small = asBodyOf(NPY, () => tensorOf(layout, buffer));
       elements = new Uint8Array(buffer);
     } else {
-      const message = messageOf(store, layout, bytes);
-      draft = await store.writer.allocateMessageAsync(message, options, () => ({ signal: endOf(call) }));
+      draft = await allocateAround(call, store, bytes, options, buffer =>
+        asBodyOf(NPY, () => tensorOf(layout, buffer)),
+      );
       elements = draft.ownView;
     }
     at = copyPart(first, elements, 0);
@@ -91,16 +90,5 @@ class Header {
     this.#parts.length = 0;
     const layout = asBodyOf(NPY, () => npyLayout(head, this.bodyBytes));
     return { layout, rest: head.subarray(layout.start) };
-  }
-}
-
-/** Encodes the Tensor over a placeholder, because only the kind and length of an out-of-band array matter. */
-function messageOf(store: Store, layout: NpyLayout, bytes: number): MessageLayout {
-  const placeholder = store.writer.segment.placeholder(bytes);
-  try {
-    const tensor = asBodyOf(NPY, () => tensorOf(layout, placeholder));
-    return { inband: new Encoder({ bufferThreshold: 1 }).encode(tensor), buffers: [bytes], references: [] };
-  } finally {
-    placeholder.transfer(0);
   }
 }

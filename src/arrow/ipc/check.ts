@@ -1,4 +1,4 @@
-import { check, Kind, Metadata, messageAt, viewOf } from "./arrow-metadata.ts";
+import { check, isFile, Kind, MAGIC_BYTES, Metadata, messageAt, viewOf } from "./metadata.ts";
 
 // The library for Arrow believes the lengths in the metadata. With a damaged one, it makes lists of billions of elements, or never ends.
 
@@ -14,8 +14,6 @@ const Type = {
   RUNS: 22,
 };
 
-const MAGIC_BYTES = 6;
-
 /** Records before version 4 of the metadata have 8 more bytes for each buffer. */
 const V4 = 3;
 
@@ -24,9 +22,8 @@ const MOST_SCALE = 1000;
 
 /** Checks the lengths in the metadata of a stream or file, so that its reader needs no more time than its size suggests. @throws RangeError */
 export function checkArrow(bytes: Uint8Array): void {
-  const isFile = Buffer.from(bytes.subarray(0, MAGIC_BYTES)).toString("latin1") === "ARROW1";
   const reader = new Reader(viewOf(bytes));
-  if (isFile) reader.file();
+  if (isFile(bytes)) reader.file();
   else reader.stream();
 }
 
@@ -100,11 +97,11 @@ class Reader {
   }
 
   #batch(metadata: Metadata, place: number, bodyBytes: number, isOld: boolean): void {
-    const [, nodes, buffers, compression, counts] = [0, 1, 2, 3, 4].map(metadata.table(place));
+    const [length, nodes, buffers, compression, counts] = [0, 1, 2, 3, 4].map(metadata.table(place));
     const isSparse = this.#hasFreeRows || compression !== undefined;
     // The smallest row has a bit.
-    for (const node of metadata.vector(nodes, 16)) {
-      const rows = metadata.int64(node);
+    for (const place of [length, ...metadata.vector(nodes, 16)]) {
+      const rows = place === undefined ? 0 : metadata.int64(place);
       check(rows >= 0 && (isSparse || rows <= bodyBytes * 8));
     }
     const regions = metadata.vector(buffers, isOld ? 24 : 16);

@@ -1,5 +1,5 @@
 import { parseTime } from "../../duration.ts";
-import { HttpError } from "../http/http-error.ts";
+import { HttpError } from "./http-error.ts";
 
 /** `?pin`, `?pin=true` and `?pin=1` are true. `choices`: what an error suggests. */
 export function flag(query: URLSearchParams, name: string, choices = "true or false"): boolean {

@@ -59,6 +59,11 @@ export function check(isPossible: boolean): void {
 
 export const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
+export const MAGIC_BYTES = 6;
+
+/** Whether the bytes are a file of Arrow, and not a stream. */
+export const isFile = (bytes: Uint8Array) => String.fromCharCode(...bytes.subarray(0, MAGIC_BYTES)) === "ARROW1";
+
 /** A message of a stream: metadata, and a body. */
 export interface Message {
   readonly metadata: Metadata;

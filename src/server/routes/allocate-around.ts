@@ -1,0 +1,28 @@
+import { Encoder } from "../../codec/index.ts";
+import type { PutOptions } from "../../store/options.ts";
+import type { Store } from "../../store/store.ts";
+import type { Draft } from "../../store/write/draft.ts";
+import type { ServerContext } from "../context.ts";
+import type { Call } from "../http/router.ts";
+import { endOf } from "./end-of.ts";
+
+/**
+ * Makes the draft of a value around one buffer, which the body fills later. `around` gets a placeholder that it must not read, because only
+ * the kind and length of an out-of-band array matter.
+ */
+export function allocateAround(
+  call: Call<ServerContext>,
+  { writer }: Store,
+  bytes: number,
+  options: PutOptions,
+  around: (buffer: ArrayBuffer) => unknown,
+): Promise<Draft<Uint8Array<ArrayBuffer>>> {
+  const placeholder = writer.segment.placeholder(bytes);
+  try {
+    const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
+    const message = { inband, buffers: [bytes], references: [] };
+    return writer.allocateMessageAsync(message, options, () => ({ signal: endOf(call) }));
+  } finally {
+    placeholder.transfer(0);
+  }
+}

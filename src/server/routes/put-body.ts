@@ -1,0 +1,53 @@
+import { fromArrow, StoredStream } from "../../forms/arrow.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { PutOptions } from "../../store/options.ts";
+import type { Store } from "../../store/store.ts";
+import type { ServerContext } from "../context.ts";
+import { checkArrayBytes, copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
+import { ARROW, asBodyOf, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
+import type { Call } from "../http/router.ts";
+import { allocateAround } from "./allocate-around.ts";
+import { endOf } from "./end-of.ts";
+import { putNpy } from "./put-npy.ts";
+
+type PutCall = Call<ServerContext>;
+
+/** Makes an object of a request's body. A binary body of a known length goes straight into the object. @throws HttpError */
+export function putBody(call: PutCall, store: Store, options: PutOptions): Promise<ObjectRef> {
+  const type = typeOf(call.request);
+  const length = lengthOf(call.request) ?? 0;
+  if (type === OCTETS && length > 0) return putOctets(call, store, length, options);
+  if (type === NPY && length > 0) return putNpy(call, store, length, options);
+  // A smaller table has no buffers out of band.
+  if (type === ARROW && length >= BUFFER_THRESHOLD) return putArrow(call, store, length, options);
+  return putWhole(call, store, options);
+}
+
+async function putWhole({ request, context }: PutCall, store: Store, options: PutOptions): Promise<ObjectRef> {
+  const body = await readBody(request, context.settings.maxBody, context.stalls);
+  return await store.putAsync(parseBody(request, body), options);
+}
+
+async function putOctets(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
+  checkArrayBytes(length);
+  using draft = await store.writer.allocateBytes(length, options, () => ({ signal: endOf(call) }));
+  await copyBody(call, draft.ownView);
+  return draft.seal();
+}
+
+/** The object keeps the stream as it is, because its batches are not known before its end. */
+async function putArrow(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
+  checkArrayBytes(length);
+  using draft = await allocateAround(call, store, length, options, buffer => new StoredStream(new Uint8Array(buffer)));
+  await copyBody(call, draft.ownView);
+  asBodyOf(ARROW, () => fromArrow(draft.ownView));
+  return draft.seal();
+}
+
+function copyBody({ request, context }: PutCall, to: Uint8Array): Promise<void> {
+  let at = 0;
+  return eachPart(request, context.stalls, part => {
+    at = copyPart(part, to, at);
+  });
+}
