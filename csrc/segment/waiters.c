@@ -98,45 +98,59 @@ void pm_notify_all(pm_client *client) {
 		pm_wake_all(client);
 }
 
-static __attribute__((noinline)) void notify_words(pm_client *client, uint32_t index, uint64_t *words) {
-	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
-		if (pm_load_relaxed(&words[i]) == 0)
-			continue;
-		for (uint64_t taken = pm_exchange(&words[i], 0); taken != 0; taken &= taken - 1) {
-			uint32_t record = i * 64 + (uint32_t)__builtin_ctzll(taken);
-			/* A bit that no client set must not cause a write beyond the records. */
-			if (record >= client->plan.max_clients)
-				continue;
-			/* This comes first, because the client removes the group after it wakes up. */
-			if (index < PM_WAIT_BUCKETS)
-				pm_awaited_notify(client, record, index);
-			pm_or(&client->records[record].woken_groups, index < PM_WAIT_BUCKETS ? pm_name_group(index) : UINT32_MAX);
-			wake_client(client, record, false);
-		}
+/* Takes the waiters of a bucket from one word of its bits, and tells them the group. Returns their bits. */
+static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
+	uint64_t *bits = bucket(client, index) + word;
+	uint64_t taken = pm_load_relaxed(bits) == 0 ? 0 : pm_exchange(bits, 0);
+	for (uint64_t left = taken; left != 0; left &= left - 1) {
+		uint32_t record = word * 64 + (uint32_t)__builtin_ctzll(left);
+		/* A bit that no client set must not cause a write beyond the records. */
+		if (record >= client->plan.max_clients)
+			return taken & ~left;
+		/* This comes first, because the client removes the group after it wakes up. */
+		if (index < PM_WAIT_BUCKETS)
+			pm_awaited_notify(client, record, index);
+		pm_or(&client->records[record].woken_groups, index < PM_WAIT_BUCKETS ? pm_name_group(index) : UINT32_MAX);
+	}
+	return taken;
+}
+
+/* Wakes each client once, however many of the buckets it waits for: a wake-up is a system call. */
+static __attribute__((noinline)) void notify_buckets(pm_client *client, pm_pending_wakeups pending_wakeups) {
+	for (uint32_t word = 0; word < client->plan.holder_words; word++) {
+		uint64_t taken = 0;
+		for (uint64_t left = pending_wakeups.buckets; left != 0; left &= left - 1)
+			taken |= take_waiters(client, (uint32_t)__builtin_ctzll(left), word);
+		if ((pending_wakeups.groups & PM_WAKE_SUBSCRIBERS) != 0)
+			taken |= take_waiters(client, EVENTS, word);
+		if ((pending_wakeups.groups & PM_WAKE_SERVER) != 0)
+			taken |= take_waiters(client, REQUESTS, word);
+		for (; taken != 0; taken &= taken - 1)
+			wake_client(client, word * 64 + (uint32_t)__builtin_ctzll(taken), false);
 	}
 }
 
 /* Nearly every named put finds that nobody waits. */
-static void notify_bucket(pm_client *client, uint32_t index) {
-	uint64_t *words = bucket(client, index), *end = words + client->plan.holder_words, any = 0;
-	for (const uint64_t *word = words; word != end; word++)
-		any |= pm_load_relaxed(word);
-	if (__builtin_expect(any != 0, 0))
-		notify_words(client, index, words);
+static bool has_waiters(pm_client *client, uint64_t buckets) {
+	uint64_t any = 0;
+	for (uint64_t left = buckets; left != 0; left &= left - 1) {
+		const uint64_t *words = bucket(client, (uint32_t)__builtin_ctzll(left));
+		for (const uint64_t *word = words; word != words + client->plan.holder_words; word++)
+			any |= pm_load_relaxed(word);
+	}
+	return __builtin_expect(any != 0, 0);
 }
 
 void pm_notify_now(pm_client *client, uint32_t hash) {
+	const pm_pending_wakeups one = {.buckets = 1ull << hash % PM_WAIT_BUCKETS};
 	pm_fence();
-	notify_bucket(client, hash % PM_WAIT_BUCKETS);
+	if (has_waiters(client, one.buckets))
+		notify_buckets(client, one);
 }
 
 static void notify_waiters(pm_client *client, pm_pending_wakeups pending_wakeups) {
-	for (uint64_t left = pending_wakeups.buckets; left != 0; left &= left - 1)
-		notify_bucket(client, (uint32_t)__builtin_ctzll(left));
-	if ((pending_wakeups.groups & PM_WAKE_SUBSCRIBERS) != 0)
-		notify_bucket(client, EVENTS);
-	if ((pending_wakeups.groups & PM_WAKE_SERVER) != 0)
-		notify_bucket(client, REQUESTS);
+	if (pending_wakeups.groups != 0 || has_waiters(client, pending_wakeups.buckets))
+		notify_buckets(client, pending_wakeups);
 	if ((pending_wakeups.groups & PM_WAKE_EVERYONE) == 0)
 		return;
 	/* Not earlier, because until now a process that freed space had to notify the waiters. A client that sets the mark
