@@ -463,6 +463,7 @@ PLASMID_API int32_t plasmid_compact(plasmid_store *store);
 /* ---- receiving from other nodes ---------------------------------------------------------------- */
 
 #define PLASMID_CHUNK_BYTES 1048576u /* of a payload; each chunk has a checksum */
+#define PLASMID_LENT_BYTES 16777216u /* a transfer of so many is sent without a copy, and ends its connection */
 #define PLASMID_BODY_BYTES 512u      /* of an error's body that plasmid_receive_poll returns */
 
 enum plasmid_receive_flag {
@@ -525,6 +526,7 @@ typedef struct plasmid_send {
  * of the last chunk. The caller has sent the head of the response. It sends nothing else until the order has ended, and then
  * that checksum. So the other side never has a whole response while the caller still waits for the thread. The core sets
  * `sums`, which must stay valid like the payload until plasmid_send_end. The store's loop is woken when the order has ended.
+ * From PLASMID_LENT_BYTES on, the system reads the payload as late as the other side does, so it must stay until the connection has ended.
  * Returns the number of the order, from 1 on; 0: the caller must send the payload, because there are too many orders, or the
  * connection is not known. Errors: INVALID, NO_MEMORY, SYSTEM. */
 PLASMID_API int32_t plasmid_send_begin(plasmid_store *store, const plasmid_send *order);

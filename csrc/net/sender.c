@@ -12,8 +12,9 @@
 #include "platform/socket.h"
 #include "platform/thread.h"
 
-#define PARTS (1u << 20) /* the most parts of a payload */
-#define IDLE_MS 10000u   /* default */
+#define PARTS (1u << 20)      /* the most parts of a payload */
+#define IDLE_MS 10000u        /* default */
+#define LENT_RUN_BYTES 65536u /* shorter runs are copied */
 #define SUM_BYTES sizeof(uint64_t)
 #define BEING_SUMMED 1u /* in place of a checksum: a thread computes it */
 
@@ -134,14 +135,17 @@ static uint64_t early_sum(uint64_t *kept, cursor at, uint64_t bytes) {
 	return sum;
 }
 
-static int32_t send_chunk(order *it, cursor *at, uint64_t bytes, bool is_last) {
+static int32_t send_chunk(order *it, pm_page_pipe *pipe, cursor *at, uint64_t bytes, bool is_last) {
 	const cursor begin = *at;
 	uint64_t *kept = &it->sums[it->sent / PLASMID_CHUNK_BYTES], sum = early_sum(kept, begin, bytes);
 	for (uint64_t rest = bytes; rest > 0;) {
 		plasmid_span run = next_run(at, rest);
 		rest -= run.bytes;
 		bool more = rest > 0 || !is_last;
-		if (pm_socket_send_more(it->socket, address_of(run), run.bytes, more, it->idle_ms) != 0)
+		int r = more && run.bytes >= LENT_RUN_BYTES
+		            ? pm_socket_lend(it->socket, pipe, address_of(run), run.bytes, it->idle_ms)
+		            : pm_socket_send_more(it->socket, address_of(run), run.bytes, more, it->idle_ms);
+		if (r != 0)
 			return send_failed();
 	}
 	sum = sum != 0 ? sum : pm_load_relaxed(kept);
@@ -160,13 +164,13 @@ static int32_t send_chunk(order *it, cursor *at, uint64_t bytes, bool is_last) {
 	return is_last || pm_socket_send_more(it->socket, text, SUM_BYTES, false, it->idle_ms) == 0 ? 0 : send_failed();
 }
 
-static int32_t send_payload(order *it) {
+static int32_t send_payload(order *it, pm_page_pipe *pipe) {
 	cursor at = {.part = it->parts, .at = it->sent};
 	while (at.at > at.part->bytes)
 		at.at -= at.part++->bytes;
 	while (it->sent < it->bytes) {
 		uint64_t rest = it->bytes - it->sent, bytes = rest < PLASMID_CHUNK_BYTES ? rest : PLASMID_CHUNK_BYTES;
-		int32_t r = send_chunk(it, &at, bytes, bytes == rest);
+		int32_t r = send_chunk(it, pipe, &at, bytes, bytes == rest);
 		if (r != 0)
 			return r;
 		pm_store(&it->sent, it->sent + bytes);
@@ -176,7 +180,9 @@ static int32_t send_payload(order *it) {
 
 static void *run(void *argument) {
 	order *it = argument;
-	int32_t code = send_payload(it);
+	pm_page_pipe pipe = it->bytes - it->sent >= PLASMID_LENT_BYTES ? pm_page_pipe_open() : PM_NO_PAGE_PIPE;
+	int32_t code = send_payload(it, &pipe);
+	pm_page_pipe_close(&pipe);
 	pm_mutex_lock(&pool.mutex);
 	it->code = code;
 	snprintf(it->detail, sizeof it->detail, "%s", code < 0 ? plasmid_detail() : "");

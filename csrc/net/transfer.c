@@ -219,6 +219,8 @@ static int32_t exchange(pm_transfer *transfer, pm_reader *reader) {
 int32_t pm_transfer_run(pm_transfer *transfer) {
 	pm_reader reader;
 	reader.begun = reader.ended = false;
+	/* The sender keeps its object until the connection ends. */
+	bool is_lent = transfer->bytes - transfer->received >= PLASMID_LENT_BYTES;
 	int32_t r = PLASMID_E_NODE_UNAVAILABLE;
 	if (transfer->socket >= 0)
 		r = exchange(transfer, &reader);
@@ -229,7 +231,7 @@ int32_t pm_transfer_run(pm_transfer *transfer) {
 		if (r == 0)
 			r = exchange(transfer, &reader);
 	}
-	if (!reader.ended || !pm_reader_may_reuse(&reader))
+	if (is_lent || !reader.ended || !pm_reader_may_reuse(&reader))
 		hang_up(transfer);
 	return r;
 }

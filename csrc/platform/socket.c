@@ -18,6 +18,8 @@
 #include "platform/directory.h"
 #include "platform/file.h"
 
+#define PAGE_PIPE_BYTES (1 << 20)
+
 _Static_assert(sizeof(struct sockaddr_in6) <= sizeof((pm_address *)0)->bytes, "the longest address fits");
 
 static void set_address(pm_address *address, const void *from, size_t length) {
@@ -200,6 +202,45 @@ int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more
 		}
 	}
 	return 0;
+}
+
+pm_page_pipe pm_page_pipe_open(void) {
+	pm_page_pipe pipe;
+	if (pipe2(pipe.ends, O_CLOEXEC | O_NONBLOCK) != 0)
+		return PM_NO_PAGE_PIPE;
+	/* A write to a closed standard stream would reach the other node. */
+	if (pipe.ends[0] <= STDERR_FILENO)
+		pm_page_pipe_close(&pipe);
+	else
+		fcntl(pipe.ends[0], F_SETPIPE_SZ, PAGE_PIPE_BYTES); /* a smaller pipe works, too */
+	return pipe;
+}
+
+void pm_page_pipe_close(pm_page_pipe *pipe) {
+	for (int i = 0; i < 2; i++)
+		if (pipe->ends[i] >= 0)
+			pm_fd_close(pipe->ends[i]);
+	*pipe = PM_NO_PAGE_PIPE;
+}
+
+int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms) {
+	const uint8_t *from = bytes;
+	for (ssize_t piped = 0; count > 0 && pipe->ends[0] >= 0;) {
+		struct iovec rest = {.iov_base = (void *)(uintptr_t)from, .iov_len = count};
+		piped = piped > 0 ? piped : vmsplice(pipe->ends[1], &rest, 1, 0);
+		ssize_t sent = piped > 0 ? splice(pipe->ends[0], NULL, socket, NULL, (size_t)piped, SPLICE_F_MORE) : 0;
+		if (sent > 0) {
+			from += sent;
+			count -= (uint64_t)sent;
+			piped -= sent;
+		} else if (sent == 0 || (errno != EAGAIN && errno != EINTR)) {
+			pm_page_pipe_close(pipe); /* the copy finds out whether the connection has ended */
+		} else if (errno == EAGAIN && !wait_for_space(socket, idle_ms)) {
+			errno = EAGAIN;
+			return -1;
+		}
+	}
+	return pm_socket_send_more(socket, from, count, true, idle_ms);
 }
 
 int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *behind, uint64_t more) {

@@ -44,6 +44,21 @@ int pm_socket_send(int socket, const void *bytes, uint64_t count);
  * `idle_ms`. Returns like pm_socket_send. */
 int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more, uint32_t idle_ms);
 
+/* A pipe through which a socket gets the pages of a process instead of a copy of their bytes. Without one, both ends are -1. */
+typedef struct pm_page_pipe {
+	int ends[2];
+} pm_page_pipe;
+
+#define PM_NO_PAGE_PIPE ((pm_page_pipe){{-1, -1}})
+
+/* Returns PM_NO_PAGE_PIPE if the process cannot open one. */
+pm_page_pipe pm_page_pipe_open(void);
+void pm_page_pipe_close(pm_page_pipe *pipe);
+
+/* Like pm_socket_send_more with `more`, but the system reads the bytes later, at the latest when the other side does. They must not change
+ * until then. If the system cannot do that, the pipe is closed and the bytes are copied. SIGPIPE must be blocked. */
+int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms);
+
 /* Receives up to `count` bytes, and then up to `more` bytes to `behind`, with one system call. Returns the number of all
  * bytes, or 0 if the connection has ended. Returns -1 with errno: EAGAIN after the timeout. */
 int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *behind, uint64_t more);

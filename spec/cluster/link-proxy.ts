@@ -11,6 +11,8 @@ export class LinkProxy implements Disposable {
   bytesPerSecond = Number.POSITIVE_INFINITY;
   /** A connection is reset after so many bytes of replies. */
   mostBytes = Number.POSITIVE_INFINITY;
+  /** A connection passes nothing more after so many bytes of replies. */
+  heldFrom = Number.POSITIVE_INFINITY;
   /** Bytes of all replies. */
   passed = 0;
   /** New connections are reset. */
@@ -46,6 +48,7 @@ export class LinkProxy implements Disposable {
     this.#replies = "pass";
     this.isRefusing = false;
     this.mostBytes = Number.POSITIVE_INFINITY;
+    this.heldFrom = Number.POSITIVE_INFINITY;
     this.reset();
   }
 
@@ -83,7 +86,7 @@ export class LinkProxy implements Disposable {
       else client.pause();
     });
     node.on("data", bytes => {
-      if (this.#replies === "hold") {
+      if (this.#replies === "hold" || replied > this.heldFrom) {
         node.pause();
         return;
       }

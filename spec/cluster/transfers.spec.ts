@@ -84,6 +84,26 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     a.store.free(ref);
   }, 20_000);
 
+  test("keeps the memory of its object until the connection ends, although all bytes are in its queues", async () => {
+    const leases = (ref: ObjectRef) => a.store.server.objectInfo(ref)?.leases ?? 0;
+    const whole = a.store.put(value);
+    await c.store.get(c.store.parse(String(whole)));
+    await until(() => leases(whole) === 0);
+    a.store.free(whole);
+
+    const ref = a.store.put(value);
+    const before = a.proxy!.passed;
+    a.proxy!.heldFrom = 23 * MIB;
+    const got = c.store.get(c.store.parse<Uint8Array>(String(ref)));
+    await until(() => a.proxy!.passed - before > 23 * MIB);
+    await Bun.sleep(200);
+    expect(leases(ref)).toBe(1);
+    a.proxy!.free();
+    expect(Buffer.compare(await got, value)).toBe(0);
+    await until(() => leases(ref) === 0);
+    a.store.free(ref);
+  }, 20_000);
+
   test("leaves nothing behind when the receiving server is killed, and starts again after its restart", async () => {
     const ref = a.store.put(value, { pin: true });
     const there = c.store.parse<Uint8Array>(String(ref));

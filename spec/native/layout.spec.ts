@@ -82,6 +82,7 @@ test.skipIf(COMPILER === null)("every struct size and offset equals that of the 
   ours.PLASMID_COPIED_IN_USE = layout.COPIED_IN_USE;
   ours.PLASMID_DATA_BYTES = layout.DATA_BYTES;
   ours.PLASMID_CHUNK_BYTES = layout.CHUNK_BYTES;
+  ours.PLASMID_LENT_BYTES = layout.LENT_BYTES;
   const keys = Object.keys(ours);
   const theirs = compiled(keys);
   expect(Object.fromEntries(keys.map((key, i) => [key, theirs[i]!]))).toEqual(ours);

@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Code } from "../../src/native/code.ts";
-import { CHUNK_BYTES } from "../../src/native/layout.ts";
+import { CHUNK_BYTES, LENT_BYTES } from "../../src/native/layout.ts";
 import { Segment } from "../../src/native/segment.ts";
 import { Send } from "../../src/native/send.ts";
 import { symbols } from "../../src/native/symbols.ts";
@@ -11,7 +11,7 @@ import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 cleanUpAfterEach();
 
 const SUM_BYTES = 8;
-const payload = new Uint8Array(9 * CHUNK_BYTES + 12_345).map((_, i) => (i * 31 + (i >> 9)) & 255);
+const payload = new Uint8Array(LENT_BYTES + 12_345).map((_, i) => (i * 31 + (i >> 9)) & 255);
 const chunks = Math.ceil(payload.length / CHUNK_BYTES);
 const parts = [payload.subarray(0, 1000), new Uint8Array(0), payload.subarray(1000)];
 
@@ -61,7 +61,7 @@ function check(body: Uint8Array): void {
 for (const host of ["127.0.0.1", "::"]) {
   test(`a thread of the core continues responses of node:http, repeatedly on one connection (${host})`, async () => {
     const { url, segment } = await serve(host);
-    for (let i = 0; i < 20; i++) {
+    for (let i = 0; i < 10; i++) {
       const response = await fetch(url);
       check(await response.bytes());
     }

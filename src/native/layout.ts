@@ -184,6 +184,9 @@ export const EventRow = {
  */
 export const CHUNK_BYTES = 1048576;
 
+/** PLASMID_LENT_BYTES: a transfer of so many bytes is sent without a copy, and its receiver then ends the connection. */
+export const LENT_BYTES = 16777216;
+
 /** `plasmid_receive`. */
 export const Receive = {
   host: 0,

@@ -142,6 +142,19 @@ int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more
 	return unsupported();
 }
 
+pm_page_pipe pm_page_pipe_open(void) {
+	return PM_NO_PAGE_PIPE;
+}
+
+void pm_page_pipe_close(pm_page_pipe *pipe) {
+	(void)pipe;
+}
+
+int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms) {
+	(void)pipe;
+	return pm_socket_send_more(socket, bytes, count, true, idle_ms);
+}
+
 int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *behind, uint64_t more) {
 	(void)socket, (void)bytes, (void)count, (void)behind, (void)more;
 	return unsupported();

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import { InvalidArgumentError } from "../../errors.ts";
-import { CHUNK_BYTES } from "../../native/layout.ts";
+import { CHUNK_BYTES, LENT_BYTES } from "../../native/layout.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { ChunkSums, type ObjectSums } from "./chunk-sums.ts";
@@ -29,7 +29,7 @@ export class PayloadSender {
     this.#traffic = traffic;
   }
 
-  /** Resolves when the response has closed: until then, the system may read the object's memory. @throws FreedError, ObjectLostError */
+  /** Resolves when the system no longer reads the object's memory. @throws FreedError, ObjectLostError */
   send(node: string, response: ServerResponse, ref: ObjectRef, from: number): Promise<void> {
     return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), async parts => {
       const bytes = parts.reduce((sum, { length }) => sum + length, -from);
@@ -40,8 +40,11 @@ export class PayloadSender {
         "content-length": bytes + chunks * SUM_BYTES,
       });
       const sums = this.#sums.of(idText(ref), from + bytes);
+      const { socket } = response.req;
       const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, parts, from, sums));
       if (!isSent) await this.#write(node, response, parts, from, sums);
+      // The connection's queues refer to the object's pages. The server closes it when it has been idle for too long.
+      else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     });
   }
 
