@@ -19,6 +19,7 @@
 #include "segment/view_mapping.h"
 
 #define COPY_LOCKED_BYTES 4096u /* up to here copying is shorter than letting the lock go and taking it again */
+#define FULFILLED_PER_LOCK 64u
 
 /* Copies all parts with an address, and sets *view to the first buffer without one. A failure ends the draft. */
 static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item, uint8_t **view) {
@@ -228,32 +229,57 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 	return r;
 }
 
-PLASMID_API int32_t plasmid_fulfil(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
-                                   uint32_t bytes) {
+/* Makes a promised object of a few bytes. Under the lock, which is lost if `*locked` becomes false. */
+static int32_t fulfil(pm_client *client, const plasmid_ref *ref, const uint8_t *from, uint32_t bytes, bool *locked) {
 	if (bytes > COPY_LOCKED_BYTES)
 		return pm_fail(PLASMID_E_INVALID, "a promised object of %u bytes needs a draft", bytes);
-	pm_client *client = store->client;
-	const plasmid_item item = {.ref = {.slot = slot, .id = {a, b, c, d}},
-	                           .inband = (uint64_t)(uintptr_t)store->exchange->data,
-	                           .inband_bytes = bytes,
-	                           .flags = PLASMID_ITEM_REMOTE};
+	const plasmid_item item = {
+			.ref = *ref, .inband = (uint64_t)(uintptr_t)from, .inband_bytes = bytes, .flags = PLASMID_ITEM_REMOTE};
 	const pm_name_claim nameless = {0};
 	pm_object_layout layout;
-	bool locked = true;
 	uint32_t found;
 	int32_t r = pm_object_layout_of(&item, client->plan.page, &layout);
 	if (r == 0)
-		r = pm_enter_call(store);
+		r = pm_create_promised(client, &item, &layout, 0, &found, locked);
 	if (r != 0)
 		return r;
-	r = pm_create_promised(client, &item, &layout, 0, &found, &locked);
-	if (r == 0) {
-		memcpy(pm_payload_writable(client, pm_entry_at(client, found)), store->exchange->data, bytes);
-		pm_sum_write_if_wanted(client, found);
-		pm_create_commit(client, found, &nameless);
-		end_promised(client, found);
-	}
+	memcpy(pm_payload_writable(client, pm_entry_at(client, found)), from, bytes);
+	pm_sum_write_if_wanted(client, found);
+	pm_create_commit(client, found, &nameless);
+	end_promised(client, found);
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_fulfil(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
+                                   uint32_t bytes) {
+	const plasmid_ref ref = {.slot = slot, .id = {a, b, c, d}};
+	bool locked = true;
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = fulfil(store->client, &ref, store->exchange->data, bytes, &locked);
 	if (locked)
+		pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_fulfil_many(plasmid_store *store, const plasmid_ref *refs, const int32_t *lengths,
+                                        const uint8_t *payload, uint32_t count, int32_t *codes) {
+	for (uint32_t i = 0; i < count; i++)
+		codes[i] = PLASMID_E_NOT_SEALED;
+	bool locked = true;
+	int32_t r = pm_enter_call(store);
+	for (uint32_t i = 0; r == 0 && i < count; i++) {
+		if (lengths[i] < 0)
+			continue;
+		codes[i] = fulfil(store->client, &refs[i], payload, (uint32_t)lengths[i], &locked);
+		payload += lengths[i];
+		if (!locked)
+			r = codes[i];
+		else if (i % FULFILLED_PER_LOCK == FULFILLED_PER_LOCK - 1)
+			r = pm_lock_yield(store->client);
+	}
+	if (r == 0)
 		pm_exit_call(store);
 	return r;
 }

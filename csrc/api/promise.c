@@ -33,9 +33,9 @@ static int32_t code_of(const pm_client *client, uint32_t slot) {
 	return r == PLASMID_E_NOT_SEALED || r == PLASMID_E_SPILLED ? 0 : r;
 }
 
-/* Makes the entry of an object that this store does not know. *served: a server was found in this call. */
-static int32_t make_entry(pm_client *client, const plasmid_remote *row, bool *served, uint32_t *slot, bool *locked) {
-	if (row->home.node != 0 && !*served && !(*served = pm_server_fetches(client)))
+/* Makes the entry of an object that this store does not know. */
+static int32_t make_entry(pm_client *client, const plasmid_remote *row, uint32_t *slot, bool *locked) {
+	if (row->home.node != 0 && !pm_server_fetches(client))
 		return unavailable(row->home.node);
 	int32_t r = pm_space_reserve_promises(client, locked);
 	if (r == 0)
@@ -73,7 +73,7 @@ static int32_t take_handle(plasmid_store *store, uint32_t slot, plasmid_remote *
 }
 
 /* Returns the status of the row. */
-static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *served, bool *locked) {
+static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *locked) {
 	pm_client *client = store->client;
 	bool is_home = row->home.node == client->plan.generation;
 	int32_t r;
@@ -81,18 +81,18 @@ static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *served, 
 	if (slot != 0)
 		r = code_of(client, slot);
 	else if (r == PLASMID_E_LOST && !is_home)
-		r = make_entry(client, row, served, &slot, locked);
+		r = make_entry(client, row, &slot, locked);
 	return r != 0 ? r : take_handle(store, slot, row);
 }
 
 /* Processes some rows in one critical section. */
 static int32_t promise_some(plasmid_store *store, plasmid_remote *rows, uint32_t count) {
-	bool locked = true, served = false;
+	bool locked = true;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	for (uint32_t i = 0; i < count && locked; i++)
-		r = rows[i].status = promise(store, &rows[i], &served, &locked);
+		r = rows[i].status = promise(store, &rows[i], &locked);
 	if (!locked)
 		return r;
 	pm_exit_call(store);

@@ -11,6 +11,9 @@
 #include "process/notifier.h"
 #include "segment/waiters.h"
 
+/* A living server counts as alive for so long, because the check takes two system calls. Waiters learn of its death from the reaper. */
+#define SEEN_NS 200000u
+
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text) {
 	char reload[64];
 	if (strcmp(text, "RELOADING=1") == 0) {
@@ -32,9 +35,16 @@ static const pm_client_record *find_server(const pm_client *client) {
 	return NULL;
 }
 
-bool pm_server_fetches(const pm_client *client) {
+bool pm_server_fetches(pm_client *client) {
+	uint64_t now = pm_monotonic_ns();
+	if (now < client->server_seen.until_ns && client->server_seen.servers == client->super->servers)
+		return true;
 	const pm_client_record *server = find_server(client);
-	return server != NULL && server->serves == PM_SERVES_NODE;
+	if (server == NULL || server->serves != PM_SERVES_NODE)
+		return false;
+	client->server_seen.until_ns = now + SEEN_NS;
+	client->server_seen.servers = client->super->servers;
+	return true;
 }
 
 /* Waiters request their objects again, or learn that there is no server. */

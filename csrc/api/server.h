@@ -5,7 +5,7 @@
 #include "segment/client.h"
 
 /* Does a living server fetch objects from other nodes? Under the lock. */
-bool pm_server_fetches(const pm_client *client);
+bool pm_server_fetches(pm_client *client);
 
 /* Called when this process closes its last store: it is not the server any more. */
 void pm_server_end(pm_client *client);

@@ -891,6 +891,11 @@ PLASMID_API int32_t plasmid_promise_new(plasmid_store *store);
 PLASMID_API int32_t plasmid_fulfil(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t bytes);
 
+/* Like plasmid_fulfil for several objects, whose waiters wake up once. Their bytes follow each other in `payload`; a negative length skips its
+ * ref. `codes` gets the result of each, or NOT_SEALED if it was not tried. Errors: those of the lock. */
+PLASMID_API int32_t plasmid_fulfil_many(plasmid_store *store, const plasmid_ref *refs, const int32_t *lengths,
+                                        const uint8_t *payload, uint32_t count, int32_t *codes);
+
 /* Finds the home of an object in any state. For an object of this store, home.node is 0, and so is home.slot if the
  * process that was to make the object has ended. Errors: FREED, LOST. */
 PLASMID_API int32_t plasmid_home_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,

@@ -189,7 +189,11 @@ typedef struct pm_client {
 
 	uint32_t spin_ns; /* time for which a blocking thread spins first; see api/wait_calls.c */
 
-	uint64_t reaped_ns;  /* when a thread of this process last checked for dead clients; see pm_reap_when_due */
+	uint64_t reaped_ns; /* when a thread of this process last checked for dead clients; see pm_reap_when_due */
+	struct {
+		uint64_t until_ns;
+		uint32_t servers;
+	} server_seen;       /* see pm_server_fetches; under the lock */
 	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/claims.h */
 
 	/* the range that the notifier thread must map before a reader or writer needs it; see pm_prefault */

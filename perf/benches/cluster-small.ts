@@ -1,9 +1,13 @@
-/** Gets of 1 KiB that another node has, beside a WebSocket that sends as many bytes and gets them back. */
+/**
+ * Gets of 1 KiB that another node has, beside a WebSocket that sends as many bytes and gets them back.
+ * A pull passes the server of its own node, so an echo through a process that only passes it on shows what a pull can reach.
+ */
 import { freeEverywhere } from "../cluster/large-object.ts";
 import { BenchCluster, sent } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { report } from "../run/row.ts";
+import { figure } from "../stats/figure.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 1024;
@@ -58,10 +62,14 @@ async function perSecond(count: number, flight: number, work: (i: number) => Pro
 
 await using cluster = await BenchCluster.start(2, "256MiB");
 await using child = new Child("echo");
-const echo = new Echo(await child.receive<number>());
+const port = await child.receive<number>();
+await using relay = new Child("echo", [String(port)]);
+const echo = new Echo(port);
 await echo.open();
+const relayed = new Echo(await relay.receive<number>());
+await relayed.open();
 const [home, reader] = cluster.nodes.map(({ store }) => store);
-const rates = WAYS.map(() => ({ pulls: [] as number[], echoes: [] as number[] }));
+const rates = WAYS.map(() => ({ pulls: [] as number[], echoes: [] as number[], relays: [] as number[] }));
 for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
   for (const [i, { flight, count }] of WAYS.entries()) {
     const values = Array.from({ length: count }, (_, i) => new Uint8Array(BYTES).fill(i));
@@ -72,16 +80,19 @@ for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
       if (value.length !== BYTES || value[9] !== i % 256) throw new Error("another object arrived");
     });
     const echoes = await perSecond(count, flight, () => echo.send());
+    const relays = await perSecond(count, flight, () => relayed.send());
     freeEverywhere(refs.flatMap((ref, i) => [[reader!, there[i]!] as const, [home!, ref] as const]));
     await Bun.sleep(PAUSE_MS);
     if (round < WARM_UPS) continue;
     rates[i]!.pulls.push(pulls);
     rates[i]!.echoes.push(echoes);
+    rates[i]!.relays.push(relays);
   }
 }
 echo.close();
+relayed.close();
 for (const [i, { what }] of WAYS.entries()) {
-  const { pulls, echoes } = rates[i]!;
+  const { pulls, echoes, relays } = rates[i]!;
   const ratio = sampleOf(quotients(pulls, echoes));
   report({
     what: `pulls of 1 KiB from another node, ${what}`,
@@ -91,5 +102,6 @@ for (const [i, { what }] of WAYS.entries()) {
     ratio,
     goal: "0.6 of it",
     reached: ratio.median >= 0.6,
+    note: `the same echo through a second process reaches ${figure(sampleOf(quotients(relays, echoes)).median)} of it`,
   });
 }

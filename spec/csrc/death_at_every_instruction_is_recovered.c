@@ -717,6 +717,14 @@ static void do_fulfil(void) {
 	memset(plasmid_exchange_of(store)->data, (uint8_t)700, 700);
 	WELL(plasmid_fulfil(store, REF(target), 700));
 }
+static void do_fulfil_many(void) {
+	const plasmid_ref refs[2] = {target, target};
+	const int32_t lengths[2] = {700, 1};
+	int32_t codes[2];
+	uint8_t *payload = memset(plasmid_exchange_of(store)->data, (uint8_t)700, 701);
+	WELL(plasmid_fulfil_many(store, refs, lengths, payload, 2, codes));
+	CHECK(codes[0] == 0 && codes[1] == PLASMID_E_ALREADY_SEALED);
+}
 static void do_receive(void) {
 	plasmid_item item = draft_for(store, target, 700, NULL, 0);
 	WELL(item.status);
@@ -875,6 +883,7 @@ static const operation OPERATIONS[] = {
 		{.what = "promise, the first", .prepare = begin, .act = do_promise_first},
 		{.what = "promise, new", .prepare = begin, .act = do_promise_new, .promises = true},
 		{.what = "fulfil", .prepare = begin_promise, .act = do_fulfil, .promises = true},
+		{.what = "fulfil, many", .prepare = begin_promise, .act = do_fulfil_many, .promises = true},
 		{.what = "drop, a promise's last", .prepare = begin_last_promise, .act = do_forget, .promises = true},
 		{.what = "request", .prepare = begin_promise, .act = do_request, .promises = true},
 		{.what = "fail", .prepare = begin_promise, .act = do_fail, .promises = true},

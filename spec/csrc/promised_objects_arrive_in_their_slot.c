@@ -221,6 +221,35 @@ static void a_small_object_needs_no_draft(void) {
 	WELL(plasmid_forget(store, (uint32_t)token));
 }
 
+/* More objects than one critical section makes. */
+static void small_objects_arrive_together(void) {
+	enum {
+		COUNT = 150,
+		SKIPPED = 3,
+		LARGE = 70,
+		LOST = 128
+	};
+	static uint8_t payload[2 * COUNT + 4097];
+	plasmid_ref refs[COUNT];
+	uint32_t tokens[COUNT];
+	int32_t lengths[COUNT], codes[COUNT];
+	uint8_t *at = payload;
+	for (uint32_t i = 0; i < COUNT; i++) {
+		refs[i] = promise(store, 100 + i, ELSEWHERE, &tokens[i]);
+		lengths[i] = i == SKIPPED ? -1 : i == LARGE ? 4097 : 2;
+		if (i != SKIPPED)
+			at = (uint8_t *)memset(at, (int)i, (size_t)lengths[i]) + lengths[i];
+	}
+	WELL(plasmid_fail(store, REF(refs[LOST]), PLASMID_E_LOST));
+	WELL(plasmid_fulfil_many(store, refs, lengths, payload, COUNT, codes));
+	CHECK(codes[SKIPPED] == PLASMID_E_NOT_SEALED && codes[LARGE] == PLASMID_E_INVALID && codes[LOST] == PLASMID_E_LOST);
+	for (uint32_t i = 0; i < COUNT; i++) {
+		if (i != SKIPPED && i != LARGE && i != LOST)
+			CHECK(codes[i] == 0 && plasmid_peek(store, REF(refs[i])) == 2 && plasmid_exchange_of(store)->data[1] == i);
+		WELL(plasmid_forget(store, tokens[i]));
+	}
+}
+
 static void *receive_later(void *ref) {
 	plasmid_store *other;
 	WELL(plasmid_open(DIRECTORY, name, &options, &other));
@@ -271,6 +300,7 @@ int main(void) {
 	a_promise_without_a_home_is_made_here();
 	a_promise_can_move_to_another_node();
 	a_small_object_needs_no_draft();
+	small_objects_arrive_together();
 	a_waiter_wakes_at_the_seal();
 #ifndef PLASMID_DEBUG_CHECK
 	a_copy_outside_its_queue_is_received_again();

@@ -114,6 +114,7 @@ const SIGNATURES = {
   plasmid_promise: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_promise_new: { args: ["ptr"], returns: "i32" },
   plasmid_fulfil: { args: ["ptr", ...id, "i32"], returns: "i32" },
+  plasmid_fulfil_many: { args: ["ptr", "ptr", "ptr", "ptr", "i32", "ptr"], returns: "i32" },
   plasmid_home_of: { args: ["ptr", ...id, "ptr"], returns: "i32" },
   plasmid_request: { args: ["ptr", ...id, "i32"], returns: "i32" },
   plasmid_requests: { args: ["ptr", "ptr", "i32"], returns: "i32" },

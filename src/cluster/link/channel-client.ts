@@ -3,7 +3,7 @@ import { connect as connectTls } from "node:tls";
 import { NodeUnavailableError } from "../../errors.ts";
 import { FrameKind, FrameReader, frameOf } from "./frames.ts";
 import { LinkError } from "./link-error.ts";
-import { decodeMessage, encodeMessage } from "./messages.ts";
+import { decodeMessage, encodeBriefly } from "./messages.ts";
 import { ENDLESS } from "./protocol.ts";
 
 /** How long an answer may take. */
@@ -91,7 +91,7 @@ export class ChannelClient {
   send(path: string, message: unknown): Promise<unknown> {
     if (!this.#isOpen) return Promise.reject(new ChannelLost());
     const number = ++this.#sent;
-    const frame = frameOf(this.#key, { kind: FrameKind.REQUEST, number, body: encodeMessage([path, message]) });
+    const frame = frameOf(this.#key, { kind: FrameKind.REQUEST, number, body: encodeBriefly([path, message]) });
     return new Promise((resolve, reject) => {
       this.#pending.set(number, { sentMs: performance.now(), resolve, reject });
       this.#socket.write(frame);

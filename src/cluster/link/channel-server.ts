@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { PlasmidError } from "../../errors.ts";
 import { FrameKind, FrameReader, frameOf } from "./frames.ts";
 import { LinkError } from "./link-error.ts";
-import { decodeMessage, encodeMessage, MOST_MESSAGE_BYTES } from "./messages.ts";
+import { decodeMessage, encodeBriefly, MOST_MESSAGE_BYTES } from "./messages.ts";
 import { ENDLESS } from "./protocol.ts";
 
 /** Bytes of answers that the other node has not taken. */
@@ -30,11 +30,11 @@ export async function serveChannel(
     let frame: Uint8Array;
     try {
       const [path, message] = decodeMessage(body) as [string, unknown];
-      frame = frameOf(key, { kind: FrameKind.ANSWER, number, body: encodeMessage(await answer(path, message)) });
+      frame = frameOf(key, { kind: FrameKind.ANSWER, number, body: encodeBriefly(await answer(path, message)) });
     } catch (error) {
       const { code, message } =
         error instanceof PlasmidError ? error : { code: "ERR_PLASMID_SERVER", message: "the server failed" };
-      frame = frameOf(key, { kind: FrameKind.ERROR, number, body: encodeMessage({ code, message }) });
+      frame = frameOf(key, { kind: FrameKind.ERROR, number, body: encodeBriefly({ code, message }) });
     }
     if (response.destroyed) return;
     response.write(frame);

@@ -15,7 +15,7 @@ export interface Frame {
 /** The length of the body, the number, the kind, and a reserved word. */
 const SIGNED_BYTES = 16;
 
-/** The signature follows them. The body begins at a multiple of 8 bytes, so that arrays in it need no copy. */
+/** The signature follows them. */
 const HEAD_BYTES = SIGNED_BYTES + 32;
 
 function sign(key: string, head: Uint8Array, body: Uint8Array): Uint8Array {
@@ -49,33 +49,34 @@ export class FrameReader {
   *read({ buffer, byteOffset, length }: Uint8Array): Generator<Frame, void> {
     // Parts of a Buffer would be Buffers, which take longer to make.
     const part = new Uint8Array(buffer, byteOffset, length);
-    for (let at = 0; at < part.length || this.#isComplete; ) {
+    for (let at = 0; at < part.length; ) {
       if (this.#body === undefined) {
         at += this.#readHead(part.subarray(at));
+        if (this.#headBytes < HEAD_BYTES) return;
+        const end = at + this.#fields[0]!;
+        // Most frames arrive whole, and need no copy.
+        if (end > part.length) this.#body = new Uint8Array(end - at);
+        else {
+          yield this.#take(part.subarray(at, end));
+          at = end;
+        }
         continue;
       }
       const piece = part.subarray(at, at + this.#body.length - this.#bodyBytes);
       this.#body.set(piece, this.#bodyBytes);
       this.#bodyBytes += piece.length;
       at += piece.length;
-      if (this.#isComplete) yield this.#take(this.#body);
+      if (this.#bodyBytes === this.#body.length) yield this.#take(this.#body);
     }
-  }
-
-  get #isComplete(): boolean {
-    return this.#body !== undefined && this.#bodyBytes === this.#body.length;
   }
 
   #readHead(part: Uint8Array): number {
     const piece = part.subarray(0, HEAD_BYTES - this.#headBytes);
     this.#head.set(piece, this.#headBytes);
     this.#headBytes += piece.length;
-    if (this.#headBytes === HEAD_BYTES) {
-      const length = this.#fields[0]!;
-      if (length > MOST_MESSAGE_BYTES) throw new LinkError("ERR_PLASMID_LINK", `a frame has ${length} bytes`);
-      this.#body = new Uint8Array(length);
-      this.#bodyBytes = 0;
-    }
+    const length = this.#fields[0]!;
+    if (this.#headBytes === HEAD_BYTES && length > MOST_MESSAGE_BYTES)
+      throw new LinkError("ERR_PLASMID_LINK", `a frame has ${length} bytes`);
     return piece.length;
   }
 
@@ -86,6 +87,7 @@ export class FrameReader {
       throw new LinkError("ERR_PLASMID_LINK", "the signature of a frame is wrong");
     this.#headBytes = 0;
     this.#body = undefined;
+    this.#bodyBytes = 0;
     return { kind: this.#fields[2]!, number: this.#fields[1]!, body };
   }
 }

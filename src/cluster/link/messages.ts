@@ -1,4 +1,4 @@
-import { decode, encode } from "../../codec/index.ts";
+import { decode, Encoder, encode } from "../../codec/index.ts";
 
 /** The greatest size of a message between nodes. */
 export const MOST_MESSAGE_BYTES = 64 * 1024 * 1024;
@@ -10,8 +10,20 @@ const NOTHING = new Uint8Array(0);
 
 /** @throws EncodeError; RangeError if the message is too large */
 export function encodeMessage(message: unknown): Uint8Array {
+  return message === undefined ? NOTHING : checked(encode(message));
+}
+
+const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
+const first = new Uint8Array(4096);
+
+/** As `encodeMessage`, but the bytes are only valid until the next call. New memory costs more than the encoding. */
+export function encodeBriefly(message: unknown): Uint8Array {
   if (message === undefined) return NOTHING;
-  const bytes = encode(message);
+  const encoded = encoder.encodeIntoOwn(message, first);
+  return checked(typeof encoded === "number" ? first.subarray(0, encoded) : encoded);
+}
+
+function checked(bytes: Uint8Array): Uint8Array {
   if (bytes.length > MOST_MESSAGE_BYTES) throw new RangeError(`a message of ${bytes.length} bytes is too large`);
   return bytes;
 }

@@ -20,6 +20,7 @@ type PinName = readonly [number, number, number];
 
 /** What another node has of an object. */
 interface Interest {
+  readonly node: string;
   /** The number of the request that said so. */
   readonly at: number;
   /** The node needs the object. Otherwise it has a copy in its cache, and wants to know when the object is freed. */
@@ -28,9 +29,10 @@ interface Interest {
 
 interface Exported {
   readonly words: Uint32Array;
-  readonly nodes: Map<string, Interest>;
+  /** One for each node. A Map for each object would cost more than its pull. */
+  interests: readonly Interest[];
   /** While a node needs the object. */
-  pin?: PinName;
+  pin: PinName | undefined;
   pinnedAt: number;
 }
 
@@ -64,28 +66,30 @@ export class ExportedObjects {
   /** The nodes that need an object, which has a pin for them. */
   neededBy(ref: ObjectRef): string[] {
     const object = this.#objects.get(refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]));
-    return object?.pin === undefined ? [] : [...object.nodes].flatMap(([node, { keeps }]) => (keeps ? [node] : []));
+    return object?.pin === undefined ? [] : object.interests.flatMap(({ node, keeps }) => (keeps ? [node] : []));
   }
 
   /** How many objects each node knows. */
   counts(): Map<string, number> {
     const counts = new Map<string, number>();
-    for (const { nodes } of this.#objects.values())
-      for (const node of nodes.keys()) counts.set(node, (counts.get(node) ?? 0) + 1);
+    for (const { interests } of this.#objects.values())
+      for (const { node } of interests) counts.set(node, (counts.get(node) ?? 0) + 1);
     return counts;
   }
 
   /** Notes that a node needs objects, five words each, or has copies of them. Those that are lost are left out. */
   add(node: string, at: number, refs: Uint32Array, keeps = true): void {
+    const alone = [{ node, at, keeps }];
     for (let i = 0; i < refs.length; i += REF_WORDS) {
       const key = refKey(refs, i);
       const object = this.#objects.get(key) ?? {
         words: refs.slice(i, i + REF_WORDS),
-        nodes: new Map<string, Interest>(),
+        interests: [],
+        pin: undefined,
         pinnedAt: 0,
       };
-      if ((object.nodes.get(node)?.at ?? this.#wholes.get(node) ?? -1) > at) continue;
-      object.nodes.set(node, { at, keeps });
+      if ((interestOf(object, node)?.at ?? this.#wholes.get(node) ?? -1) > at) continue;
+      object.interests = object.interests.length === 0 ? alone : [...withoutNode(object, node), ...alone];
       const code = this.#pinIfNeeded(object);
       if (code !== Code.LOST) this.#objects.set(key, object);
       else this.#objects.delete(key);
@@ -136,7 +140,7 @@ export class ExportedObjects {
         // An evicted object only left this cache. Copies elsewhere are as good as before. A pinned one can only have been freed.
         const isPinned = object.pin !== undefined && performance.now() - object.pinnedAt < PIN_MS;
         if (states[i] === Code.FREED || isPinned)
-          for (const node of object.nodes.keys()) push(freed, node, object.words);
+          for (const { node } of object.interests) push(freed, node, object.words);
       } else if (object.pin === undefined) {
         // An object that had no bytes yet, or no space for a pin.
         if (this.#pinIfNeeded(object) !== 0) this.#freedTotal = -1;
@@ -149,7 +153,7 @@ export class ExportedObjects {
 
   // Returns 0, or why there is no pin.
   #pinIfNeeded(object: Exported): number {
-    const isNeeded = object.nodes.values().some(({ keeps }) => keeps);
+    const isNeeded = object.interests.some(({ keeps }) => keeps);
     if (isNeeded && object.pin === undefined) return this.#renew(object);
     if (!isNeeded && object.pin !== undefined) {
       this.#access.unpin(object.words, object.pin);
@@ -169,11 +173,11 @@ export class ExportedObjects {
 
   #drop(key: string, node: string, at: number): void {
     const object = this.#objects.get(key);
-    const interest = object?.nodes.get(node);
+    const interest = object && interestOf(object, node);
     if (object === undefined || interest === undefined || interest.at > at) return;
-    object.nodes.delete(node);
+    object.interests = withoutNode(object, node);
     this.#pinIfNeeded(object);
-    if (object.nodes.size === 0) this.#objects.delete(key);
+    if (object.interests.length === 0) this.#objects.delete(key);
   }
 
   #dropOthers(node: string, at: number, known: readonly Uint32Array[]): void {
@@ -196,6 +200,14 @@ export class ExportedObjects {
     }
     return objects;
   }
+}
+
+function interestOf({ interests }: Exported, node: string): Interest | undefined {
+  return interests.find(interest => interest.node === node);
+}
+
+function withoutNode({ interests }: Exported, node: string): Interest[] {
+  return interests.filter(interest => interest.node !== node);
 }
 
 function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {

@@ -17,7 +17,14 @@ import { nodeText } from "../../store/remote/origins.ts";
 import { Admission } from "./admission.ts";
 import type { Copies } from "./copies.ts";
 import type { HeldReferences } from "./held-references.ts";
-import { checkObjectAnswers, type ObjectAnswer, REF_WORDS, refsOf, smallValueOf } from "./messages.ts";
+import {
+  checkObjectAnswers,
+  type ObjectAnswer,
+  type PackedAnswers,
+  REF_WORDS,
+  refsOf,
+  unpackAnswers,
+} from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 import type { Report } from "./report.ts";
@@ -159,9 +166,12 @@ export class Fetcher {
         await Bun.sleep(LONGEST_PAUSE_MS);
         continue;
       }
-      for (const request of requests) {
-        const home = nodeText(request.remote[5]!, request.remote[6]!);
-        this.#enqueue({ ...request, home, pauseMs: FIRST_PAUSE_MS });
+      let home = "";
+      for (const [i, { words, remote, priority }] of requests.entries()) {
+        // Objects of one home often follow each other.
+        const before = requests[i - 1]?.remote;
+        if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = nodeText(remote[5]!, remote[6]!);
+        this.#enqueue({ words, remote, priority, home, pauseMs: FIRST_PAUSE_MS });
       }
     }
   }
@@ -185,8 +195,12 @@ export class Fetcher {
 
   #enqueue(wanted: Wanted): void {
     const queue = this.#queues.get(wanted.home);
-    if (queue === undefined) this.#queues.set(wanted.home, [wanted]);
-    else queue.push(wanted);
+    if (queue !== undefined) {
+      // The queue goes on by itself: in this turn, or when an answer or space arrives.
+      queue.push(wanted);
+      return;
+    }
+    this.#queues.set(wanted.home, [wanted]);
     // Requests of the same turn share a message.
     queueMicrotask(() => this.#next(wanted.home));
   }
@@ -205,11 +219,12 @@ export class Fetcher {
       this.#messages.set(home, this.#messages.get(home)! - 1);
       this.#next(home);
     });
+    this.#next(home);
   }
 
   // Asks the home about its objects. The message ends here, but the objects may take longer.
   async #ask(home: string, batch: readonly Wanted[]): Promise<void> {
-    let answers: ObjectAnswer[];
+    let answers: PackedAnswers;
     const since = performance.now();
     try {
       answers = await this.#describe(home, home, batch);
@@ -222,13 +237,21 @@ export class Fetcher {
       }
       return;
     }
-    for (const [i, wanted] of batch.entries()) {
-      const answer = answers[i]!;
-      if (!this.#fillSmall(wanted, answer)) void this.#settle(wanted, this.#take(wanted, answer, home));
-    }
+    const left = this.#fillSmall(home, batch, answers);
+    if (left.length === 0) return;
+    const unpacked = unpackAnswers(answers);
+    for (const i of left) void this.#settle(batch[i]!, this.#take(batch[i]!, unpacked[i]!, home));
   }
 
-  async #describe(node: string, home: string, batch: readonly Wanted[]): Promise<ObjectAnswer[]> {
+  /** The answer about one object; undefined if the node gives none. */
+  #describeOne(node: string, wanted: Wanted): Promise<ObjectAnswer | undefined> {
+    return this.#describe(node, wanted.home, [wanted]).then(
+      answers => unpackAnswers(answers)[0],
+      () => undefined,
+    );
+  }
+
+  async #describe(node: string, home: string, batch: readonly Wanted[]): Promise<PackedAnswers> {
     const isHome = node === home;
     const refs = joinWords(
       batch.map(({ remote }) => remote),
@@ -242,7 +265,7 @@ export class Fetcher {
       const checked = checkObjectAnswers(answers, batch.length);
       if (isHome) this.#held.told(home, at, refs);
       // The node that answers has noted which of its objects the values contain.
-      for (const answer of checked) {
+      for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
           this.#held.told(node, at, refsOf(node, answer.references));
       }
@@ -255,18 +278,24 @@ export class Fetcher {
     }
   }
 
-  // Most objects are small, and need neither space nor time that others wait for. False: the object takes the usual way.
-  #fillSmall({ words, home }: Wanted, answer: ObjectAnswer): boolean {
-    const value = smallValueOf(answer);
-    if (value === undefined) return false;
-    const code = this.#access.fill(words, value);
-    if (code < 0 && !ENDED.has(code)) return false;
-    this.#running--;
-    if (code < 0) return true;
-    this.#fetched++;
-    this.#fetchedBytes += value.length;
-    this.#traffic.addReceived(home, value.length);
-    return true;
+  // Most objects are small, and need neither space nor time that others wait for. Returns the places of those that take the usual way.
+  #fillSmall(home: string, batch: readonly Wanted[], { small, payload }: PackedAnswers): number[] {
+    const refs = joinWords(
+      batch.map(({ words }) => words),
+      REF_WORDS,
+    );
+    const left: number[] = [];
+    let bytes = 0;
+    this.#access.fill(refs, small, payload).forEach((code, i) => {
+      if (code === 0) {
+        this.#fetched++;
+        bytes += small[i]!;
+      } else if (!ENDED.has(code)) left.push(i);
+    });
+    this.#running -= batch.length - left.length;
+    this.#fetchedBytes += bytes;
+    this.#traffic.addReceived(home, bytes);
+    return left;
   }
 
   async #settle(wanted: Wanted, work: Promise<void>): Promise<void> {
@@ -400,7 +429,7 @@ export class Fetcher {
       }
       this.#checkHome(wanted);
       if (from === before) await Bun.sleep(SILENT_PAUSE_MS);
-      const [answer] = await this.#describe(wanted.home, wanted.home, [wanted]).catch(() => []);
+      const answer = await this.#describeOne(wanted.home, wanted);
       if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
       if (answer?.state === "lost" && tried.size === 1) throw new ObjectLostError("the object has left its node");
       next = wanted.home;
@@ -416,7 +445,7 @@ export class Fetcher {
       return;
     }
     for (const node of await this.#peers.holders(idOf(wanted))) {
-      const [answer] = await this.#describe(node, home, [wanted]).catch(() => []);
+      const answer = await this.#describeOne(node, wanted);
       if (answer?.state === "sealed") return await this.#take(wanted, answer, node);
     }
     if (isLost) throw new ObjectLostError("the object has left its node");

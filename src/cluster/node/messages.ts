@@ -123,49 +123,39 @@ export function refsOf(node: string, remotes: Uint32Array): Uint32Array {
 
 const NO_REFERENCES = new Uint32Array(0);
 
-/** The answer for an object that is nothing but a small encoded value. */
-export function smallAnswer(payload: Uint8Array): ObjectAnswer {
-  return { state: "sealed", inband: payload.length, buffers: [], references: NO_REFERENCES, payload };
-}
-
-/** The encoded value, if the object has nothing else, and is in the answer. */
-export function smallValueOf(answer: ObjectAnswer): Uint8Array | undefined {
-  const isSmall = answer.state === "sealed" && answer.buffers.length === 0 && answer.references.length === 0;
-  return isSmall ? answer.payload : undefined;
-}
-
-export function packAnswers(answers: readonly ObjectAnswer[]): PackedAnswers {
-  const small = new Int32Array(answers.length).fill(-1);
-  const values: Uint8Array[] = [];
-  const objects: ObjectAnswer[] = [];
-  for (const [i, answer] of answers.entries()) {
-    const value = smallValueOf(answer);
-    if (value === undefined) {
-      objects.push(answer);
-    } else {
-      small[i] = value.length;
-      values.push(value);
-    }
-  }
-  return { small, payload: Buffer.concat(values), objects };
-}
-
 /** The answers to `count` refs. @throws ClusterProtocolError */
-export function checkObjectAnswers(body: unknown, count: number): ObjectAnswer[] {
+export function checkObjectAnswers(body: unknown, count: number): PackedAnswers {
   const { small, payload, objects } = record(body);
   if (
     !(small instanceof Int32Array && payload instanceof Uint8Array && Array.isArray(objects)) ||
     small.length !== count
   )
     return fail(`it has no ${count} objects`);
+  let bytes = 0;
+  let others = 0;
+  for (const length of small) {
+    if (length < 0) others++;
+    else bytes += length;
+  }
+  if (bytes !== payload.length || others !== objects.length) return fail("its objects have other lengths");
+  return { small, payload, objects: objects.map(checkObjectAnswer) };
+}
+
+/** Returns one answer for each ref. */
+export function unpackAnswers({ small, payload, objects }: PackedAnswers): ObjectAnswer[] {
   let at = 0;
   let others = 0;
-  const answers = Array.from(small, length => {
-    if (length < 0) return checkObjectAnswer(objects[others++]);
-    at += length;
-    return smallAnswer(payload.subarray(at - length, at));
+  return Array.from(small, (inband): ObjectAnswer => {
+    if (inband < 0) return objects[others++]!;
+    at += inband;
+    return {
+      state: "sealed",
+      inband,
+      buffers: [],
+      references: NO_REFERENCES,
+      payload: payload.subarray(at - inband, at),
+    };
   });
-  return at === payload.length && others === objects.length ? answers : fail("its objects have other lengths");
 }
 
 function checkObjectAnswer(answer: unknown): ObjectAnswer {

@@ -18,7 +18,6 @@ import {
   checkReferencesRequest,
   checkRefsMessage,
   type PackedAnswers,
-  packAnswers,
   REF_WORDS,
   refsOf,
 } from "./messages.ts";
@@ -27,7 +26,6 @@ import { ObjectReader } from "./object-reader.ts";
 import { PayloadSender } from "./payload-sender.ts";
 import { PublishedNames } from "./published-names.ts";
 import { ReadyNotices } from "./ready-notices.ts";
-import { joinWords } from "./ref-key.ts";
 import type { Report } from "./report.ts";
 import { Traffic, type TrafficBytes } from "./traffic.ts";
 
@@ -241,16 +239,19 @@ export class NodeService {
     // The asker knows the slots of its home's objects only.
     const own = this.#ownRefs(refs);
     this.#exported.add(peer, at, own);
-    const objects = await this.#reader.describe(refs);
+    const answers = await this.#reader.describe(refs);
+    this.#traffic.addSent(peer, answers.payload.length);
     const early: Uint32Array[] = [];
-    for (const [i, object] of objects.entries()) {
+    let i = -1;
+    for (const object of answers.objects) {
+      i = answers.small.indexOf(-1, i + 1);
       if (object.state === "unsealed") early.push(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
       if (object.state !== "sealed") continue;
       this.#exported.add(peer, at, refsOf(this.number, object.references));
       this.#traffic.addSent(peer, object.payload?.length ?? 0);
     }
     if (early.length > 0) this.#ready.add(peer, early);
-    return packAnswers(objects);
+    return answers;
   }
 
   /** Fetches objects that are there now, and were not when this node asked for them. */
@@ -374,8 +375,7 @@ export class NodeService {
   }
 
   #ownRefs(refs: Uint32Array): Uint32Array {
-    const own: Uint32Array[] = [];
-    for (let at = 0; at < refs.length; at += REF_WORDS) if (refs[at] !== 0) own.push(refs.subarray(at, at + REF_WORDS));
-    return own.length === refs.length / REF_WORDS ? refs : joinWords(own, REF_WORDS);
+    const isOwn = (_: number, at: number) => refs[at - (at % REF_WORDS)] !== 0;
+    return refs.every(isOwn) ? refs : refs.filter(isOwn);
   }
 }

@@ -2,14 +2,18 @@ import { FreedError, NotSealedError, ObjectLostError } from "../../errors.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { INLINE_BYTES, type ObjectAnswer, REF_WORDS, smallAnswer } from "./messages.ts";
+import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS } from "./messages.ts";
 
 /** How long an answer may wait for objects on disk. */
 const PATIENCE_MS = 1000;
 
+/** The packed objects of one answer. Further ones get a record each. */
+const PACKED_BYTES = 1 << 20;
+
 /** Reads this node's objects for other nodes. */
 export class ObjectReader {
   readonly #store: Store;
+  readonly #gathered = new Uint8Array(PACKED_BYTES);
 
   /** `store` must be one of `Store.openMessages`. */
   constructor(store: Store) {
@@ -17,16 +21,20 @@ export class ObjectReader {
   }
 
   /** Describes objects, five words each. Small ones are complete. */
-  async describe(refs: Uint32Array): Promise<ObjectAnswer[]> {
+  async describe(refs: Uint32Array): Promise<PackedAnswers> {
     const access = this.#store.node;
-    const answers: ObjectAnswer[] = [];
-    const end = performance.now() + PATIENCE_MS;
-    for (let at = 0; at < refs.length; at += REF_WORDS) {
-      const found = access.copy(refs, at);
-      const isSmall = typeof found !== "number" && found.length <= INLINE_BYTES;
-      answers.push(isSmall ? smallAnswer(found) : await this.#describe(access.refOf(refs, at), end));
+    const small = new Int32Array(refs.length / REF_WORDS);
+    let bytes = 0;
+    for (let i = 0; i < small.length; i++) {
+      small[i] = access.copy(refs, i * REF_WORDS, this.#gathered, bytes);
+      bytes += Math.max(0, small[i]!);
     }
-    return answers;
+    const payload = this.#gathered.slice(0, bytes);
+    const objects: ObjectAnswer[] = [];
+    const end = performance.now() + PATIENCE_MS;
+    for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1))
+      objects.push(await this.#describe(access.refOf(refs, i * REF_WORDS), end));
+    return { small, payload, objects };
   }
 
   /** Calls `work` with an object's encoded value and buffers, which stay until its promise is fulfilled. @throws FreedError, ObjectLostError */

@@ -18,6 +18,10 @@ import { upload } from "./upload.ts";
 /** Rows that one call of the core reads or writes. */
 const ROWS = 1024;
 
+const ENDED_STATES = [ObjectState.indexOf("freed"), ObjectState.indexOf("gone")];
+
+const copyRange = Buffer.prototype.copy as (this: Uint8Array, ...range: [Uint8Array, number, number, number]) => number;
+
 /** An object that this store lacks, and that somebody wants. */
 export interface FetchRequest {
   /** The ref in this store: slot and id. */
@@ -129,12 +133,13 @@ export class NodeAccess {
     }
   }
 
-  /** Copies a small object of this store that has neither buffers nor refs. Returns a code of the core for any other; it may be sealed, too. */
-  copy(refs: ArrayLike<number>, at: number): Uint8Array | number {
+  /** Copies a small object of this store that has neither buffers nor refs to `to`, from `offset` on. Returns its length; -1 for any other. */
+  copy(refs: ArrayLike<number>, at: number, to: Uint8Array, offset: number): number {
     const { core, at: store, counts, data } = this.#segment;
-    const code = core.plasmid_peek(store, refs[at]!, refs[at + 1]!, refs[at + 2]!, refs[at + 3]!, refs[at + 4]!);
-    if (code < 0) return code;
-    return counts[Exchange.buffers >> 2] === 0 ? data.slice(0, code) : Code.LARGE;
+    const bytes = core.plasmid_peek(store, refs[at]!, refs[at + 1]!, refs[at + 2]!, refs[at + 3]!, refs[at + 4]!);
+    if (bytes < 0 || counts[Exchange.buffers >> 2] !== 0 || bytes > to.length - offset) return -1;
+    // A view on the bytes would take as long as the copy.
+    return copyRange.call(data, to, offset, 0, bytes);
   }
 
   /** The refs of an object of this store, as other nodes know them: seven words each. */
@@ -158,9 +163,9 @@ export class NodeAccess {
     return words;
   }
 
-  /** Makes a promised object without buffers and refs. Returns 0, or a code of the core. */
-  fill(words: Uint32Array, payload: Uint8Array): number {
-    return this.#small.make(words, payload);
+  /** Makes promised objects without buffers and refs: see `SmallArrival.make`. */
+  fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
+    return this.#small.make(refs, lengths, payload);
   }
 
   /** Makes the draft of a promised object. It waits for space. @throws StoreFullError, FreedError, ObjectLostError */
@@ -232,8 +237,7 @@ export class NodeAccess {
       const kept: boolean[] = [];
       for (let i = 0; i < count; i++) {
         // An ended object has an entry as long as somebody has a ref.
-        const state = ObjectState[rows.field(i, "state")]!;
-        if (state === "freed" || state === "gone") continue;
+        if (ENDED_STATES.includes(rows.field(i, "state"))) continue;
         rows.get(i, refs, kept.length * 7);
         kept.push(rows.field(i, "kept") !== 0);
       }

@@ -1,10 +1,7 @@
 import { ptr } from "bun:ffi";
-import { ItemFlag } from "../../native/code.ts";
+import { Code, ItemFlag } from "../../native/code.ts";
 import { Item, setU64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-
-/** The largest object that `plasmid_fulfil` makes. */
-const FULFILLED_BYTES = 4096;
 
 /** Makes promised objects that are nothing but an encoded value. The core copies it, so that no view on the store is needed. */
 export class SmallArrival {
@@ -15,13 +12,25 @@ export class SmallArrival {
     this.#segment = segment;
   }
 
-  /** `words`: the ref of the promised object. Returns 0, or a code of the core: the object is still promised then. */
-  make(words: Uint32Array, payload: Uint8Array): number {
-    const { core, at, data } = this.#segment;
-    if (payload.length <= FULFILLED_BYTES) {
-      data.set(payload);
-      return core.plasmid_fulfil(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, payload.length);
+  /**
+   * `refs`: five words for each promised object. Their bytes follow each other in `payload`; a negative length skips its object. Returns a code
+   * for each: 0, or why it is still promised or has ended.
+   */
+  make(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
+    const { core, at } = this.#segment;
+    const codes = new Int32Array(lengths.length).fill(Code.NOT_SEALED);
+    if (payload.length === 0) return codes;
+    core.plasmid_fulfil_many(at, refs, lengths, payload, lengths.length, codes);
+    for (let i = 0, from = 0; i < lengths.length; from += Math.max(0, lengths[i++]!)) {
+      if (codes[i] !== Code.INVALID) continue;
+      codes[i] = this.#makeByDraft(refs.subarray(i * 5, i * 5 + 5), payload.subarray(from, from + lengths[i]!));
     }
+    return codes;
+  }
+
+  // The core copies larger objects without its lock.
+  #makeByDraft(words: Uint32Array, payload: Uint8Array): number {
+    const { core, at } = this.#segment;
     const item = this.#item;
     setU64(item, Item.inband, ptr(payload));
     item[Item.inbandBytes >> 2] = payload.length;

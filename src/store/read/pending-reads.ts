@@ -64,7 +64,18 @@ export class PendingReads {
   /** The value of a target that was not in memory a moment ago. */
   async get(target: Target, options: WaitOptions | undefined): Promise<unknown> {
     const values: unknown[] = [];
-    await this.#complete([this.#pendingRead(target, 0)], values, options);
+    const read = this.#pendingRead(target, 0);
+    const interest: Interest = { groups: ALL_GROUPS };
+    const look = () => {
+      if (this.#attempt(read, values)) return true;
+      interest.groups = this.#groupsOf([read]);
+      return false;
+    };
+    try {
+      await this.#waits.until(look, options, () => this.#timedOut(read.target), undefined, interest);
+    } finally {
+      read.restore.end();
+    }
     return values[0];
   }
 
