@@ -18,6 +18,7 @@ import {
   note,
   pidOf,
   Recorder,
+  zeros,
 } from "./defined.ts";
 
 cleanUpAfterEach();
@@ -102,6 +103,17 @@ test("parameters wait for space in a store that cannot hold all of them", async 
   for (const length of lengths) refs.push(await lengthOf.submitAsync(new Uint8Array(length)));
   expect(await pool.store.get(refs)).toEqual(lengths);
 }, 30_000);
+
+test.each([0, 2])(
+  "the results of map may be larger than the store, with %d workers",
+  async workers => {
+    await using pool = await Pool.open("mapped", { workers, capacity: "8MiB", lifetime: "last-close", directory });
+    const lengths = [5_000_000, ...Array.from({ length: 40 }, (_, i) => (i % 5 === 0 ? 100 : 1_000_000 + i))];
+    const results = await pool.map(zeros, lengths);
+    expect(results.map(bytes => [bytes.length, bytes.at(-1)])).toEqual(lengths.map(length => [length, 0]));
+  },
+  30_000,
+);
 
 test("a chunk of map can have refs to more bytes than the store holds in memory", async () => {
   using folder = temporaryFolder("spilled-items");

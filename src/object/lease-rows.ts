@@ -23,6 +23,15 @@ export function leasedBuffers(segment: Segment, contexts?: number[]): ArrayBuffe
   return buffers;
 }
 
+/** As `leasedBuffers`, but returns copies. The leases end with the next call. */
+export function copiedLeases(segment: Segment): ArrayBuffer[] {
+  return leasedBuffers(segment).map(buffer => {
+    const copy = buffer.slice();
+    segment.detachAndRelease(buffer);
+    return copy;
+  });
+}
+
 /** Ends these buffers, on which nobody works any more, and what these refs keep. Otherwise a garbage collection would do that. */
 export function endLeases(segment: Segment, buffers: readonly ArrayBuffer[], references: readonly ObjectRef[]): void {
   for (const buffer of buffers) segment.detachAndRelease(buffer);

@@ -5,7 +5,7 @@ import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
 import type { EncodedObject, EncodedValue } from "./item.ts";
-import { endLeases, leasedBuffers, leasedReferences } from "./lease-rows.ts";
+import { copiedLeases, endLeases, leasedBuffers, leasedReferences } from "./lease-rows.ts";
 import { MessageDecoder, MessageEncoder } from "./message-codec.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
 
@@ -219,6 +219,15 @@ export class ObjectCodec {
    * views if they are worth caching.
    */
   leased(remember?: (views: CachedViews) => void): ValueWithBuffers {
+    return this.#leased(leasedBuffers, remember);
+  }
+
+  /** Decodes that object over copies of its buffers, and ends their leases. */
+  leasedCopy(): unknown {
+    return this.#leased(copiedLeases).value;
+  }
+
+  #leased(buffersOf: typeof leasedBuffers, remember?: (views: CachedViews) => void): ValueWithBuffers {
     const segment = this.#segment;
     const { counts, words } = segment;
     const inband = counts[Exchange.inband >> 2]!;
@@ -228,7 +237,7 @@ export class ObjectCodec {
     const self = new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
     // Nobody detaches shared buffers, so nobody needs their contexts.
     const contexts: number[] = remember === undefined ? [] : NONE;
-    const buffers = leasedBuffers(segment, remember === undefined ? contexts : undefined);
+    const buffers = buffersOf(segment, remember === undefined ? contexts : undefined);
     const references = leasedReferences(segment, this.#home);
     this.busy = true;
     try {

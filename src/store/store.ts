@@ -698,6 +698,11 @@ export class Store implements RefHome, Disposable {
     return this.#refs.borrow(words);
   }
 
+  /** @internal As `peek`, but large arrays are copies. */
+  copyOf(ref: ObjectRef): unknown {
+    return this.#resolver.resolve(ref, ReadMode.COPY).value;
+  }
+
   /** @internal Makes a parsed ref keep its object. */
   bind(ref: ObjectRef): ObjectRef {
     return this.#refs.bind(ref);

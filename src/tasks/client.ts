@@ -10,6 +10,7 @@ import { giveFailure } from "./give-failure.ts";
 import { jobOptionsOf } from "./job-options.ts";
 import type { ActorAddress } from "./messages.ts";
 import { refOf, wordsOf } from "./ref-words.ts";
+import { ResultReader } from "./result-reader.ts";
 import { Signals } from "./signals.ts";
 import { openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { isGenerator, type OrRef, type SubmitOptions, type Task } from "./task.ts";
@@ -305,8 +306,9 @@ export abstract class PoolClient implements TaskPool {
     const aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
     let last = performance.now();
     let meanMs = AHEAD_MS;
+    const reader = new ResultReader(this.store, capacity - used);
     const take = async () => {
-      for (const result of (await this.get(running.shift()!)) as Awaited<R>[]) results.push(result);
+      for (const result of (await reader.read(running.shift()!)) as Awaited<R>[]) results.push(result);
       const now = performance.now();
       meanMs += (now - last - meanMs) * NEWEST;
       last = now;

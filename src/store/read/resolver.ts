@@ -12,7 +12,7 @@ import { type Target, targetFailure, targetOf } from "../target.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
-/** What `resolve` does with an object that is not in memory. */
+/** What `resolve` does with an object that is not in memory. From LEASE on, no other get shares the buffers. */
 export const ReadMode = {
   /** Restores a spilled object, and blocks this thread meanwhile. */
   BLOCKING: 0,
@@ -22,6 +22,8 @@ export const ReadMode = {
   IN_MEMORY: 2,
   /** As BLOCKING. The value is a `ValueWithBuffers`, and no other get shares the buffers. An absent object is an error. */
   LEASE: 3,
+  /** As BLOCKING, but the buffers are copies, which keep no space of the store. */
+  COPY: 4,
 } as const;
 export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
 
@@ -126,7 +128,7 @@ export class Resolver {
         ? this.resolve(targetOf(target, this.#home), mode)
         : this.#resolveInPlace(peeked, target, null, mode);
     }
-    if (peeked === Code.LARGE && target.cachedViews !== CLONE_GUARD && mode !== ReadMode.LEASE) {
+    if (peeked === Code.LARGE && target.cachedViews !== CLONE_GUARD && mode < ReadMode.LEASE) {
       const value = this.#codec.cached(target.cachedViews as CachedViews);
       if (value !== undefined) return { value };
     }
@@ -190,7 +192,7 @@ export class Resolver {
     const isLease = mode === ReadMode.LEASE;
     if (peeked >= 0) return this.#codec.peekedWithBuffers();
     let code = peeked;
-    if (code === Code.LARGE && !isLease) {
+    if (code === Code.LARGE && mode < ReadMode.LEASE) {
       const cached = this.#fromCache(ref);
       if (cached !== undefined) return { value: cached };
     }
@@ -198,6 +200,7 @@ export class Resolver {
       this.#warnings.tell();
       this.#gc.answer();
       code = this.#lease(target, mode);
+      if (code >= 0 && mode === ReadMode.COPY) return { value: this.#codec.leasedCopy() };
       if (code >= 0)
         return isLease
           ? this.#codec.leased()
@@ -230,7 +233,7 @@ export class Resolver {
   // Leases the object where it is. NO_VIEW: the process has no address space left for a view, even after a collection.
   #lease(target: Target, mode: ReadMode): number {
     const { plasmid_lease, plasmid_lease_nonblocking } = this.#core;
-    const isBlocking = mode === ReadMode.BLOCKING || mode === ReadMode.LEASE;
+    const isBlocking = mode === ReadMode.BLOCKING || mode >= ReadMode.LEASE;
     const lease = isBlocking ? plasmid_lease : plasmid_lease_nonblocking;
     const attempt = () => this.#refs.tryCall(target, lease);
     const code = attempt();
