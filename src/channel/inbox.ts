@@ -22,6 +22,9 @@ const SHORT_WAIT_MS = 0.2;
 /** So long a receiver looks for the next message before it sleeps. */
 const SPIN_MS = 0.03;
 
+/** The least time between two batches of a stream, unless the first one was full. Each call takes the lock from the sender. */
+const GATHER_MS = 0.015;
+
 /** A message that was received. */
 export interface Received {
   value: unknown;
@@ -218,6 +221,9 @@ export class Inbox {
 
   #fetch(waits: boolean): boolean {
     if (this.#isStopped) return false;
+    // A single message may be a request, whose sender waits for the answer.
+    const isStream = this.#batch.length > 1 && this.#batch.length < MOST_FETCHED;
+    while (isStream && now() < this.#fetchedAt + GATHER_MS);
     this.#next = 0;
     this.#batch = [];
     const count = this.#calls.receive(this.#row, MOST_FETCHED, waits);
