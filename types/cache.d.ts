@@ -192,7 +192,7 @@ export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
    * costs no decoding.
    */
   decoded?: "fresh" | "shared";
-  /** With `decoded: "shared"`: the most encoded values that a thread keeps decoded, in bytes or as text like `"32MiB"`. Default: 32 MiB. */
+  /** The most encoded values that a thread keeps decoded, in bytes or as text like `"32MiB"`. Default: 32 MiB. */
   decodedBytes?: Size;
 }
 

@@ -1,11 +1,12 @@
 import { checkOnlyOptions, refuseNew, shown } from "../arguments.ts";
 import { decode, encode } from "../codec/index.ts";
+import { builtObjects } from "../codec/types/custom.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { startTimeout } from "../store/real-time.ts";
 import { Store } from "../store/store.ts";
 import { aborted, checkSignal, LONGEST_TIMER_MS, whenAborted } from "../store/wait/wait-options.ts";
-import { DecodedEntries } from "./decoded.ts";
+import { DecodedEntries, entryOf } from "./decoded.ts";
 import { decodedBytesOf, Entries, storeNameOf } from "./entries.ts";
 import type { Entry } from "./entry.ts";
 import { type CacheStats, cacheStatsOf, Figure } from "./figures.ts";
@@ -69,7 +70,7 @@ export class Cache<T = unknown> implements Disposable {
   readonly #times: Times;
   /** The slots of this namespace and of those around it. */
   readonly #levels: readonly number[];
-  readonly #decoded: DecodedEntries | undefined;
+  readonly #decoded: DecodedEntries;
   readonly #isNamespace: boolean;
   /** Those that the program has asked for, because it may ask in each call. */
   readonly #namespaces = new Map<string, Cache>();
@@ -78,7 +79,7 @@ export class Cache<T = unknown> implements Disposable {
     name: string,
     entries: Entries,
     times: Times,
-    decoded: DecodedEntries | undefined,
+    decoded: DecodedEntries,
     parent?: Cache,
     names = new EntryNames(),
   ) {
@@ -116,9 +117,9 @@ export class Cache<T = unknown> implements Disposable {
       throw new InvalidArgumentError(`decoded is ${shown(decoded)}`, {}, 'give "fresh" or "shared"');
     }
     const times = timesOf(given);
-    const kept = decoded === "shared" ? new DecodedEntries(decodedBytesOf(given)) : undefined;
+    const kept = new DecodedEntries(decodedBytesOf(given), decoded === "shared");
     const entries = new Entries(name, given);
-    if (kept !== undefined) entries.store.node.onNeedOfSpace(() => kept.dropArrays());
+    if (kept.isShared) entries.store.node.onNeedOfSpace(() => kept.dropArrays());
     return new Cache<T>(name, entries, times, kept);
   }
 
@@ -221,7 +222,7 @@ export class Cache<T = unknown> implements Disposable {
   delete(key: string): boolean {
     const name = this.#names.of(key);
     this.#entries.end(this.#entries.invalidations.slotOfKey(name));
-    this.#decoded?.delete(this.#names.prefix, key);
+    this.#decoded.delete(this.#names.prefix, key);
     return this.#entries.free(name, key, this.#levels);
   }
 
@@ -257,7 +258,7 @@ export class Cache<T = unknown> implements Disposable {
    */
   clear(): void {
     this.#entries.end(this.#levels.at(-1)!);
-    this.#decoded?.clear(this.#names.prefix);
+    this.#decoded.clear(this.#names.prefix);
     this.#entries.sweep(this.#names.prefix, this.#levels.at(-1)!);
   }
 
@@ -317,7 +318,7 @@ export class Cache<T = unknown> implements Disposable {
    */
   close(): void {
     if (this.#isNamespace) return;
-    this.#decoded?.clear("");
+    this.#decoded.clear("");
     this.#entries.close();
   }
 
@@ -330,13 +331,9 @@ export class Cache<T = unknown> implements Disposable {
     return timesOf(options, this.#times);
   }
 
-  #read(key: string): Entry | undefined {
-    if (this.#decoded !== undefined) return this.#readShared(key, this.#decoded);
-    return this.#entries.read(this.#names.of(key), key, this.#levels);
-  }
-
   // An object never changes, so a decoded value is right as long as its name leads to the same object.
-  #readShared(key: string, decoded: DecodedEntries): Entry | undefined {
+  #read(key: string): Entry | undefined {
+    const decoded = this.#decoded;
     const { objects, invalidations } = this.#entries;
     const { changes } = invalidations;
     const { prefix } = this.#names;
@@ -345,18 +342,19 @@ export class Cache<T = unknown> implements Disposable {
       if (found.checked !== changes && !this.#entries.isAlive(found.entry, this.#levels)) return undefined;
       found.checked = changes;
       found.isUsed = true;
-      return this.#entries.isUseful(found.entry) ? found.entry : undefined;
+      return this.#entries.isUseful(found.entry) ? entryOf(found) : undefined;
     }
     const name = this.#names.of(key);
-    const ref = objects.find(name);
+    if (found !== undefined) decoded.delete(prefix, key);
+    const ref = decoded.isDue() ? objects.find(name) : undefined;
+    const built = builtObjects();
     const entry = ref && this.#entries.read(name, key, this.#levels, ref);
-    if (entry === undefined) decoded.delete(prefix, key);
-    else {
-      const size = this.#entries.sizeOfLastRead(ref!);
-      deepFreeze(entry.value);
-      decoded.set(prefix, key, entry, ref!, size, changes);
-    }
-    return entry;
+    if (entry !== undefined && !decoded.isShared && builtObjects() !== built) return entry;
+    if (entry !== undefined) return decoded.keep(prefix, key, entry, ref!, this.#entries.sizeOfLastRead(ref!), changes);
+    // The name may have got another object since it was found.
+    const other = this.#entries.read(name, key, this.#levels);
+    if (decoded.isShared) deepFreeze(other?.value);
+    return other;
   }
 
   /** The slots of an entry with these tags: a tag has one in each namespace around the entry. */
@@ -400,11 +398,11 @@ export class Cache<T = unknown> implements Disposable {
 
   /** The value for one of the callers that have waited for it: they must not share an object that they may change. */
   #ownValue(key: string, value: unknown, isFirst: boolean, { madeAt }: Job): T {
-    if (typeof value !== "object" || value === null || (isFirst && this.#decoded === undefined)) return value as T;
+    if (typeof value !== "object" || value === null || (isFirst && !this.#decoded.isShared)) return value as T;
     const stored = madeAt === undefined ? undefined : this.#read(key);
     if (stored !== undefined && stored.madeAt === madeAt) return stored.value as T;
     // A copy also for sharing, because the function may have returned an object that the program still changes.
-    return (this.#decoded === undefined ? copyOf(value) : deepFreeze(copyOf(value))) as T;
+    return (this.#decoded.isShared ? deepFreeze(copyOf(value)) : copyOf(value)) as T;
   }
 
   #job(
@@ -423,7 +421,7 @@ export class Cache<T = unknown> implements Disposable {
     /** The object with the value that has arrived. */
     let foundRef: ObjectRef | undefined;
     // The caller may get the old value, too, and both may change theirs.
-    const old = this.#decoded === undefined && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
+    const old = !this.#decoded.isShared && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
     const job: Job = {
       name,
       isOutdated: () =>

@@ -1,8 +1,13 @@
 import type { ObjectRef } from "../object/ref.ts";
 import type { Entry } from "./entry.ts";
+import { deepFreeze } from "./freeze.ts";
+import { Template } from "./template.ts";
 
 /** The size of the objects around a decoded value. */
 const OVERHEAD_BYTES = 200;
+
+/** Unless values are shared, one of so many reads keeps its value. So hot keys are kept soon, and others cost little. */
+const KEEP_EVERY = 64;
 
 /** The memory that a decoded value keeps. */
 export interface ValueSize {
@@ -15,6 +20,8 @@ export interface ValueSize {
 /** An entry whose value this thread has decoded. */
 export interface DecodedEntry extends ValueSize {
   readonly entry: Entry;
+  /** Makes the value for each caller; undefined if they share that of `entry`. */
+  readonly template: Template | undefined;
   /** The object that it was decoded from. */
   readonly ref: ObjectRef;
   /** `Invalidations.changes` when the entry was found to be alive. */
@@ -30,27 +37,46 @@ export class DecodedEntries {
   /** By the prefix of the namespace, and by the key. */
   readonly #spaces = new Map<string, Map<string, DecodedEntry>>();
   readonly #mostBytes: number;
+  /** The callers share frozen values. Otherwise each gets its own. */
+  readonly isShared: boolean;
   #bytes = 0;
+  #reads = 0;
 
-  constructor(mostBytes: number) {
+  constructor(mostBytes: number, isShared: boolean) {
     this.#mostBytes = mostBytes;
+    this.isShared = isShared;
+  }
+
+  /** Counts a read that must decode its value, and returns whether to keep that. */
+  isDue(): boolean {
+    return this.isShared || ++this.#reads % KEEP_EVERY === 0;
   }
 
   get(prefix: string, key: string): DecodedEntry | undefined {
     return this.#spaces.get(prefix)?.get(key);
   }
 
-  set(prefix: string, key: string, entry: Entry, ref: ObjectRef, size: ValueSize, checked: number): void {
+  /** Keeps an entry that was just decoded, if that is possible. Returns it for the caller. */
+  keep(prefix: string, key: string, entry: Entry, ref: ObjectRef, size: ValueSize, checked: number): Entry {
+    const template = this.isShared ? undefined : Template.of(entry.value);
+    if (this.isShared) deepFreeze(entry.value);
+    else if (template === undefined) return entry;
+    const bytes = size.bytes + (template?.bytes ?? 0) + OVERHEAD_BYTES + 2 * key.length;
+    if (bytes > this.#mostBytes) return entry;
+    const kept = { entry, template, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
+    this.#add(prefix, key, kept);
+    return entryOf(kept);
+  }
+
+  #add(prefix: string, key: string, kept: DecodedEntry): void {
     this.delete(prefix, key);
-    const bytes = size.bytes + OVERHEAD_BYTES + 2 * key.length;
-    if (bytes > this.#mostBytes) return;
     let space = this.#spaces.get(prefix);
     if (space === undefined) {
       space = new Map();
       this.#spaces.set(prefix, space);
     }
-    space.set(key, { entry, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false });
-    this.#bytes += bytes;
+    space.set(key, kept);
+    this.#bytes += kept.bytes;
     while (this.#bytes > this.#mostBytes) this.#dropOne();
   }
 
@@ -92,4 +118,9 @@ export class DecodedEntries {
       }
     }
   }
+}
+
+/** The entry as a caller gets it. */
+export function entryOf({ entry, template }: DecodedEntry): Entry {
+  return template === undefined ? entry : { ...entry, value: template.copy() };
 }

@@ -12,6 +12,13 @@ import { keepParts } from "./instance.ts";
 const reduceStep: Step = index => `.reduce()[${index}]`;
 const serializeStep: Step = index => (index === 0 ? ".constructor" : ".serialize()");
 
+let built = 0;
+
+/** Grows with each object that a program's own function builds for a decoder. Only that function can make its like. */
+export function builtObjects(): number {
+  return built;
+}
+
 /** The result of an object's reduce method: `[build, args]` or `[build, args, state]`. Only the state may refer back to the object. */
 export const reduced: Composite = {
   kind: "composite",
@@ -36,6 +43,7 @@ export const reduced: Composite = {
     if (build instanceof OpaqueName) return new OpaqueValue(c.EXT_REDUCED, build, [build, args]);
     if (typeof build !== "function") return null;
     if (!isSafeBuilder(build as Callable)) return null;
+    built++;
     const object = isClass(build as Callable)
       ? (Reflect.construct(build, args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
@@ -94,6 +102,7 @@ export const serialized: Composite = {
     if (serializer === undefined) {
       throw new Error(`class ${type.name} has no serializer here; registerSerializer(${type.name}, …) before decoding`);
     }
+    built++;
     return expectObject(serializer.deserialize(data, type as Class), "deserialize");
   },
 

@@ -1,0 +1,81 @@
+/** A larger value is decoded as fast as it is copied. */
+const MOST_PARTS = 256;
+
+/** The memory of one part of a template, roughly. */
+const PART_BYTES = 100;
+
+type Container = Record<string, unknown>;
+
+/** An object or array, and those in it by their keys. */
+interface Node {
+  readonly source: Container;
+  readonly inner: readonly { readonly key: string | number; readonly node: Node }[];
+}
+
+/** A small tree of plain objects, arrays and primitives. A copy takes a fraction of the time of its decoding. */
+export class Template {
+  readonly #value: unknown;
+  readonly #root: Node | undefined;
+  /** The memory that it takes beside its texts. */
+  readonly bytes: number;
+
+  private constructor(value: unknown, root: Node | undefined, parts: number) {
+    this.#value = value;
+    this.#root = root;
+    this.bytes = parts * PART_BYTES;
+  }
+
+  /** Takes over a value that was just decoded. Undefined if it is no such tree. */
+  static of(value: unknown): Template | undefined {
+    if (!isObject(value)) return new Template(value, undefined, 1);
+    const walk = new Walk();
+    const root = walk.nodeOf(value);
+    return root && new Template(value, root, walk.parts);
+  }
+
+  copy(): unknown {
+    return this.#root === undefined ? this.#value : copyOf(this.#root);
+  }
+}
+
+class Walk {
+  parts = 1;
+  readonly #seen = new Set<object>();
+
+  nodeOf(value: object): Node | undefined {
+    const isArray = Array.isArray(value);
+    if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return undefined;
+    if (this.#seen.has(value) || !Object.isExtensible(value) || (isArray && value.length > MOST_PARTS))
+      return undefined;
+    this.#seen.add(value);
+    const members = Object.entries(Object.getOwnPropertyDescriptors(value));
+    this.parts += members.length;
+    if (this.parts > MOST_PARTS || Object.getOwnPropertySymbols(value).length > 0) return undefined;
+    // The length is the last key of an array that has neither holes nor named properties.
+    if (isArray && (members.length !== value.length + 1 || !isLength(members.pop()!))) return undefined;
+    const inner: Node["inner"][number][] = [];
+    for (const [key, { value: member, writable, enumerable, configurable }] of members) {
+      if (!(writable && enumerable && configurable)) return undefined;
+      if (!isObject(member)) continue;
+      const node = this.nodeOf(member);
+      if (node === undefined) return undefined;
+      inner.push({ key: isArray ? Number(key) : key, node });
+    }
+    return { source: value as Container, inner };
+  }
+}
+
+function isLength([key, { writable }]: [string, PropertyDescriptor]): boolean {
+  return key === "length" && writable === true;
+}
+
+/** Functions are decoded by their names, so all copies share them. */
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+function copyOf({ source, inner }: Node): Container {
+  const copy = (Array.isArray(source) ? source.slice() : { ...source }) as Container;
+  for (const { key, node } of inner) copy[key] = copyOf(node);
+  return copy;
+}
