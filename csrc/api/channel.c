@@ -1,4 +1,6 @@
 /* channel.c - messages between processes, through a shared structure. */
+#include <string.h>
+
 #include "api/store.h"
 #include "api/structure.h"
 #include "base/error.h"
@@ -42,87 +44,146 @@ PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structu
 
 /* ---- sending ------------------------------------------------------------------------------------------- */
 
+/* Small messages of one call share an object up to this size, because an object costs more than their bytes. It ends with the last of them. */
+#define BUNDLE_BYTES 16384u
+#define MSGPACK_BIN16 0xc5
+
 enum may_send {
 	FULL = 0,
 	YES = 1,
 	UNHEARD = 2 /* the message ends at once */
 };
 
-/* Finds the channel. Returns enum may_send, ENDED or an error. */
-static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sender, pm_channel *channel) {
+/* Finds the channel. Returns enum may_send, ENDED or an error. With YES, it lowers *count to the number of free places. */
+static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sender, pm_channel *channel,
+                        uint32_t *count) {
 	int32_t r = pm_channel_of(store, structure, channel);
 	if (r == 0)
 		r = pm_channel_space(store, channel, sender);
-	return r <= 0 || r == PLASMID_CHANNEL_ENDED ? r : r == PM_CHANNEL_UNHEARD ? UNHEARD : YES;
+	if (r <= 0 || r == PLASMID_CHANNEL_ENDED)
+		return r;
+	if (r == PM_CHANNEL_UNHEARD)
+		return UNHEARD;
+	*count = (uint32_t)r < *count ? (uint32_t)r : *count;
+	return YES;
 }
 
-/* Makes the object of a small message, and sends it. Returns 1, or as may_send. */
-static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sender, const plasmid_message *message,
+static const plasmid_message *message_at(const plasmid_store *store, uint32_t at) {
+	return (const plasmid_message *)(store->exchange->data + at);
+}
+
+/* Returns the end of the message at `at` of the exchange; 0 if it is outside, or too large. */
+static uint32_t end_of(const plasmid_store *store, uint32_t at) {
+	if (at % 8 != 0 || at > PLASMID_DATA_BYTES - sizeof(plasmid_message))
+		return 0;
+	uint32_t bytes = (uint32_t)message_at(store, at)->bytes, end = at + (uint32_t)sizeof(plasmid_message) + bytes;
+	return bytes < PLASMID_BUFFER_BYTES && end <= PLASMID_DATA_BYTES ? end : 0;
+}
+
+/* Messages that follow each other in the exchange, and become one object. */
+typedef struct bundle {
+	uint32_t count;
+	uint32_t from, to; /* the object's bytes in the exchange */
+} bundle;
+
+/* Finds up to `most` messages from the valid one at `at` on. The object of several is an array of bytes, so that it is a value like any other.
+ * Its head takes the place of unused bytes before the first message. */
+static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t most) {
+	bundle found = {.count = 1, .from = at + (uint32_t)sizeof(plasmid_message), .to = end_of(store, at)};
+	for (bool has_bytes = found.to > found.from; has_bytes && found.count < most; found.count++) {
+		uint32_t next = (uint32_t)pm_align(found.to, 8), end = end_of(store, next);
+		if (end <= next + sizeof(plasmid_message) || end - found.from > BUNDLE_BYTES)
+			break;
+		found.to = end;
+	}
+	if (found.count == 1)
+		return found;
+	const uint32_t bytes = found.to - found.from;
+	const uint8_t head[] = {MSGPACK_BIN16, (uint8_t)(bytes >> 8), (uint8_t)bytes};
+	found.from -= sizeof head;
+	memcpy(store->exchange->data + found.from, head, sizeof head);
+	return found;
+}
+
+/* Makes one object of up to *count small messages from *at on, sends them, and moves *at behind them. Returns 1 with their number in *count, or
+ * as may_send. */
+static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t *at, uint32_t *count,
                           bool *locked) {
 	pm_client *client = store->client;
-	const uint32_t bytes = (uint32_t)message->bytes;
-	const plasmid_item item = {.inband_bytes = bytes};
-	const pm_object_layout layout = {.bytes = bytes, .granules = pm_inband_granules(bytes), .align = 1};
 	pm_channel channel;
 	uint32_t slot, node;
-	int32_t r = may_send(store, structure, sender, &channel);
+	int32_t r = may_send(store, structure, sender, &channel, count);
 	if (r != YES)
-		return r == UNHEARD ? 1 : r;
+		return r;
+	const bundle all = bundle_at(store, *at, *count);
+	const uint32_t bytes = all.to - all.from;
+	const plasmid_item item = {.inband_bytes = bytes};
+	const pm_object_layout layout = {.bytes = bytes, .granules = pm_inband_granules(bytes), .align = 1};
+	*count = all.count;
 	r = pm_space_take(client, layout.granules, layout.align, &slot, &node, locked);
 	if (r != 0)
 		return r;
 	/* The lock may have been released meanwhile. */
-	r = may_send(store, structure, sender, &channel);
+	r = may_send(store, structure, sender, &channel, count);
 	if (r != YES) {
 		pm_space_return(client, slot, node);
-		return r == UNHEARD ? 1 : r;
+		return r;
 	}
 	pm_entry_fill(client, slot, node, &item, &layout);
-	pm_entry_publish(client, slot, message + 1);
-	pm_channel_send(&channel, sender, slot);
-	return 1;
+	pm_entry_publish(client, slot, store->exchange->data + all.from);
+	for (uint32_t i = 0; i < *count; i++) {
+		const uint32_t start = *at + (uint32_t)sizeof(plasmid_message), end = end_of(store, *at);
+		const pm_message_part part = {.offset = start - all.from, .bytes = end - start};
+		pm_channel_send(&channel, sender, slot, all.count == 1 ? PM_WHOLE_OBJECT : part);
+		*at = (uint32_t)pm_align(end, 8);
+	}
+	return YES;
 }
 
 PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
                                          uint32_t count) {
-	uint32_t sent = 0;
+	uint32_t sent = 0, most = UINT32_MAX;
 	bool locked = true;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	for (r = 1; sent < count; sent++) {
-		const plasmid_message *message = (const plasmid_message *)(store->exchange->data + at);
-		uint64_t end = (uint64_t)at + sizeof *message;
-		if (at % 8 != 0 || end > PLASMID_DATA_BYTES || (uint32_t)message->bytes >= PLASMID_BUFFER_BYTES ||
-		    end + (uint32_t)message->bytes > PLASMID_DATA_BYTES)
-			r = pm_fail(PLASMID_E_INVALID, "message %u is outside of the exchange, or too large", sent);
-		else
-			r = send_small(store, structure, sender, message, &locked);
-		if (r != 1)
-			break;
-		at = (uint32_t)pm_align(end + (uint32_t)message->bytes, 8);
+	for (r = YES; r == YES && sent < count;) {
+		uint32_t some = count - sent < most ? count - sent : most;
+		r = end_of(store, at) != 0
+		        ? send_small(store, structure, sender, &at, &some, &locked)
+		        : pm_fail(PLASMID_E_INVALID, "message %u is outside of the exchange, or too large", sent);
+		if (r == YES) {
+			sent += some;
+		} else if (r == UNHEARD) {
+			at = (uint32_t)pm_align(end_of(store, at), 8);
+			sent++;
+			r = YES;
+		} else if (r < 0 && locked && some > 1 && most > 1) {
+			most = 1; /* the store may have space for single messages */
+			r = YES;
+		}
 	}
 	pm_channel channel;
-	if (locked && r == 0 && sender != 0 && pm_channel_of(store, structure, &channel) == 0)
+	if (locked && r == FULL && sender != 0 && pm_channel_of(store, structure, &channel) == 0)
 		await_change(store, &channel);
 	if (locked)
 		pm_exit_call(store);
-	return sent > 0 || r == 1 ? (int32_t)sent : r;
+	return sent > 0 || r == YES ? (int32_t)sent : r;
 }
 
 PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t structure, uint32_t sender,
                                                 uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
 	const uint32_t id[4] = {a, b, c, d};
 	pm_channel channel;
-	uint32_t message;
+	uint32_t message, count = 1;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = pm_locate_sealed(store->client, slot, id, &message);
 	if (r == 0)
-		r = may_send(store, structure, sender, &channel);
+		r = may_send(store, structure, sender, &channel, &count);
 	if (r == YES)
-		pm_channel_send(&channel, sender, message);
+		pm_channel_send(&channel, sender, message, PM_WHOLE_OBJECT);
 	else if (r == FULL && sender != 0)
 		await_change(store, &channel);
 	pm_exit_call(store);

@@ -1080,8 +1080,9 @@ typedef struct plasmid_channel {
 typedef struct plasmid_message {
 	int32_t
 			bytes; /*  0: of the message, which follows; out: LARGE: read the object `ref` in place; SPILLED: restore it first */
-	uint32_t inband;   /*  4: out: its parts, as after plasmid_peek */
-	uint32_t buffers;  /*  8: out */
+	uint32_t
+			inband; /*  4: out: its parts, as after plasmid_peek. LARGE, SPILLED: its bytes if it shares the object, else 0 */
+	uint32_t buffers;  /*  8: out. LARGE, SPILLED: its offset in a shared object */
 	uint32_t row;      /* 12: out: see plasmid_channel_settle */
 	uint32_t attempts; /* 16: out: how often the message was received */
 	uint32_t state_at; /* 20: out: offset of its state in the structure; 0: the receiver has taken the message already */

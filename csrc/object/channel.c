@@ -299,23 +299,22 @@ int32_t pm_channel_space(const plasmid_store *store, pm_channel *channel, uint32
 	return (int32_t)space;
 }
 
-void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message) {
+void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_message_part part) {
 	pm_channel_begin(channel);
 	/* Its next message comes after those of the others. */
 	if (sender != 0)
 		party_at(channel, sender, true)->ticket = ++channel->header->order;
-	pm_channel_append(channel, message, channel->fans_out ? channel->header->present : 0);
+	pm_channel_append(channel, message, part, channel->fans_out ? channel->header->present : 0);
 	wake_receivers(channel, channel->fans_out ? PLASMID_CHANNEL_PARTIES : 1);
 	pm_channel_finish(channel);
 }
 
 /* ---- receiving ----------------------------------------------------------------------------------------- */
 
-/* Returns the bytes that the message needs behind its head; 0: the receiver reads it in place. */
-static uint64_t copied_bytes(const pm_entry *entry) {
-	bool in_place = pm_state_of(entry) != PLASMID_SEALED || entry->references != 0 ||
-	                entry->bytes > PLASMID_DATA_BYTES / 2 || (entry->buffers != 0 && entry->bytes >= PM_LARGE_BYTES);
-	return in_place ? 0 : pm_align(entry->bytes, 8);
+/* Does the receiver read the object itself, instead of getting a copy? */
+static bool is_in_place(const pm_entry *entry) {
+	return pm_state_of(entry) != PLASMID_SEALED || entry->references != 0 || entry->bytes > PLASMID_DATA_BYTES / 2 ||
+	       (entry->buffers != 0 && entry->bytes >= PM_LARGE_BYTES);
 }
 
 /* Describes the message in `row`, and copies it if it is small. Returns the bytes that this took; 0: there is not enough space. */
@@ -323,24 +322,37 @@ static uint64_t describe(const pm_channel *channel, uint32_t index, uint32_t mes
 	const pm_client *client = channel->client;
 	const pm_entry *entry = pm_entry_at(client, message);
 	const pm_channel_row *row = pm_channel_row_at(channel, index);
-	uint64_t copied = copied_bytes(entry);
-	if (sizeof(plasmid_message) + copied > space)
+	const pm_message_part part = row->part;
+	bool in_place = is_in_place(entry);
+	uint32_t bytes = in_place ? 0 : part.bytes != 0 ? part.bytes : (uint32_t)entry->bytes;
+	uint64_t taken = sizeof(plasmid_message) + pm_align(bytes, 8);
+	if (taken > space)
 		return 0;
 	plasmid_message *head = (plasmid_message *)to;
-	PM_VERIFY(copied == 0 || pm_entry_intact(client, entry));
-	*head = (plasmid_message){.bytes = (int32_t)entry->bytes,
-	                          .inband = entry->inband,
-	                          .buffers = entry->buffers,
-	                          .row = index,
-	                          .attempts = row->attempts + 1};
+	*head = (plasmid_message){.bytes = (int32_t)bytes, .row = index, .attempts = row->attempts + 1};
 	if (!channel->fans_out)
 		head->state_at = (uint32_t)((const uint8_t *)&row->state - (const uint8_t *)channel->memory);
-	if (copied == 0 && entry->bytes != 0)
-		head->bytes = pm_state_of(entry) == PLASMID_SPILLED ? PLASMID_E_SPILLED : PLASMID_E_LARGE;
 	pm_ref_of(client, message, &head->ref);
-	if (copied != 0)
-		memcpy(head + 1, pm_payload_writable(client, entry), entry->bytes);
-	return sizeof(plasmid_message) + copied;
+	if (in_place) {
+		head->bytes = pm_state_of(entry) == PLASMID_SPILLED ? PLASMID_E_SPILLED : PLASMID_E_LARGE;
+		head->inband = part.bytes;
+		head->buffers = part.offset;
+		return taken;
+	}
+	PM_VERIFY(pm_entry_intact(client, entry));
+	head->inband = part.bytes != 0 ? part.bytes : entry->inband;
+	head->buffers = entry->buffers;
+	memcpy(head + 1, pm_payload_writable(client, entry) + part.offset, bytes);
+	return taken;
+}
+
+/* Is the message of a row there, and within its object? */
+static bool is_readable(const pm_channel *channel, uint32_t index, uint32_t message) {
+	const pm_entry *entry = pm_entry_at(channel->client, message);
+	const pm_message_part part = pm_channel_row_at(channel, index)->part;
+	if (message == 0 || !pm_state_sealed(pm_state_of(entry)))
+		return false;
+	return part.bytes == 0 ? part.offset == 0 : entry->buffers == 0 && (uint64_t)part.offset + part.bytes <= entry->bytes;
 }
 
 /* Returns the next message for a receiver. One that was lost or freed ends. */
@@ -351,7 +363,7 @@ static uint32_t next_message(pm_channel *channel, uint32_t receiver, uint32_t *m
 		if (index == 0)
 			return 0;
 		*message = pm_channel_message(channel, index);
-		if (*message != 0 && pm_state_sealed(pm_state_of(pm_entry_at(channel->client, *message))))
+		if (is_readable(channel, index, *message))
 			return index;
 		pm_channel_remove(channel, index);
 		channel->header->dropped++;

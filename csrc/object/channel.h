@@ -23,8 +23,8 @@ void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t 
  * otherwise 0. If the channel drops messages, this ends the oldest one for that. */
 int32_t pm_channel_space(const plasmid_store *store, pm_channel *channel, uint32_t sender);
 
-/* Sends an object, for which there is space, and wakes a receiver. */
-void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message);
+/* Sends an object or a part of it, for which there is space, and wakes a receiver. */
+void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_message_part part);
 
 /* As plasmid_channel_receive, with the messages in `to`. */
 int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint32_t index, uint32_t limit, bool waits,

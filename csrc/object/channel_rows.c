@@ -118,13 +118,14 @@ void pm_channel_finish(pm_channel *channel) {
 
 /* ---- messages ------------------------------------------------------------------------------------------ */
 
-void pm_channel_append(pm_channel *channel, uint32_t message, uint64_t pending) {
+void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t pending) {
 	pm_channel_header *header = channel->header;
 	uint32_t index = header->free;
 	pm_channel_row *row = pm_channel_row_at(channel, index);
 	header->free = row->next;
 	row->order = ++header->order;
 	row->pending = pending;
+	row->part = part;
 	row->attempts = 0;
 	row->next = 0;
 	row->prev = header->last;

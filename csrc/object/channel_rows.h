@@ -1,6 +1,6 @@
 /* channel_rows.h - the rows of a channel: one per message, in the order of arrival.
  *
- * A row has a message exactly if its reference refers to an object. That is primary data, like the row's order, state and `pending`.
+ * A row has a message exactly if its reference refers to an object. That is primary data, like the row's order, state, part and `pending`.
  * Lists and counts are derived. An operation that changes them sets `changing` meanwhile. After a death in between, the next
  * operation finds it set, and computes them again.
  *
@@ -42,13 +42,20 @@ typedef struct pm_channel_receiver {
 	uint32_t batch[PM_CHANNEL_BATCH]; /* rows; those that do not name it any more do not count */
 } pm_channel_receiver;
 
+/* The bytes of a message in an object that small messages share. Without bytes, the message is the whole object. */
+typedef struct pm_message_part {
+	uint32_t offset, bytes;
+} pm_message_part;
+
+#define PM_WHOLE_OBJECT ((pm_message_part){0, 0})
+
 typedef struct pm_channel_row {
 	uint64_t order;
 	uint64_t pending;    /* a bit for each receiver that is to take it */
 	uint32_t state;      /* enum pm_message_state, and the row of its receiver << 8 */
 	uint32_t attempts;   /* how often it was fetched */
 	uint32_t next, prev; /* derived */
-	uint32_t reserved[2];
+	pm_message_part part;
 } pm_channel_row;
 
 typedef struct pm_channel_header {
@@ -107,7 +114,7 @@ void pm_channel_begin(pm_channel *channel);
 void pm_channel_finish(pm_channel *channel);
 
 /* Adds a sealed object as the last message. There must be a free row. */
-void pm_channel_append(pm_channel *channel, uint32_t message, uint64_t pending);
+void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t pending);
 
 /* Ends the message of a row. */
 void pm_channel_remove(pm_channel *channel, uint32_t index);

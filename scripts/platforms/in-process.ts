@@ -102,7 +102,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   "spec/cache/compute.spec.ts": [[OTHERS, "with other processes"]],
   "spec/sync/counter.spec.ts": [[OTHERS, "several threads use one counter"]],
   "spec/sync/lock.spec.ts": [[OTHERS, "a killed owner", "Workers acquire a lock"]],
-  "spec/channel/channel.spec.ts": [[DISK, "messages on disk", "while a message is restored"]],
+  "spec/channel/channel.spec.ts": [[DISK, "on disk are restored", "while a message is restored"]],
 };
 
 /** The specs of tasks that also run without workers. */

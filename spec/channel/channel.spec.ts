@@ -586,6 +586,48 @@ test("messages on disk are restored", async () => {
   expect(next).toBe(20);
 });
 
+test("small messages that share an object on disk are restored", async () => {
+  const store = freshStore({ capacity: "1MiB", spill: spillFolder() });
+  using channel = Channel.open<string>(store, "lines", { capacity: 2000 });
+  const lines = Array.from({ length: 2000 }, (_, i) => `${i}`.padEnd(1000 + (i % 9), "."));
+  await channel.sendMany(lines);
+  expect(store.stats().spilled).toBeGreaterThan(5);
+  channel.end();
+  expect(await Array.fromAsync(channel)).toEqual(lines);
+});
+
+test("an object that small messages share stays until the last of them is done", async () => {
+  const store = freshStore();
+  using channel = Channel.open<number>(store, "jobs");
+  const shared = () => [...store.objects()].filter(({ contained }) => contained > 0).map(({ contained }) => contained);
+  await channel.sendMany([1, 2, 3]);
+  expect(shared()).toEqual([3]);
+  await using jobs = channel.leased();
+  const [first, second, third] = await Promise.all([1, 2, 3].map(async () => (await jobs.next()).value!));
+  first!.done();
+  third!.done();
+  second!.retry();
+  expect(shared()).toEqual([1]);
+  const again = (await jobs.next()).value!;
+  expect([again.value, again.attempts]).toEqual([2, 2]);
+  again.done();
+  expect(shared()).toEqual([]);
+});
+
+test("small messages go one by one into a store that has no space for more", async () => {
+  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  using channel = Channel.open<string>(store, "lines");
+  const fill: ObjectRef[] = [];
+  expect(() => {
+    for (;;) fill.push(store.put("x".repeat(2000)));
+  }).toThrow("full");
+  for (let i = 0; i < 20; i++) store.free(fill[2 * i]!);
+  const lines = Array.from({ length: 15 }, (_, i) => `${i}`.padEnd(1000, "."));
+  await channel.sendMany(lines, { timeoutMs: 1000 });
+  expect(await take(channel, 15)).toEqual(lines);
+  expect(store.contains(fill[1]!)).toBe(true);
+});
+
 test("a loop ends if its channel is closed while a message is restored", async () => {
   const store = freshStore({ capacity: "4MiB", spill: spillFolder() });
   const channel = Channel.open<Uint8Array>(store, "jobs");

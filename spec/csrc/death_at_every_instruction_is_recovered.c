@@ -588,6 +588,14 @@ static void begin_channel(void) {
 static void do_send(void) {
 	send_message(104);
 }
+static void do_send_two(void) {
+	uint8_t *at = plasmid_exchange_of(store)->data;
+	for (int32_t number = 104; number <= 105; number++, at += sizeof(plasmid_message) + 104) {
+		((plasmid_message *)at)->bytes = number;
+		memset(at + sizeof(plasmid_message), number, (size_t)number);
+	}
+	CHECK(plasmid_channel_send(store, token, 0, 0, 2) == 2);
+}
 static void do_join_channel(void) {
 	join_channel();
 }
@@ -688,6 +696,9 @@ static void look_for_all(void) {
 }
 static void look_for_sent(void) {
 	receive_messages(101, 3, 4);
+}
+static void look_for_two_sent(void) {
+	receive_messages(101, 3, 5);
 }
 static void look_for_taken(void) {
 	receive_messages(102, 2, 2);
@@ -869,6 +880,7 @@ static const operation OPERATIONS[] = {
 		{.what = "claims, joined", .prepare = begin_claimed, .act = do_join_claims},
 		{.what = "limit, forgets a key", .prepare = begin_limits, .act = do_limit_forgets_a_key},
 		{.what = "channel, send", .prepare = begin_channel, .act = do_send, .look = look_for_sent},
+		{.what = "channel, send two", .prepare = begin_channel, .act = do_send_two, .look = look_for_two_sent},
 		{.what = "channel, join", .prepare = begin_channel, .act = do_join_channel, .look = look_for_all},
 		{.what = "channel, receive", .prepare = begin_receiver, .act = do_fetch, .look = look_for_all},
 		{.what = "channel, receive more", .prepare = begin_taken, .act = do_fetch, .look = look_for_taken},

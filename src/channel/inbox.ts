@@ -25,6 +25,14 @@ const SPIN_MS = 0.03;
 /** The least time between two batches of a stream, unless the first one was full. Each call takes the lock from the sender. */
 const GATHER_MS = 0.015;
 
+/** The object of several messages is an array of bytes. Their offsets count its head, too. */
+const BUNDLE_HEAD_BYTES = 3;
+
+interface Part {
+  readonly offset: number;
+  readonly bytes: number;
+}
+
 /** A message that was received. */
 export interface Received {
   value: unknown;
@@ -37,6 +45,8 @@ export interface Received {
   /** The object of a large message, which is still to be read. */
   readonly ref: ObjectRef | undefined;
   readonly isSpilled: boolean;
+  /** The place of a small message in that object, if it shares it with others. */
+  readonly part: Part | undefined;
 }
 
 /** Returns the error of a message that this program cannot decode. Throws others: the message may be read later. */
@@ -194,7 +204,7 @@ export class Inbox {
   // Reads a large message in place. Returns false if it is gone: the channel dropped it, or another receiver took it.
   #read(message: Received, read: () => unknown): boolean {
     try {
-      message.value = read();
+      message.value = this.#valueIn(read(), message);
     } catch (error) {
       if (error instanceof ObjectLostError || error instanceof FreedError) return false;
       message.error = decodeError(error);
@@ -204,7 +214,7 @@ export class Inbox {
 
   async #restore(message: Received): Promise<Received | undefined> {
     try {
-      message.value = await this.#store.get(message.ref!);
+      message.value = this.#valueIn(await this.#store.get(message.ref!), message);
     } catch (error) {
       if (error instanceof ObjectLostError || error instanceof FreedError) return this.take();
       message.error = decodeError(error);
@@ -212,6 +222,14 @@ export class Inbox {
     // Its row may belong to another receiver by now.
     if (this.#isClosed) return undefined;
     return this.#keepLarge(message) && this.#claim(message) ? message : this.take();
+  }
+
+  #valueIn(object: unknown, { part }: Received): unknown {
+    if (part === undefined) return object;
+    const { segment, structures } = this.#calls;
+    const start = part.offset - BUNDLE_HEAD_BYTES;
+    segment.data.set((object as Uint8Array).subarray(start, start + part.bytes));
+    return structures.codec.copied(0, part.bytes, 0);
   }
 
   // The views keep the bytes now.
@@ -253,6 +271,7 @@ export class Inbox {
         state: dataWords[w + Message.state / 4]!,
         ref: bytes < 0 ? this.#refAt(w + Message.ref / 4) : undefined,
         isSpilled: bytes === Code.SPILLED,
+        part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
       };
       if (bytes >= 0) {
         try {
