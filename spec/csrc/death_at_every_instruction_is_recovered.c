@@ -38,15 +38,24 @@ static const uint64_t *holder_bits_at(const segment_view *view, uint32_t slot) {
 	       (uint64_t)slot * 2 * view->super->plan.holder_words;
 }
 
+static bool are_their_length(const uint8_t *bytes, uint32_t count) {
+	for (uint32_t i = 0; i < count; i++)
+		if (bytes[i] != (uint8_t)count)
+			return false;
+	return true;
+}
+
+/* The object that the messages of do_send_two share. */
+#define TWO_MESSAGES_BYTES (3 + 104 + sizeof(plasmid_message) + 105)
+
 /* Checks the object's bytes. Every in-band byte that these tests write is the length of the value. The bytes of a structure change. */
 static bool as_written(const segment_view *view, const pm_entry *entry) {
 	const uint8_t *bytes = view->base + view->super->plan.heap_at + (uint64_t)entry->start * PM_GRANULE;
 	if (entry->name_bytes != 0 && bytes[pm_name_at(entry->bytes, entry->references)] == PM_STRUCTURE_MARK)
 		return true;
-	for (uint32_t i = 0; i < entry->inband; i++)
-		if (bytes[i] != (uint8_t)entry->inband)
-			return false;
-	return true;
+	if (entry->inband == TWO_MESSAGES_BYTES)
+		return are_their_length(bytes + 3, 104) && are_their_length(bytes + entry->inband - 105, 105);
+	return are_their_length(bytes, entry->inband);
 }
 
 /* Counts all pins of an object: its own count, its name, and its pin records. */
