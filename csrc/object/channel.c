@@ -466,7 +466,8 @@ int32_t pm_channel_settle(const plasmid_store *store, pm_channel *channel, uint3
 	if (index == 0) {
 		end_taken(channel, receiver);
 	} else if (channel->fans_out) {
-		r = (pm_channel_row_at(channel, index)->pending >> (receiver - 1) & 1) != 0;
+		r = channel->memory->receivers[receiver - 1].fetched != 0 &&
+		    (pm_channel_row_at(channel, index)->pending >> (receiver - 1) & 1) != 0;
 		if (r != 0)
 			take_pending(channel, index, receiver);
 	} else if (pm_message_owner(pm_load(&pm_channel_row_at(channel, index)->state)) != receiver) {

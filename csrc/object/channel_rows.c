@@ -155,8 +155,10 @@ static void unlink_row(pm_channel *channel, uint32_t index) {
 		header->next_ready = row->next;
 	for (uint64_t left = row->pending; left != 0; left &= left - 1) {
 		pm_channel_receiver *receiver = &channel->memory->receivers[__builtin_ctzll(left)];
-		if (receiver->next == index)
-			receiver->next = row->next;
+		if (receiver->next != index)
+			continue;
+		receiver->next = row->next;
+		receiver->fetched = 0; /* it may be reading the message in place, and must not take the row's next one for that */
 	}
 	row->next = header->free;
 	header->free = index;

@@ -596,6 +596,19 @@ test("small messages that share an object on disk are restored", async () => {
   expect(await Array.fromAsync(channel)).toEqual(lines);
 });
 
+test("the drop of a message that fans out does not take a new one along while a message is restored", async () => {
+  const store = freshStore({ capacity: "1MiB", spill: spillFolder() });
+  using channel = Channel.open<string>(store, "lines", { mode: "fanout", overflow: "drop-oldest", capacity: 1500 });
+  const lines = Array.from({ length: 1501 }, (_, i) => `${i}`.padEnd(1000, "."));
+  const loop = channel[Symbol.asyncIterator]();
+  await channel.sendMany(lines.slice(0, -1));
+  const first = loop.next();
+  channel.trySend(lines.at(-1)!);
+  channel.end();
+  const got = [(await first).value, ...(await Array.fromAsync(loop))];
+  expect(got.map(line => Number.parseInt(line!, 10))).toEqual([...lines.keys()].slice(channel.dropped));
+});
+
 test("an object that small messages share stays until the last of them is done", async () => {
   const store = freshStore();
   using channel = Channel.open<number>(store, "jobs");
