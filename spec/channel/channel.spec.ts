@@ -384,6 +384,20 @@ test("destroy() ends a channel, deletes its messages and frees its name", async 
   expect(store.stats().objects).toBeLessThan(objects + 5);
 });
 
+test.each(["queue", "fanout"] as const)(
+  "destroy() deletes the messages that a loop over a %s has fetched",
+  async mode => {
+    const store = freshStore();
+    using channel = Channel.open<number>(store, "jobs", { mode });
+    const jobs = channel.leased();
+    await channel.sendMany([1, 2, 3]);
+    (await jobs.next()).value!.retry();
+    await jobs.next();
+    Channel.destroy(sameStore(store), "jobs");
+    expect(await jobs.next().catch(error => error)).toBeInstanceOf(ChannelEndedError);
+  },
+);
+
 test("a channel keeps its options and messages when it is opened with other options", async () => {
   const store = freshStore();
   using channel = Channel.open<number>(store, "jobs", { capacity: 5, overflow: "error" });

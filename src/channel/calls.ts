@@ -18,6 +18,7 @@ export class ChannelCalls {
   readonly token: number;
   /** The whole structure. A receiver changes the state of its messages there. */
   readonly words: Int32Array;
+  readonly #structure: SharedStructure;
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
 
@@ -27,6 +28,7 @@ export class ChannelCalls {
     this.segment = structures.segment;
     this.token = structure.token;
     this.words = new Int32Array(structure.buffer);
+    this.#structure = structure;
     this.#core = this.segment.core;
     this.#at = this.segment.at;
   }
@@ -85,6 +87,12 @@ export class ChannelCalls {
   /** True if a sender waits for place. */
   get hasWaitingSender(): boolean {
     return Atomics.load(this.words, ChannelHeader.waitingSenders / 4) !== 0;
+  }
+
+  /** @throws ChannelEndedError if the channel was destroyed. Only one that has ended costs a call. */
+  checkExists(): void {
+    if (this.words[ChannelHeader.ended / 4] !== 1 || this.structures.isThere(this.#structure)) return;
+    throw this.ended("was destroyed");
   }
 
   /** @throws the error of a negative code. */

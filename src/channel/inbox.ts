@@ -94,6 +94,7 @@ export class Inbox {
   take(): Received | Promise<Received | undefined> | undefined {
     const { codec } = this.#calls.structures;
     if (codec.busy) return codec.reentrant(() => this.take());
+    if (!this.#isStopped) this.#calls.checkExists();
     for (;;) {
       // Messages of a closed store are for other receivers. The call throws then.
       const isEmpty = this.#next === this.#batch.length || this.#store.closed;
