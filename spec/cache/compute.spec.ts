@@ -298,6 +298,11 @@ describe("limits", () => {
     expect(cache.entry("key")).toBeUndefined();
   });
 
+  test("the error of hardTimeout names the option to change", async () => {
+    const endless = freshCache().getOrSet("key", () => new Promise(() => {}), { hardTimeout: 1 });
+    await expect(endless).rejects.toThrow("Use a longer hardTimeout");
+  });
+
   test("hardTimeout also ends the wait for the function of an earlier caller without one", async () => {
     const cache = freshCache<number>();
     const { promise, resolve } = Promise.withResolvers<number>();

@@ -237,7 +237,8 @@ export class Flights {
   }
 
   #late(): TimedOutError {
-    return new TimedOutError("computing the value takes longer than hardTimeout", { store: this.#store });
+    const advice = "Use a longer hardTimeout, or check why the function does not end.";
+    return new TimedOutError("computing the value takes longer than hardTimeout", { store: this.#store }, advice);
   }
 }
 
