@@ -289,7 +289,7 @@ export declare abstract class PoolClient {
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
    * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
-   * the store. The task gets the value of an item that is a ref.
+   * the store. The task gets the value of an item that is a ref. After a failure, the remaining tasks are cancelled.
    *
    * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`

@@ -56,6 +56,18 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.map(tasks.sleep, items, { chunk })).toEqual([1, 2, 3, 4, 5]);
   });
 
+  test("cancels the remaining tasks of a map that fails", async () => {
+    const text = pool.store.promise();
+    function* items() {
+      yield text as never;
+      throw new RangeError("no more items");
+    }
+    const { failed } = pool.progress();
+    expect(await pool.map(tasks.fail, items()).catch(error => error)).toBeInstanceOf(RangeError);
+    while (pool.progress().failed === failed) await Bun.sleep(1);
+    expect(pool.store.contains(text)).toBe(false);
+  });
+
   test("refuses a map without a task, items or a number of items", async () => {
     const calls = [
       () => pool.map((() => 1) as never, [1]),

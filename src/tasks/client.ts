@@ -289,7 +289,7 @@ export abstract class PoolClient implements TaskPool {
 
   /**
    * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
-   * the store. The task gets the value of an item that is a ref.
+   * the store. The task gets the value of an item that is a ref. After a failure, the remaining tasks are cancelled.
    *
    * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
@@ -322,14 +322,19 @@ export abstract class PoolClient implements TaskPool {
       running.push((await this.submitAsync(task as unknown as Task, part, {}, true)) as ObjectRef);
       part = [];
     };
-    for await (const item of items) {
-      if (part.push(item) < chunk) continue;
-      await send();
-      while (running.length >= mostRunning()) await take();
+    try {
+      for await (const item of items) {
+        if (part.push(item) < chunk) continue;
+        await send();
+        while (running.length >= mostRunning()) await take();
+      }
+      if (part.length > 0) await send();
+      while (running.length > 0) await take();
+      return results;
+    } finally {
+      // The last one first, because the end of a task starts the next one.
+      while (running.length > 0 && !this.store.closed) this.cancel(running.pop()!);
     }
-    if (part.length > 0) await send();
-    while (running.length > 0) await take();
-    return results;
   }
 
   #codeOf(task: Task): ObjectRef {
