@@ -3,6 +3,10 @@ import { InvalidArgumentError } from "./errors.ts";
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
+/** Programs give the same few texts again and again, and reading one takes as long as a hit of a cache. */
+const known = new Map<string, number>();
+const MOST_KNOWN = 256;
+
 /**
  * A number of milliseconds, or text: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` is no limit.
  *
@@ -28,6 +32,14 @@ export function parseTime(text: string): number | undefined {
 }
 
 function msOf(text: string): number | undefined {
+  let ms = known.get(text);
+  if (ms !== undefined) return ms;
+  ms = readMs(text);
+  if (ms !== undefined && known.size < MOST_KNOWN) known.set(text, ms);
+  return ms;
+}
+
+function readMs(text: string): number | undefined {
   const match = /^\s*([0-9]+(?:\.[0-9]+)?)\s*([a-z]+)\s*$/.exec(text);
   return match !== null && Object.hasOwn(UNITS, match[2]!) ? Number(match[1]) * UNITS[match[2]!]! : undefined;
 }

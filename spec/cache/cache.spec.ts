@@ -360,6 +360,8 @@ test("invalid arguments cause errors that name them", () => {
   cache.set("key", 1, null as never);
   expect(cache.getOrSet("key", 5 as never)).rejects.toThrow(/^compute is 5/);
   expect(cache.getOrSet("missing", () => 1, 5000 as never)).rejects.toThrow(/^The options are 5000/);
+  expect(cache.getOrSet("key", () => 1, { ttl: -1 })).rejects.toThrow(/^ttl is -1/);
+  expect(cache.getOrSet("key", () => 1, { tags: "users" as never })).rejects.toThrow(/^tags is "users"/);
   expect(() => cache.set("key", 1, 5000 as never)).toThrow(/^The options are 5000/);
   expect(() => cache.keys(/a/ as never)).toThrow(/^The prefix is \/a\//);
   expect(() => Cache.open(5 as never, { directory })).toThrow(BadNameError);

@@ -208,6 +208,7 @@ export class Cache<T = unknown> implements Disposable {
     }
     const entry = this.#read(key);
     if (entry?.isFresh) {
+      if (options !== undefined) this.#checkUnused(options);
       this.#entries.figures.count(Figure.HITS);
       return entry.value as T;
     }
@@ -329,6 +330,12 @@ export class Cache<T = unknown> implements Disposable {
   #timesOf(options: GetOrSetOptions | undefined): Times {
     checkOnlyOptions(options, '{ ttl: "30s" }', CALL_OPTION_NAMES);
     return timesOf(options, this.#times);
+  }
+
+  // A hit needs no options, but a wrong one must not wait for the first miss.
+  #checkUnused(options: GetOrSetOptions): void {
+    this.#timesOf(options);
+    tagsOf(options);
   }
 
   // An object never changes, so a decoded value is right as long as its name leads to the same object.
