@@ -329,7 +329,8 @@ export class Outbox {
 
   #late(parcel: Pending, refuse: () => Error): Error {
     if (!parcel.isBusy) return refuse();
-    return new TimedOutError("the store had no space for the message", { store: this.segment.name });
+    const advice = "Use a longer timeoutMs or a larger store, or free objects.";
+    return new TimedOutError("the store had no space for the message", { store: this.segment.name }, advice);
   }
 
   #look(parcel: Pending, refuse: () => Error): boolean {

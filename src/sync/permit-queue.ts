@@ -202,6 +202,7 @@ export class PermitQueue {
   #late(): TimedOutError {
     const { pid } = this.#claims;
     const owner = pid === 0 ? "" : `: process ${pid} ${pid === process.pid ? "(this one) " : ""}has it`;
-    return new TimedOutError(`${this.title} was not free in time${owner}`, { store: this.store.name });
+    const advice = "Use a longer timeoutMs. `plasmid holders` shows who has it, and since when.";
+    return new TimedOutError(`${this.title} was not free in time${owner}`, { store: this.store.name }, advice);
   }
 }
