@@ -123,6 +123,8 @@ export interface ConnectOptions extends OpenOptions {
   socket?: string;
   /** The most tasks of this program that are not done. Default: 100,000. */
   queue?: number;
+  /** Draws a progress bar while tasks of this program run, if the standard error is a terminal. Default: false. */
+  progress?: boolean;
 }
 
 /**
@@ -133,6 +135,16 @@ export interface ConnectOptions extends OpenOptions {
 export declare class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #private;
   private constructor();
+  /**
+   * The numbers of this program's tasks, without nested ones. That of running tasks can be 100 ms old.
+   *
+   * @example
+   * ```ts
+   * const connected = await Pool.connect("features").catch(() => undefined);
+   * console.log(connected?.progress().done);
+   * ```
+   */
+  progress(): Progress;
   /**
    * Ends the connection, and closes the store. The server cancels the tasks of this program that are not done.
    *

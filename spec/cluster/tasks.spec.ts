@@ -51,6 +51,14 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
+  test("count in the progress of their program, also if they fail on another node", async () => {
+    const near = pool.store.parse(String(second.store.put(0, { pin: true })));
+    await pool.store.wait([tasks.pidOf.with({ near }).submit(), tasks.fail.with({ near }).submit("far")]);
+    await until(() => pool.progress().done === 2);
+    expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 2, failed: 1 });
+    expect(await reportOf(second)).toMatchObject({ done: 2 });
+  });
+
   test("run on the node that has most bytes of their parameters", async () => {
     const rows = second.store.put(new Float64Array(1_000_000).fill(2), { pin: true });
     const here = pool.store.put(new Float64Array(10));

@@ -55,6 +55,22 @@ test("a program runs tasks in the workers of a server", async () => {
   expect(pool.get(tasks.add.with({ resources: { gpu: 2 } }).submit(1, 1))).rejects.toThrow(/the pool has 1/);
 });
 
+test("progress() counts the tasks of one program", async () => {
+  await using own = await Pool.connect("main", { directory: folder.path });
+  await pool.get(tasks.add.with({ pool }).submit(1, 2));
+  expect(own.progress()).toEqual({ waiting: 0, running: 0, done: 0, failed: 0 });
+  const refused = task({ path: "/somewhere/else.ts" } as ImportMeta, "refused", () => 1);
+  await own.store.wait([tasks.depth.submit(3), tasks.fail.submit("far"), refused.submit()]);
+  const patient = tasks.patient.with({ resources: { gpu: 1 } });
+  const [first, second] = [patient.submit(), patient.submit()];
+  while (own.progress().running !== 1 || own.progress().done < 3) await Bun.sleep(5);
+  expect(own.progress()).toEqual({ waiting: 1, running: 1, done: 3, failed: 2 });
+  own.cancel(second);
+  own.cancel(first);
+  while (own.progress().done < 5) await Bun.sleep(5);
+  expect(own.progress()).toMatchObject({ waiting: 0, running: 0, done: 5 });
+}, 20_000);
+
 test("a server refuses modules outside of its folders, and functions that are sent by value", async () => {
   const elsewhere = task({ path: "/somewhere/else.ts" } as ImportMeta, "elsewhere", () => 1);
   expect(pool.get(elsewhere.submit())).rejects.toThrow(/--modules/);

@@ -100,8 +100,10 @@ export interface Welcome {
 export type ToClient =
   /** The host keeps the parameters of so many submitted calls by now. */
   | { readonly taken: number }
-  /** So many tasks of the client have ended. Workers do not get this. */
-  | { readonly ended: number };
+  /** So many tasks of the client have ended, and so many of these have failed. Workers do not get this. */
+  | { readonly ended: number; readonly failed?: number }
+  /** Workers or other nodes have so many tasks of the client. Workers do not get this. */
+  | { readonly running: number };
 
 export type ToWorker =
   | ToClient

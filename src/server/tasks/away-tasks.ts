@@ -29,7 +29,7 @@ interface Away {
   /** The node has the call, or may have it. */
   isSent: boolean;
   /** It has its results on that node. */
-  readonly finish: () => void;
+  readonly finish: (hasFailed: boolean) => void;
   /** The node does not have it any more. */
   readonly lose: (why: string) => void;
 }
@@ -119,7 +119,8 @@ export class AwayTasks {
 
   /** The results of some calls are on the node that ran them, and are fetched when somebody reads them. */
   finish(node: string, epoch: string, calls: readonly DoneCall[]): void {
-    if (epoch === this.#epoch) for (const { number, slots } of calls) this.#finish(node, number, slots);
+    if (epoch !== this.#epoch) return;
+    for (const { number, slots, hasFailed } of calls) this.#finish(node, number, slots, hasFailed === true);
   }
 
   /** Looks for calls whose node has left, has started again, or could not tell their end. */
@@ -149,7 +150,7 @@ export class AwayTasks {
       results: call.results,
       firstCell: call.stream ? call.results[1] : undefined,
       isSent: false,
-      finish: () => this.#host.scheduler.finishAway(job),
+      finish: hasFailed => this.#host.scheduler.finishAway(job, hasFailed),
       lose: why => {
         const message = `${why} while it ran task "${call.task}"`;
         this.#host.scheduler.takeBackAway(job, { kind: "died", message, pid: 0 });
@@ -169,7 +170,7 @@ export class AwayTasks {
     }
   }
 
-  #finish(node: string, number: number, slots: readonly number[]): void {
+  #finish(node: string, number: number, slots: readonly number[], hasFailed = false): void {
     const away = this.#away.get(number);
     if (away?.node !== node) return;
     this.#away.delete(number);
@@ -182,7 +183,7 @@ export class AwayTasks {
       if (this.#known.size <= MOST_KNOWN) break;
       this.#known.delete(key);
     }
-    away.finish();
+    away.finish(hasFailed);
   }
 
   #explainLoss(words: ArrayLike<number>): boolean {

@@ -161,11 +161,11 @@ export class GuestTasks {
       if (!entry.isCancelled) return this.#host.scheduler.add(call, guest.owner);
       const message = cancelledMessage(task, undefined);
       giveFailure(this.#store, results, new Failure({ kind: "cancelled", message, task, pid: 0 }));
-      this.#done(peer, guest, number);
+      this.#done(peer, guest, number, true);
     };
     begin().catch(error => {
       giveFailure(this.#store, results, failureOf(error, { task, pid: 0 }));
-      this.#done(peer, guest, number);
+      this.#done(peer, guest, number, true);
     });
     return "taken";
   }
@@ -212,17 +212,17 @@ export class GuestTasks {
     this.#host.disconnect(owner);
   }
 
-  #ended(peer: string, { call }: Job): void {
+  #ended(peer: string, { call, hasFailed }: Job): void {
     const guest = this.#guests.get(peer);
     const number = this.#numbers.get(call);
-    if (guest !== undefined && number !== undefined) this.#done(peer, guest, number);
+    if (guest !== undefined && number !== undefined) this.#done(peer, guest, number, hasFailed);
   }
 
-  #done(peer: string, guest: Guest, number: number): void {
+  #done(peer: string, guest: Guest, number: number, hasFailed = false): void {
     const call = guest.calls.get(number);
     if (call === undefined || call.slots !== undefined) return;
     call.slots = call.results.map(({ slot }) => slot >>> 0);
-    if (guest.done.push({ number, slots: call.slots }) > 1) return;
+    if (guest.done.push({ number, slots: call.slots, ...(hasFailed && { hasFailed }) }) > 1) return;
     this.#telling++;
     setImmediate(() => void this.#tell(peer, guest).finally(() => this.#telling--));
   }

@@ -71,6 +71,7 @@ export interface DoneCall {
   readonly number: number;
   /** The slots of the results on the node that ran the call. */
   readonly slots: readonly number[];
+  readonly hasFailed?: boolean;
 }
 
 /** The state of a call on the node that got it. */

@@ -26,4 +26,6 @@ export interface Job {
   isCancelled: boolean;
   /** It took longer than its `timeoutMs`. */
   isLate: boolean;
+  /** Its result is a failure. */
+  hasFailed: boolean;
 }

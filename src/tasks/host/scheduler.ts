@@ -197,7 +197,8 @@ export class Scheduler {
   }
 
   /** Another node has run the job, and its results are there. */
-  finishAway(job: Job): void {
+  finishAway(job: Job, hasFailed: boolean): void {
+    job.hasFailed = hasFailed;
     this.#remove(job);
   }
 
@@ -229,6 +230,7 @@ export class Scheduler {
       cancelAway: undefined,
       isCancelled: false,
       isLate: false,
+      hasFailed: false,
     };
     this.#jobs.set(job.number, job);
     if (parentJob !== undefined) {
@@ -442,7 +444,7 @@ export class Scheduler {
       for (let at = 0; at < done.length; at += REPORT_WORDS) {
         const job = worker.finished(done[at]!);
         if (job === undefined) continue;
-        this.#history.add(job.call.task, worker.pid, done, at);
+        job.hasFailed = this.#history.add(job.call.task, worker.pid, done, at).hasFailed;
         this.#finish(job);
       }
       this.#workers.retire(worker);
@@ -499,6 +501,7 @@ export class Scheduler {
   }
 
   #end(job: Job, failure: End): void {
+    job.hasFailed = true;
     this.#release(job);
     this.#remove(job);
     this.#history.failed();

@@ -36,12 +36,14 @@ export class TaskHistory {
   }
 
   /** Notes the task whose report begins at `at`. */
-  add(task: string, pid: number, reports: PackedReports, at: number): void {
+  add(task: string, pid: number, reports: PackedReports, at: number): FinishedTask {
     const hasFailed = reports[at + 3] !== 0;
     this.#doneCount++;
     if (hasFailed) this.#failedCount++;
-    this.#last[this.#next] = { task, pid, start: reports[at + 1]!, duration: reports[at + 2]!, hasFailed };
+    const finished = { task, pid, start: reports[at + 1]!, duration: reports[at + 2]!, hasFailed };
+    this.#last[this.#next] = finished;
     this.#next = (this.#next + 1) % MOST;
+    return finished;
   }
 
   /** Counts a task that ended without a report. */

@@ -12,7 +12,6 @@ import type {
   FromClient,
   RefWords,
   SubmitMessage,
-  ToClient,
   Welcome,
 } from "../messages.ts";
 import { refOf } from "../ref-words.ts";
@@ -21,6 +20,7 @@ import type { TaskCall } from "../task-call.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import type { WorkerProgram, WorkerSettings } from "./child.ts";
+import { type Client, Clients } from "./clients.ts";
 import type { Job } from "./job.ts";
 import type { ModuleRules } from "./module-rules.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -70,13 +70,6 @@ export interface HostReport {
   readonly actors: readonly ActorReport[];
 }
 
-/** A program, a worker or another node whose requests the host serves. */
-export interface Client {
-  send(message: ToClient): void;
-  /** Called at the end of each job of a call that is not nested. */
-  onEnd?(job: Job): void;
-}
-
 /** Decides whether another node runs a call. */
 export interface Placement extends OtherNodes {
   /** Takes a call, and gives it to the scheduler sooner or later. */
@@ -107,10 +100,9 @@ export class TaskHost {
   runInline: ((call: TaskCall) => void) | undefined;
   readonly #actors: Actors;
   readonly #history = new TaskHistory();
-  readonly #clients = new Map<number, { readonly client: Client; ended: number }>();
+  readonly #clients = new Clients(() => this.scheduler.jobs);
   readonly #origin = Date.now();
   #onEnd: () => void = () => undefined;
-  #owners = 0;
   #isClosed = false;
 
   constructor(store: Store, options: HostOptions) {
@@ -192,9 +184,7 @@ export class TaskHost {
 
   /** Takes a program as a client, and returns its number. */
   connect(client: Client): number {
-    const owner = ++this.#owners;
-    this.#clients.set(owner, { client, ended: 0 });
-    return owner;
+    return this.#clients.add(client);
   }
 
   /** Ends what a program has started: its tasks, and its named actors that are not detached. */
@@ -259,6 +249,7 @@ export class TaskHost {
     if ("submit" in message) {
       for (const call of message.submit) this.#take(call, owner);
       from.send({ taken: message.submit.length });
+      this.#clients.watch();
     } else if ("cancel" in message) {
       this.cancel(refOf(message.cancel));
     } else if ("gate" in message) {
@@ -295,7 +286,7 @@ export class TaskHost {
       if (!call.code) this.#lookForEdit(call.module);
       this.#add(file === undefined || call.code ? call : { ...call, file }, owner, parent);
     });
-    if (!isTaken && parent === undefined) this.#countEnd(owner);
+    if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
   }
 
   #openGate(text: string, goesOn: boolean): void {
@@ -382,22 +373,8 @@ export class TaskHost {
   }
 
   #ended(job: Job): void {
-    const { owner, parent } = job;
     this.#onEnd();
-    const row = this.#clients.get(owner);
-    if (row === undefined || parent !== undefined) return;
-    row.client.onEnd?.(job);
-    this.#countEnd(owner);
-  }
-
-  #countEnd(owner: number): void {
-    const row = this.#clients.get(owner);
-    if (row === undefined || row.ended++ > 0) return;
-    // Ends of the same turn share a message.
-    queueMicrotask(() => {
-      row.client.send({ ended: row.ended });
-      row.ended = 0;
-    });
+    this.#clients.ended(job);
   }
 }
 

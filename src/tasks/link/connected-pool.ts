@@ -8,6 +8,7 @@ import { beforeBlocking } from "../before-blocking.ts";
 import { enterPool } from "../current.ts";
 import { TaskQueueFullError } from "../errors.ts";
 import type { ActorAddress, FromClient, ToClient } from "../messages.ts";
+import { type Progress, ProgressBar } from "../progress.ts";
 import type { TaskCall } from "../task-call.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { ServerLink } from "./server-link.ts";
@@ -22,6 +23,8 @@ export interface ConnectOptions extends OpenOptions {
   socket?: string;
   /** The most tasks of this program that are not done. Default: 100,000. */
   queue?: number;
+  /** Draws a progress bar while tasks of this program run, if the standard error is a terminal. Default: false. */
+  progress?: boolean;
 }
 
 /**
@@ -33,21 +36,27 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #link: ServerLink;
   readonly #limit: number;
   readonly #leave: () => void;
+  readonly #bar: ProgressBar | undefined;
   #jobCount = 0;
+  #runningCount = 0;
+  #doneCount = 0;
+  #failedCount = 0;
   #isClosed = false;
   #isLost = false;
 
-  private constructor(store: Store, link: ServerLink, limit: number) {
+  private constructor(store: Store, link: ServerLink, limit: number, hasBar: boolean) {
     super(store, link.welcome, message => this.#sendTo(message));
     this.#link = link;
     this.#limit = limit;
+    if (hasBar && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     // The server takes the calls while this thread is blocked.
     beforeBlocking(store, () => this.flush());
     this.#leave = enterPool(this);
   }
 
   /** @internal See `Pool.connect`. */
-  static async open(name: string, { socket, queue = 100_000, ...opening }: ConnectOptions): Promise<ConnectedPool> {
+  static async open(name: string, options: ConnectOptions): Promise<ConnectedPool> {
+    const { socket, queue = 100_000, progress = false, ...opening } = options;
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     let pool: ConnectedPool | undefined;
     const link = await ServerLink.open(
@@ -57,7 +66,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       () => pool?.lost(),
     );
     try {
-      pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue);
+      pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress);
     } catch (error) {
       link.close();
       throw error;
@@ -73,9 +82,30 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** @internal */
   override receive(message: ToClient): void {
     super.receive(message);
+    if ("running" in message) this.#runningCount = message.running;
     if (!("ended" in message)) return;
-    this.#jobCount -= message.ended;
+    this.#countEnds(message.ended, message.failed ?? 0);
     this.wake(message.ended);
+  }
+
+  /**
+   * The numbers of this program's tasks, without nested ones. That of running tasks can be 100 ms old.
+   *
+   * @example
+   * ```ts
+   * const connected = await Pool.connect("features").catch(() => undefined);
+   * console.log(connected?.progress().done);
+   * ```
+   */
+  progress(): Progress {
+    const running = Math.min(this.#runningCount, this.#jobCount);
+    return { waiting: this.#jobCount - running, running, done: this.#doneCount, failed: this.#failedCount };
+  }
+
+  #countEnds(ended: number, failed: number): void {
+    this.#jobCount -= ended;
+    this.#doneCount += ended;
+    this.#failedCount += failed;
   }
 
   /**
@@ -91,6 +121,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     if (this.#isClosed) return;
     this.flush();
     this.#isClosed = true;
+    this.#bar?.end();
     this.#leave();
     this.#link.close();
     this.wake(Infinity);
@@ -141,6 +172,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   lost(): void {
     if (this.#isClosed) return;
     this.#isLost = true;
+    this.#countEnds(this.#jobCount, this.#jobCount);
     this.failKept("the server of the pool ended before it took the task");
     this.wake(Infinity);
   }
