@@ -2,13 +2,16 @@ import { FreedError, NotSealedError, ObjectLostError } from "../../errors.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS } from "./messages.ts";
+import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "./messages.ts";
 
 /** How long an answer may wait for objects on disk. */
 const PATIENCE_MS = 1000;
 
 /** The packed objects of one answer. Further ones get a record each. */
 const PACKED_BYTES = 1 << 20;
+
+/** An answer ends after so many refs and buffers. Millions would block both servers until they count as dead. */
+const MOST_PARTS = 32_768;
 
 /** Reads this node's objects for other nodes. */
 export class ObjectReader {
@@ -20,7 +23,7 @@ export class ObjectReader {
     this.#store = store;
   }
 
-  /** Describes objects, five words each. Small ones are complete. */
+  /** Describes objects, five words each. Small ones are complete. Those beyond the limit of an answer are "unsealed", so the asker asks again. */
   async describe(refs: Uint32Array): Promise<PackedAnswers> {
     const access = this.#store.node;
     const small = new Int32Array(refs.length / REF_WORDS);
@@ -32,8 +35,13 @@ export class ObjectReader {
     const payload = this.#gathered.slice(0, bytes);
     const objects: ObjectAnswer[] = [];
     const end = performance.now() + PATIENCE_MS;
-    for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1))
-      objects.push(await this.#describe(access.refOf(refs, i * REF_WORDS), end));
+    let parts = 0;
+    for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
+      const answer: ObjectAnswer =
+        parts < MOST_PARTS ? await this.#describe(access.refOf(refs, i * REF_WORDS), end) : { state: "unsealed" };
+      if (answer.state === "sealed") parts += answer.buffers.length + answer.references.length / REMOTE_WORDS;
+      objects.push(answer);
+    }
     return { small, payload, objects };
   }
 

@@ -1,0 +1,19 @@
+import { expect, test } from "bun:test";
+import { ObjectReader } from "../../../src/cluster/node/object-reader.ts";
+import { Store } from "../../../src/store/store.ts";
+import { TestFolder } from "../../server/serve.ts";
+
+test("an answer has a limited number of refs, and further containers follow in later answers", async () => {
+  using folder = new TestFolder();
+  using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
+  using messages = Store.openMessages("main", { directory: folder.path });
+  const reader = new ObjectReader(messages);
+  const leaves = Array.from({ length: 1000 }, (_, i) => store.put(i));
+  const containers = Array.from({ length: 40 }, () => store.put(leaves));
+  const statesOf = async (refs: typeof containers) => {
+    const words = Uint32Array.from(refs.flatMap(({ slot, a, b, c, d }) => [slot, a, b, c, d]));
+    return (await reader.describe(words)).objects.map(({ state }) => state);
+  };
+  expect(await statesOf(containers)).toEqual([...Array(33).fill("sealed"), ...Array(7).fill("unsealed")]);
+  expect(await statesOf(containers.slice(33))).toEqual(Array(7).fill("sealed"));
+});
