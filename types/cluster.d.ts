@@ -48,7 +48,8 @@ export declare class NodeConnection implements Disposable {
    */
   get<T = unknown>(target: Target<T>, options?: ClusterGetOptions): Promise<T>;
   /**
-   * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first.
+   * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first. It skips
+   * objects that are freed or lost.
    *
    * @example `node.prefetch(refs);`
    */

@@ -208,6 +208,16 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(error.cause).toBe(reason);
   });
 
+  test("prefetch() skips freed objects, and refuses anything but a list of refs", async () => {
+    const own = [a.store.put(1), a.store.put(2)];
+    const [freed, wanted] = own.map(ref => b.store.parse(String(ref))) as [ObjectRef, ObjectRef];
+    b.store.free(freed);
+    b.connection.prefetch([freed, wanted]);
+    await until(() => b.store.contains(wanted));
+    expect(() => b.connection.prefetch(wanted as never)).toThrow(InvalidArgumentError);
+    expect(() => b.connection.prefetch([String(own[1])] as never)).toThrow("store.parse(text)");
+  });
+
   test("only the node that exported a ref can adopt its pin", async () => {
     const text = a.store.put([8]).export({ ttlMs: 60_000 });
     expect(() => b.store.parse(text, { adopt: true })).toThrow(InvalidArgumentError);

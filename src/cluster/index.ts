@@ -1,5 +1,6 @@
 /** A store as a node of a cluster: its programs read the objects of other machines as if they were here. */
-import { FreedError, NodeUnavailableError, ObjectLostError } from "../errors.ts";
+import { shown } from "../arguments.ts";
+import { FreedError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../errors.ts";
 import { checkShared } from "../native/backend.ts";
 import { isRefText, type ObjectRef } from "../object/ref.ts";
 import { checkObjectName } from "../store/name.ts";
@@ -81,12 +82,28 @@ export class NodeConnection implements Disposable {
   }
 
   /**
-   * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first.
+   * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first. It skips
+   * objects that are freed or lost.
    *
    * @example `node.prefetch(refs);`
    */
   prefetch(refs: readonly ObjectRef[]): void {
-    for (const ref of refs) this.store.node.prefetch(this.store.bind(ref));
+    if (typeof refs?.[Symbol.iterator] !== "function")
+      throw new InvalidArgumentError(
+        `the refs are ${shown(refs)}`,
+        { store: this.store.name },
+        "give an array of refs",
+      );
+    for (const ref of refs) {
+      if (typeof ref === "string")
+        throw new InvalidArgumentError(`${shown(ref)} is no ref`, { store: this.store.name }, "give store.parse(text)");
+      try {
+        this.store.node.prefetch(this.store.bind(ref));
+      } catch (error) {
+        // Any node may end an object at any time. Its get says so, and the others are still needed.
+        if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;
+      }
+    }
   }
 
   /**
