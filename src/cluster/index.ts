@@ -1,16 +1,26 @@
 /** A store as a node of a cluster: its programs read the objects of other machines as if they were here. */
 import { shown } from "../arguments.ts";
-import { FreedError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../errors.ts";
+import {
+  FreedError,
+  InvalidArgumentError,
+  NodeUnavailableError,
+  ObjectLostError,
+  StoreClosedError,
+  TimedOutError,
+} from "../errors.ts";
 import { checkShared } from "../native/backend.ts";
 import { isRefText, type ObjectRef } from "../object/ref.ts";
 import { checkObjectName } from "../store/name.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { Target } from "../store/target.ts";
-import type { WaitOptions } from "../store/wait/wait-options.ts";
+import { signalOf, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { LocalServer, type NodeInfo } from "./local-server.ts";
 
 export type { NodeInfo } from "./local-server.ts";
+
+/** A wait for a name is a series of such requests, because `fetch` and the server both limit the time of one. */
+const ROUND_MS = 60_000;
 
 /**
  * How to connect: the options of `Store.open`, and the server's socket.
@@ -46,6 +56,7 @@ export class NodeConnection implements Disposable {
   /** The store of this machine, opened in place. It reads refs of all nodes. */
   readonly store: Store;
   readonly #server: LocalServer;
+  readonly #closing = new AbortController();
 
   /** @internal Made by `connect`. */
   constructor(store: Store, server: LocalServer) {
@@ -67,12 +78,12 @@ export class NodeConnection implements Disposable {
   async get<T = unknown>(target: Target<T>, options: ClusterGetOptions = {}): Promise<T> {
     const { anywhere = false, ...waiting } = options;
     if (typeof target !== "string" || !anywhere || isRefText(target)) return await this.store.get(target, waiting);
-    const end = performance.now() + (waiting.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const end = performance.now() + timeoutOf(waiting);
+    const signal = signalOf(waiting, this.store.name);
     for (let last: ObjectRef | undefined; ; ) {
-      const left = () => ({ ...waiting, ...(end < Infinity && { timeoutMs: Math.max(0, end - performance.now()) }) });
-      const ref = await this.#find<T>(target, left());
+      const ref = await this.#find<T>(target, end, signal);
       try {
-        return await this.store.get(ref, left());
+        return await this.store.get(ref, { ...waiting, timeoutMs: timeUntil(end) });
       } catch (error) {
         // The name may have got another object since.
         if (!(error instanceof FreedError || error instanceof ObjectLostError) || last?.equals(ref)) throw error;
@@ -132,6 +143,7 @@ export class NodeConnection implements Disposable {
    * @example `node.close();`
    */
   close(): void {
+    this.#closing.abort();
     this.store.close();
   }
 
@@ -139,14 +151,27 @@ export class NodeConnection implements Disposable {
     this.close();
   }
 
-  async #find<T>(name: string, { timeoutMs, signal }: WaitOptions): Promise<ObjectRef<T>> {
-    const path = pathOf(name, { wait: "", ...(timeoutMs !== undefined && { timeoutMs: `${Math.ceil(timeoutMs)}` }) });
-    const { ref } = await this.#server.ask<{ ref: string }>("GET", path, {
-      waitMs: timeoutMs ?? Number.POSITIVE_INFINITY,
-      ...(signal !== undefined && { signal }),
-    });
-    return this.store.parse<T>(ref);
+  // `end`: of `performance.now()`.
+  async #find<T>(name: string, end: number, given: AbortSignal | undefined): Promise<ObjectRef<T>> {
+    const closing = this.#closing.signal;
+    const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
+    for (;;) {
+      const waitMs = Math.min(Math.ceil(timeUntil(end)), ROUND_MS);
+      const path = pathOf(name, { wait: "", timeoutMs: `${waitMs}` });
+      try {
+        const { ref } = await this.#server.ask<{ ref: string }>("GET", path, { waitMs, signal });
+        return this.store.parse<T>(ref);
+      } catch (error) {
+        if (closing.aborted)
+          throw new StoreClosedError("the store was closed while this was awaited", { store: this.store.name });
+        if (!(error instanceof TimedOutError) || waitMs < ROUND_MS) throw error;
+      }
+    }
   }
+}
+
+function timeUntil(end: number): number {
+  return Math.max(0, end - performance.now());
 }
 
 /** The path of a published name on the server. `fetch` removes `.` and `..` from paths. @throws BadNameError */

@@ -52,6 +52,7 @@ function errorOf(code: string, message: string, context: FailureContext): Plasmi
   if (code === "ERR_PLASMID_NAME_TAKEN") return new NameTakenError(message, {}, "");
   if (code === "ERR_PLASMID_DIRECTORY_UNAVAILABLE") return new DirectoryUnavailableError(message, {}, "");
   if (code === "ERR_PLASMID_NODE_UNAVAILABLE") return new NodeUnavailableError(message, {}, "");
+  if (code === "ERR_PLASMID_STOPPING") return new NodeUnavailableError("the server is stopping", context);
   if (code === "ERR_PLASMID_TIMED_OUT") return new TimedOutError(message, context);
   return new PlasmidError(code, message);
 }
