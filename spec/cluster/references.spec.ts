@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { FreedError } from "../../src/errors.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { BUSY_MS, failureOf, SECRET, TestCluster, type TestNode, until } from "./cluster.ts";
 
 /** An export that expires soon, so that afterwards only its readers keep the object alive. */
 const SOON = { ttlMs: 1000 };
@@ -78,6 +79,16 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     expect((await failureOf(b.store.get(value.leaf))).error).toBeInstanceOf(FreedError);
     expect(await a.store.get(box)).toHaveProperty("leaf");
   });
+
+  test("a node that the directory does not list loses its references when it falls silent", async () => {
+    const [home] = await a.connection.nodes();
+    using link = new LinkClient(home!.address, { node: "00000000000000aa", secret: SECRET, peer: home!.id });
+    const ref = a.store.put("kept");
+    const pins = () => a.store.holders(ref).filter(({ kind }) => kind === "pin").length;
+    await link.send("/v1/cluster/objects", { refs: new Uint32Array(wordsOf(String(ref))), at: 1 });
+    expect(pins()).toBe(1);
+    await until(() => pins() === 0);
+  }, 20_000);
 
   test("an object passed on between nodes survives the death of the node in the middle", async () => {
     const direct = a.store.put("direct").export(SOON);

@@ -229,8 +229,13 @@ export class NodeService {
   /** Checks a signed request, and returns its sender and message. @throws LinkError, DecodeError */
   open(request: SignedRequest, body: Uint8Array): { peer: string; message: unknown } {
     const peer = this.link.verify(request, body);
-    this.#heard.set(peer, performance.now());
+    this.hear(peer);
     return { peer, message: decodeMessage(body) };
+  }
+
+  /** Notes that a node has sent a message. */
+  hear(peer: string): void {
+    this.#heard.set(peer, performance.now());
   }
 
   /** Describes objects to another node, which refers to them from now on. */
@@ -348,12 +353,22 @@ export class NodeService {
       if (this.#isStopped || this.#peers.isAlive(node)) return;
       // A node that still sends messages only lost the directory, and is about to come back.
       if ((this.#heard.get(node) ?? 0) > since) return this.#forgetLater(node, performance.now());
-      this.#heard.delete(node);
-      this.#exported.forget(node);
-      this.#held.forget(node);
-      this.#notices.forget(node);
+      this.#forget(node);
     };
     setTimeout(forget, GONE_MS);
+  }
+
+  // A node without the directory can still ask for objects after it has left. Nobody reports its end then.
+  #forgetUnlisted(): void {
+    for (const [node, heardAt] of this.#heard)
+      if (performance.now() - heardAt >= GONE_MS && (this.#peers.absence(node) ?? 0) >= GONE_MS) this.#forget(node);
+  }
+
+  #forget(node: string): void {
+    this.#heard.delete(node);
+    this.#exported.forget(node);
+    this.#held.forget(node);
+    this.#notices.forget(node);
   }
 
   async #update(): Promise<void> {
@@ -362,6 +377,7 @@ export class NodeService {
     try {
       const { used, freedTotal, evictedTotal } = this.#store.stats();
       this.#directory.update({ used });
+      this.#forgetUnlisted();
       for (const [node, refs] of this.#exported.update(freedTotal)) this.#notices.add(node, refs);
       this.#notices.send();
       this.#copies.update();

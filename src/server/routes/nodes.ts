@@ -95,6 +95,7 @@ async function channel(call: NodeCall): Promise<void> {
     answer(path, message) {
       const known = MESSAGES[path];
       if (known === undefined) throw new LinkError("ERR_PLASMID_ROUTE", "there is no such message");
+      node.hear(peer);
       return known.answer(node, peer, message, context);
     },
   });
