@@ -198,3 +198,17 @@ test("the events of a destroyed store end, and the next request for them learns 
   const next = await server.fetch("/v1/stores/main/events");
   expect([next.status, await next.text()]).toEqual([503, expect.stringContaining("ERR_PLASMID_DESTROYED")]);
 });
+
+test("a listing and an eviction tell that a store is destroyed, also if a new one has its name", async () => {
+  await using server = await TestServer.start();
+  const { directory } = server;
+  const objects = "/v1/stores/main/objects";
+  expect((await server.fetch(objects)).status).toBe(200);
+  Store.destroy("main", { directory });
+  const answers = [await server.fetch(objects)];
+  using other = Store.open("main", { directory, capacity: "1MiB" });
+  other.put(1, { name: "n" });
+  answers.push(await server.fetch(objects), await server.fetch(`${objects}/n/evict`, { method: "POST" }));
+  for (const answer of answers)
+    expect([answer.status, await answer.text()]).toEqual([503, expect.stringContaining("ERR_PLASMID_DESTROYED")]);
+});

@@ -70,6 +70,12 @@ export class Housekeeper {
     Object.assign(this.#household, shares);
   }
 
+  /** @throws StoreDestroyedError */
+  requireStore(): void {
+    const code = this.#segment.core.plasmid_stats_of(this.#segment.at, this.#stats);
+    if (code === Code.DESTROYED) this.#segment.check(code);
+  }
+
   #look(): void {
     const { core, at } = this.#segment;
     if (++this.#looks % SPILL_EVERY === 0 || this.#isSpilling) this.#makeSpace();

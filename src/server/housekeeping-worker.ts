@@ -22,11 +22,11 @@ const listener: Listener = {
 const RETRY_MS = 5000;
 
 let directory: string | undefined;
-const housekeepers: Housekeeper[] = [];
+const housekeepers = new Map<string, Housekeeper>();
 
 function keep(household: Household): void {
   try {
-    housekeepers.push(new Housekeeper(household, listener));
+    housekeepers.set(household.store, new Housekeeper(household, listener));
   } catch (error) {
     if (error instanceof StoreNotFoundError) {
       listener.destroyed(household.store);
@@ -48,6 +48,8 @@ function sweep(folders: Sweep): void {
 
 async function run(id: number, job: Job): Promise<void> {
   try {
+    // The name of a destroyed store may belong to a new one, which this server does not serve.
+    housekeepers.get(job.store)?.requireStore();
     using store = Store.open(job.store, { directory, mustExist: true });
     if ("list" in job) {
       const body = await listObjects(store, new URLSearchParams(job.list));
@@ -74,7 +76,7 @@ self.onmessage = ({ data }: MessageEvent<Order>) => {
     return;
   }
   if ("shares" in data) {
-    for (const housekeeper of housekeepers) housekeeper.use(data.shares);
+    for (const housekeeper of housekeepers.values()) housekeeper.use(data.shares);
     return;
   }
   void run(data.id, data.job);
