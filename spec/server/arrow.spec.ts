@@ -5,6 +5,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { Store } from "../../src/index.ts";
+import { bodyOf } from "../../src/server/http/forms.ts";
 import { until } from "../cluster/cluster.ts";
 import { TestServer } from "./client.ts";
 
@@ -80,4 +81,22 @@ test("an Arrow body is in the store before its end, and leaves nothing when its 
   socket.destroy();
   await until(() => store.stats().used === 0);
   expect(store.stats().objects).toBe(0);
+});
+
+test("a table is sent from the memory of its columns, as a whole and in ranges", async () => {
+  await using server = await TestServer.start();
+  const ids = new Float64Array(ROWS);
+  const { bytes } = bodyOf(flechette.tableFromArrays({ ids }), TYPE);
+  expect([bytes].flat().some(piece => piece.buffer === ids.buffer)).toBe(true);
+
+  await put(server, "n", arrow.tableToIPC(double, "stream"));
+  const whole = await (await server.fetch(`${OBJECTS}/n`)).bytes();
+  for (const [from, to] of [
+    [3, 1001],
+    [1001, whole.length - 3],
+    [whole.length - 11, whole.length],
+  ] as const) {
+    const answer = await server.fetch(`${OBJECTS}/n`, { headers: { range: `bytes=${from}-${to - 1}` } });
+    expect(await answer.bytes()).toEqual(whole.slice(from, to));
+  }
 });

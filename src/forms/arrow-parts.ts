@@ -1,15 +1,19 @@
 import type { Batch, Column, Table } from "@uwdata/flechette";
-import { messageAt, viewOf } from "../arrow/ipc/metadata.ts";
+import { viewOf } from "../arrow/ipc/metadata.ts";
+import { bytesIn, cutPieces, type Pieces } from "./pieces.ts";
 
 // flechette writes only one dictionary for all batches. So a table whose batches have different ones is written in parts.
 
-const END = 8;
+/** The bytes of the mark and the length that begin a message. The end of a stream has only these. */
+const PREFIX = 8;
 
 /** Joins the streams of a table's parts: without the schemas of all but the first, and the ends of all but the last. */
-export function joinStreams(streams: readonly Uint8Array[]): Uint8Array {
-  const { end } = messageAt(viewOf(streams[0]!), 0)!;
+export function joinStreams(streams: readonly Pieces[]): Pieces {
   const last = streams.length - 1;
-  return Buffer.concat(streams.map((stream, i) => stream.subarray(i && end, i === last ? undefined : -END)));
+  return streams.flatMap((stream, i) => {
+    const schemaEnd = PREFIX + viewOf(stream[0]!).getInt32(4, true);
+    return cutPieces(stream, i && schemaEnd, bytesIn(stream) - (i === last ? 0 : PREFIX));
+  });
 }
 
 const dictionariesOf = (batch: Batch<unknown>): Column<unknown>[] => {

@@ -4,6 +4,7 @@ import { FlechetteLibrary } from "../arrow/flechette.ts";
 import { tableOfStream, useArrow } from "../arrow/index.ts";
 import { checkArrow } from "../arrow/ipc/check.ts";
 import { joinStreams, partsOfTable } from "./arrow-parts.ts";
+import type { Pieces } from "./pieces.ts";
 
 const OPTIONS = { useBigInt: true, useDate: true };
 
@@ -30,15 +31,27 @@ function slice({ schema, children }: flechette.Table, from: number, to: number |
   return new library!.Table(schema, columns);
 }
 
-export function toArrow(given: flechette.Table): Uint8Array {
+export function toArrow(table: flechette.Table): Uint8Array {
+  return Buffer.concat(toArrowPieces(table));
+}
+
+/** The stream of a table. The buffers of its columns are not copied. */
+export function toArrowPieces(given: flechette.Table): Pieces {
   // In a table of `parse`, columns can share a dictionary, and parts have types of their own. flechette cannot write that.
   const adapter = new FlechetteLibrary(library!, OPTIONS);
   const table = adapter.load(...adapter.store(given)) as flechette.Table;
-  const write = (part: flechette.Table) => library!.tableToIPC(part, { format: "stream" })!;
   const starts = partsOfTable(table);
   return starts.length < 2
-    ? write(table)
-    : joinStreams(starts.map((from, i) => write(slice(table, from, starts[i + 1]))));
+    ? streamOf(table)
+    : joinStreams(starts.map((from, i) => streamOf(slice(table, from, starts[i + 1]))));
+}
+
+function streamOf(table: flechette.Table): Pieces {
+  const pieces: Uint8Array[] = [];
+  const write = (bytes: Uint8Array) => void pieces.push(bytes);
+  const sink = { write, pad: (bytes: number) => write(new Uint8Array(bytes)), finish: () => null };
+  library!.tableToIPC(table, { format: "stream", sink });
+  return pieces;
 }
 
 export function fromArrow(bytes: Uint8Array): flechette.Table {

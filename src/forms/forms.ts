@@ -1,9 +1,10 @@
 import { decode, encode } from "../codec/index.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { decodeText } from "../text-file.ts";
-import { fromArrow, isTable, toArrow } from "./arrow.ts";
+import { fromArrow, isTable, toArrow, toArrowPieces } from "./arrow.ts";
 import { isJson } from "./is-json.ts";
 import { parseJson } from "./parse-json.ts";
+import type { Pieces } from "./pieces.ts";
 import { writeJson } from "./write-json.ts";
 
 /** One way to write a value as bytes. */
@@ -14,6 +15,8 @@ export interface Form {
   /** Whether the value has this form without a loss. */
   fits(value: unknown): boolean;
   write(value: unknown): Uint8Array;
+  /** The bytes of `write` as views of the value, if `write` copies large arrays. */
+  pieces?(value: unknown): Pieces;
   /** @throws if the bytes are not of this form */
   read(body: Uint8Array): unknown;
 }
@@ -60,6 +63,7 @@ export const FORMS: readonly Form[] = [
     type: "application/vnd.apache.arrow.stream",
     fits: isTable,
     write: value => toArrow(value as Parameters<typeof toArrow>[0]),
+    pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0]),
     read: fromArrow,
   },
   {

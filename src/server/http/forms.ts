@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { EncodeError } from "../../codec/index.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
+import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
 import { HttpError } from "./http-error.ts";
 
@@ -80,7 +81,7 @@ function accepted(header: string | undefined): readonly Form[] {
 
 interface Body {
   type: string;
-  bytes: Uint8Array;
+  bytes: Uint8Array | Pieces;
 }
 
 /**
@@ -95,7 +96,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body {
   try {
     // Without a charset, some clients take a text for Latin-1.
     const charset = form?.name === "text" ? "; charset=utf-8" : "";
-    if (form !== undefined) return { type: form.type + charset, bytes: form.write(value) };
+    if (form !== undefined) return { type: form.type + charset, bytes: form.pieces?.(value) ?? form.write(value) };
   } catch (error) {
     if (error instanceof RangeError && form?.name === "json")
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");

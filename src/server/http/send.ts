@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { bytesIn, cutPieces, type Pieces } from "../../forms/pieces.ts";
 import { discard, isPostponed } from "./body.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
@@ -102,31 +103,39 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
 export function sendBytes(
   request: IncomingMessage,
   response: ServerResponse,
-  bytes: Uint8Array,
+  body: Uint8Array | Pieces,
   headers: { "content-type": string; etag: string },
   stalls: StallWatch,
 ): Promise<void> | undefined {
-  const range = rangeOf(request, bytes.length, headers.etag);
-  const { from, to } = range ?? { from: 0, to: bytes.length };
+  const pieces = body instanceof Uint8Array ? [body] : body;
+  const length = bytesIn(pieces);
+  const range = rangeOf(request, length, headers.etag);
+  const { from, to } = range ?? { from: 0, to: length };
   response.writeHead(range === undefined ? 200 : 206, {
     ...headers,
     vary: "accept",
     "accept-ranges": "bytes",
     "content-length": to - from,
-    ...(range !== undefined && { "content-range": `bytes ${from}-${to - 1}/${bytes.length}` }),
+    ...(range !== undefined && { "content-range": `bytes ${from}-${to - 1}/${length}` }),
   });
   if (request.method === "HEAD") {
     response.end();
     return undefined;
   }
   if (to - from <= SMALL) {
-    response.end(bytes.slice(from, to));
+    response.end(Buffer.concat(range === undefined ? pieces : cutPieces(pieces, from, to)));
     return undefined;
   }
+  return sendParts(response, cutPieces(pieces, from, to, PART), stalls);
+}
+
+/** Writes the parts as fast as the client takes them, and cuts off a stalled one. The promise is fulfilled when the response has closed. */
+function sendParts(response: ServerResponse, parts: Pieces, stalls: StallWatch): Promise<void> {
   return new Promise(resolve => {
-    let at = from;
+    let next = 0;
+    let written = 0;
     const done = stalls.watch(
-      () => at - from,
+      () => written,
       () => response.destroy(),
     );
     response.once("close", () => {
@@ -134,9 +143,9 @@ export function sendBytes(
       resolve();
     });
     const write = () => {
-      while (at < to) {
-        const part = bytes.subarray(at, Math.min(to, at + PART));
-        at += part.length;
+      while (next < parts.length) {
+        const part = parts[next++]!;
+        written += part.length;
         if (!response.write(part)) {
           response.once("drain", write);
           return;
