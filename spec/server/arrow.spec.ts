@@ -100,3 +100,11 @@ test("a table is sent from the memory of its columns, as a whole and in ranges",
     expect(await answer.bytes()).toEqual(whole.slice(from, to));
   }
 });
+
+test("a table with 2 GiB in one buffer is refused, instead of sent with a negative length", () => {
+  // Nothing touches the pages of the array, so they take no memory.
+  const table = flechette.tableFromArrays({ x: new Float64Array(2 ** 28) });
+  expect(() => bodyOf(table, TYPE)).toThrow(
+    expect.objectContaining({ status: 406, message: expect.stringContaining("smaller batches") }),
+  );
+});

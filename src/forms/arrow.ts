@@ -3,10 +3,14 @@ import { checkBatches } from "../arrow/check.ts";
 import { FlechetteLibrary } from "../arrow/flechette.ts";
 import { tableOfStream, useArrow } from "../arrow/index.ts";
 import { checkArrow } from "../arrow/ipc/check.ts";
+import { InvalidArgumentError } from "../errors.ts";
 import { joinStreams, partsOfTable } from "./arrow-parts.ts";
 import type { Pieces } from "./pieces.ts";
 
 const OPTIONS = { useBigInt: true, useDate: true };
+
+/** flechette pads a buffer with 32-bit arithmetic, so it gives a longer one a negative length. */
+const MOST_BUFFER = 2 ** 31 - 8;
 
 let library: typeof flechette | undefined;
 
@@ -35,7 +39,7 @@ export function toArrow(table: flechette.Table): Uint8Array {
   return Buffer.concat(toArrowPieces(table));
 }
 
-/** The stream of a table. The buffers of its columns are not copied. */
+/** The stream of a table. The buffers of its columns are not copied. @throws InvalidArgumentError if one is too long */
 export function toArrowPieces(given: flechette.Table): Pieces {
   // In a table of `parse`, columns can share a dictionary, and parts have types of their own. flechette cannot write that.
   const adapter = new FlechetteLibrary(library!, OPTIONS);
@@ -51,7 +55,12 @@ function streamOf(table: flechette.Table): Pieces {
   const write = (bytes: Uint8Array) => void pieces.push(bytes);
   const sink = { write, pad: (bytes: number) => write(new Uint8Array(bytes)), finish: () => null };
   library!.tableToIPC(table, { format: "stream", sink });
-  return pieces;
+  if (pieces.every(({ length }) => length <= MOST_BUFFER)) return pieces;
+  throw new InvalidArgumentError(
+    "a column has 2 GiB or more in one batch, which cannot be written as an Arrow stream",
+    {},
+    "Put the table in smaller batches, or read it in a program.",
+  );
 }
 
 export function fromArrow(bytes: Uint8Array): flechette.Table {

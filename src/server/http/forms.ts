@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { EncodeError } from "../../codec/index.ts";
+import { InvalidArgumentError } from "../../errors.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
@@ -100,6 +101,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body {
   } catch (error) {
     if (error instanceof RangeError && form?.name === "json")
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
+    if (error instanceof InvalidArgumentError && form?.name === "arrow") throw unacceptable(error.message);
     // A message can't have refs in it.
     if (!(error instanceof EncodeError)) throw error;
     if (!hasJson)
