@@ -8,6 +8,11 @@ export interface Stalled {
 
 /** Requests an object, and returns when the response has begun. Nothing more is read until `resume`. */
 export function requestAndStall(path: string, name: string): Promise<Stalled> {
+  return stallAt(path, `/v1/stores/main/objects/${name}`);
+}
+
+/** As `requestAndStall`, for any route. */
+export function stallAt(path: string, route: string): Promise<Stalled> {
   return new Promise((resolve, reject) => {
     const socket = connect(path);
     socket.once("error", reject);
@@ -15,7 +20,7 @@ export function requestAndStall(path: string, name: string): Promise<Stalled> {
       socket.pause();
       resolve({ socket, first });
     });
-    socket.write(`GET /v1/stores/main/objects/${name} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
+    socket.write(`GET ${route} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
   });
 }
 

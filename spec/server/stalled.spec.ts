@@ -1,7 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { join } from "node:path";
 import { Store } from "../../src/index.ts";
+import { StallWatch } from "../../src/server/http/stall-watch.ts";
+import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
-import { readRest, requestAndStall } from "./slow-client.ts";
+import { readRest, requestAndStall, stallAt } from "./slow-client.ts";
 
 const MIB = 2 ** 20;
 const LARGE = 256 * MIB;
@@ -28,3 +31,19 @@ test("50 stalled clients use little memory, and a freed object is still sent com
   for (const { socket } of clients.splice(2)) socket.destroy();
   for (const client of clients) expect(await readRest(client, 7)).toEqual({ bytes: LARGE, wrong: 0 });
 }, 120_000);
+
+test("a client that stops reading a long listing can be cut off", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  for (let i = 0; i < 4000; i++) store.put(i, { name: String(i).padEnd(500), pin: true });
+  using watch = spyOn(StallWatch.prototype, "watch");
+  const client = await stallAt(join(server.directory, "serve.sock"), "/v1/stores/main/objects?limit=4000");
+  try {
+    expect(watch).toHaveBeenCalledTimes(1);
+    const [, cutOff] = watch.mock.calls[0]!;
+    cutOff();
+    expect((await readRest(client, 0)).bytes).toBeLessThan(4000 * 500);
+  } finally {
+    client.socket.destroy();
+  }
+});

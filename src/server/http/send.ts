@@ -20,14 +20,11 @@ export function sendJson(
   response.end(body);
 }
 
-/** Sends a long JSON text. Each step writes one part. */
-export function* sendJsonSteps(response: ServerResponse, body: Uint8Array): Generator<void, void> {
+/** Sends a long JSON text in parts, and cuts off a stalled client. */
+export function sendLongJson(response: ServerResponse, body: Uint8Array, stalls: StallWatch): void {
+  if (response.destroyed) return;
   writeJsonHead(response, 200, body, {});
-  for (let at = 0; at < body.length && !response.destroyed; at += PART) {
-    response.write(body.subarray(at, at + PART));
-    yield;
-  }
-  response.end();
+  void sendParts(response, cutPieces([body], 0, body.length, PART), stalls);
 }
 
 function jsonOf(value: unknown): Buffer {

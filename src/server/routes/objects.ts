@@ -10,8 +10,7 @@ import { bodyOf, FORM_TYPES } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
-import { sendBytes, sendJson, sendJsonSteps } from "../http/send.ts";
-import { finishInTurns } from "../turns.ts";
+import { sendBytes, sendJson, sendLongJson } from "../http/send.ts";
 import { endOf } from "./end-of.ts";
 import { putBody } from "./put-body.ts";
 
@@ -289,7 +288,7 @@ async function listOrRead(call: ObjectCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
   const store = call.context.stores.get(call.path.store!);
   const body = await call.context.housekeeping.list(store.name, call.query);
-  await finishInTurns(sendJsonSteps(call.response, body));
+  sendLongJson(call.response, body, call.context.stalls);
 }
 
 export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
