@@ -393,7 +393,10 @@ test("a value that cannot be written in the accepted form is refused with the fo
 
 test("a wrong cursor is refused as a cursor, with and without an order", async () => {
   await using server = await TestServer.start();
-  for (const query of ["cursor=null", "cursor=", "cursor=null&sort=name"]) {
+  for (const name of ["a", "b"]) await server.fetch(`${OBJECTS}/${name}?pin`, { method: "PUT", body: name });
+  const { cursor } = (await (await server.fetch(`${OBJECTS}?sort=bytes&limit=1`)).json()) as { cursor: string };
+  const ofOtherSorts = ["", "&sort=name", "&sort=made"].map(sort => `cursor=${cursor}${sort}`);
+  for (const query of ["cursor=null", "cursor=", "cursor=null&sort=name", ...ofOtherSorts]) {
     const response = await server.fetch(`${OBJECTS}?${query}`);
     expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("the cursor is not")]);
   }

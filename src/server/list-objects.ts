@@ -51,7 +51,7 @@ function pageSteps(store: Store, query: URLSearchParams): Generator<void, Page> 
   if (!Object.hasOwn(KEYS, sort)) {
     throw new HttpError(400, "ERR_PLASMID_INVALID", `sort is ${sort}: give ${Object.keys(KEYS).join(", ")}`);
   }
-  return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : placeOf(cursor));
+  return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : placeOf(cursor, sort));
 }
 
 function* listInPlace(store: Store, matches: Filter, limit: number, after: string | null): Generator<void, Page> {
@@ -95,7 +95,7 @@ function* listSorted(
     }
     yield;
   }
-  const cursor = more ? Buffer.from(JSON.stringify(entries.at(-1)!.place)).toString("base64url") : null;
+  const cursor = more ? Buffer.from(JSON.stringify([sort, ...entries.at(-1)!.place])).toString("base64url") : null;
   return { objects: entries.map(({ json }) => json), cursor };
 }
 
@@ -115,10 +115,10 @@ function lowerBound(entries: readonly Entry[], key: Place[0], slot: number): num
   return from;
 }
 
-function placeOf(cursor: string): Place {
+function placeOf(cursor: string, sort: string): Place {
   try {
-    const place: unknown = JSON.parse(Buffer.from(cursor, "base64url").toString());
-    if (Array.isArray(place) && place.length === 2 && typeof place[1] === "number") return place as Place;
+    const [ownSort, key, slot] = JSON.parse(Buffer.from(cursor, "base64url").toString()) as [string, ...Place];
+    if (ownSort === sort && typeof slot === "number") return [key, slot];
   } catch {
     // The same message as for other wrong values.
   }
