@@ -43,6 +43,11 @@ describe("the place in an error", () => {
     expect(placeOf(new AssignedError("a,b", null))).toEqual(["a,b", null, undefined]);
   });
 
+  test("they also stay when a decoded error is encoded again", () => {
+    const decoded = decode(encode(new AssignedError(99_000, 2000))) as Error;
+    expect(placeOf(decoded)).toEqual([99_000, 2000, undefined]);
+  });
+
   test("fields with the engine's names stay", () => {
     expect(placeOf(new FieldsError())).toEqual([77_000, 3, "table.csv"]);
   });

@@ -34,6 +34,8 @@ const HIDDEN = ["message", "cause", "errors", "error", "suppressed"];
 const INHERITED = ["code", "name"];
 /** The place where the engine created the error. It is not part of the value, and each new error gets its own. */
 const ORIGIN: ReadonlySet<string | symbol> = new Set(["line", "column", "sourceURL", "originalLine", "originalColumn"]);
+/** The errors that a decoder has made. They have no place of the engine's, so their line and column are those of a program. */
+const decoded = new WeakSet<object>();
 
 const step: Step = (index, key) => (index < 2 ? "" : memberStep(index, key));
 
@@ -74,6 +76,7 @@ export const error: Composite<Error> = {
     if (kind === undefined) return null;
     const made = withoutStack(() => (name === "AggregateError" ? new kind([] as never) : new kind()));
     for (const key of [...HIDDEN, ...ORIGIN]) Reflect.deleteProperty(made, key as string);
+    decoded.add(made);
     return made;
   },
 
@@ -94,7 +97,7 @@ export const error: Composite<Error> = {
  * assignment leaves these hidden, but the stack then names another place.
  */
 function isOrigin(value: object, key: string | symbol): boolean {
-  if (!ORIGIN.has(key) || !isHidden(value, key as string)) return false;
+  if (!ORIGIN.has(key) || decoded.has(value) || !isHidden(value, key as string)) return false;
   if (key !== "line" && key !== "column") return true;
   const { stack, sourceURL, [key]: position } = value as Record<string, unknown>;
   if (typeof position !== "number") return false;
