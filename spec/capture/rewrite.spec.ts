@@ -106,6 +106,9 @@ describe("rewrite", () => {
     expect(rewritten("const b = 1; const a = <p on={() => b}>{b}</p>;", "/module.tsx")).toContain(
       'on={$plasmidNamed({ "on": () => b }, "on", () => ({ b }))}',
     );
+    expect(rewritten("const b = 1; const a = <p on:click={() => b} />;", "/module.tsx")).toContain(
+      '{ "on:click": () => b }',
+    );
   });
 
   test("a shebang line and directives stay first", () => {

@@ -32,8 +32,10 @@ function quoted(target: Loose): string {
 
 /** JSX is compiled to an object with a property for each attribute. */
 function attributeOf(holder: Loose): string {
-  const name = holder.type === "JSXAttribute" ? (holder.name as Loose).name : undefined;
-  return typeof name === "string" && name !== "__proto__" ? JSON.stringify(name) : "";
+  if (holder.type !== "JSXAttribute") return "";
+  const id = holder.name as Loose;
+  const name = id.type === "JSXNamespacedName" ? `${(id.namespace as Loose).name}:${(id.name as Loose).name}` : id.name;
+  return name === "__proto__" ? "" : JSON.stringify(name);
 }
 
 function keyOf(parent: Loose): string | null {
