@@ -3,6 +3,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decode, encode } from "../../src/codec/index.ts";
+import { StoredStream } from "../../src/forms/arrow.ts";
 
 type Row = Record<string, unknown>;
 
@@ -125,6 +126,8 @@ describe("a column of type", () => {
       const table = made(type, make);
       expect(columnOf(through(table, flechette))).toEqual(columnOf(table));
       expect(() => through(table, arrow)).toThrow("apache-arrow has no type RunEndEncoded");
+      const stream = new StoredStream(f.tableToIPC(table, { format: "stream" })!);
+      expect(() => through(stream, arrow)).toThrow("apache-arrow has no type RunEndEncoded");
     });
   }
 

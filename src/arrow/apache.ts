@@ -98,17 +98,18 @@ export class Apache implements Library {
   }
 
   parse(bytes: Uint8Array): object {
-    return this.#arrow.tableFromIPC(bytes);
+    try {
+      return this.#arrow.tableFromIPC(bytes);
+    } catch (error) {
+      const name = /^Unrecognized type: "(\w+)"/.exec((error as Error).message)?.[1];
+      throw name === undefined ? error : missingType(name);
+    }
   }
 
   #make(name: string, ...args: unknown[]): LibraryType {
     const type = (this.#arrow as unknown as Makers)[name];
     if (type !== undefined) return new type(...args) as LibraryType;
-    throw new InvalidArgumentError(
-      `this version of apache-arrow has no type ${name}`,
-      {},
-      "Read the table with a newer version, or with @uwdata/flechette.",
-    );
+    throw missingType(name);
   }
 
   #field(field: StoredField): LibraryField {
@@ -194,6 +195,14 @@ export class Apache implements Library {
     ];
     return new this.#arrow.Data(type, 0, length, nullCount, parts, below, vector, rest) as object;
   }
+}
+
+function missingType(name: string): InvalidArgumentError {
+  return new InvalidArgumentError(
+    `this version of apache-arrow has no type ${name}`,
+    {},
+    "Read the table with a newer version, or with @uwdata/flechette.",
+  );
 }
 
 function chunkOf(data: Data): Chunk {
