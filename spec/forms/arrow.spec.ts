@@ -89,3 +89,11 @@ test.each(["stream", "file"] as const)("a %s with a flipped bit is read or refus
   }
   expect(refused).toBeGreaterThan(bytes.length / 4);
 });
+
+test("a batch that announces other rows than its columns have is refused", () => {
+  const bytes = Buffer.from(flechette.tableToIPC(flechette.tableFromArrays({ x: new Int8Array(77) }), {})!);
+  const rows = Buffer.from(BigInt64Array.of(77n).buffer);
+  bytes[bytes.indexOf(rows)] = 78;
+  expect(arrow.tableFromIPC(bytes).numRows).toBe(78);
+  expect(() => fromArrow(bytes)).toThrow("it is damaged or cut off");
+});

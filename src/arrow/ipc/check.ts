@@ -99,11 +99,11 @@ class Reader {
   #batch(metadata: Metadata, place: number, bodyBytes: number, isOld: boolean): void {
     const [length, nodes, buffers, compression, counts] = [0, 1, 2, 3, 4].map(metadata.table(place));
     const isSparse = this.#hasFreeRows || compression !== undefined;
+    const lengths = [length, ...metadata.vector(nodes, 16)].map(at => (at === undefined ? 0 : metadata.int64(at)));
     // The smallest row has a bit.
-    for (const place of [length, ...metadata.vector(nodes, 16)]) {
-      const rows = place === undefined ? 0 : metadata.int64(place);
-      check(rows >= 0 && (isSparse || rows <= bodyBytes * 8));
-    }
+    for (const rows of lengths) check(rows >= 0 && (isSparse || rows <= bodyBytes * 8));
+    // flechette counts the rows of the columns, and apache-arrow those of the batch.
+    check(lengths.length === 1 || lengths[0] === lengths[1]);
     const regions = metadata.vector(buffers, isOld ? 24 : 16);
     for (const region of regions) {
       const [offset, length] = [0, 8].map(part => metadata.int64(region + (isOld ? 8 : 0) + part)) as [number, number];
