@@ -141,7 +141,7 @@ const LISTED = [
     name: "max-body",
     kind: "size",
     value: "SIZE",
-    about: "largest body that must be decoded; octet streams and .npy files with a length have no limit",
+    about: "largest body that must be decoded; octet streams, .npy files and Arrow streams with a length have no limit",
     usual: "64MiB",
     reloads: true,
   },
