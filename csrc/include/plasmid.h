@@ -456,6 +456,28 @@ PLASMID_API int32_t plasmid_restore_poll(plasmid_store *store, uint32_t order);
 /* Closes an order, whether it has ended or not. Each order must be closed once. */
 PLASMID_API int32_t plasmid_restore_end(plasmid_store *store, uint32_t order);
 
+/* Where the payload of a spilled object is. The file may be gone by the time that the caller opens it. */
+typedef struct plasmid_disk_place {
+	uint64_t offset;       /*   0: of the payload in the file */
+	uint64_t bytes;        /*   8 */
+	uint64_t sum;          /*  16 */
+	uint32_t inband;       /*  24 */
+	uint32_t buffers;      /*  28 */
+	uint32_t references;   /*  32 */
+	uint32_t reserved;     /*  36 */
+	uint64_t progress[17]; /*  40: of plasmid_disk_verify */
+	char path[576];        /* 176 */
+} plasmid_disk_place;
+
+/* Sets *place and the refs that the object contains, and returns 1. Returns 0 if the object is not on disk only, or
+ * contains more than `limit` refs. */
+PLASMID_API int32_t plasmid_disk_place_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                          uint32_t d, plasmid_disk_place *place, plasmid_ref *refs, uint32_t limit);
+
+/* Takes the next piece of the payload, a multiple of 32 bytes unless it is the last one. Returns 1 if the pieces so far
+ * are the whole payload as it was written, otherwise 0. */
+PLASMID_API int32_t plasmid_disk_verify(plasmid_disk_place *place, const void *bytes, uint64_t count);
+
 /* Removes unused spill files, and compacts files of which less than half is in use. Returns how many files were
  * removed. The core also does this by itself. */
 PLASMID_API int32_t plasmid_compact(plasmid_store *store);

@@ -139,6 +139,9 @@ static void use(uint64_t *random) {
 			ALLOW(plasmid_forget(store, (uint32_t)token));
 	}
 	for (uint32_t i = 0; i < OBJECTS; i++) {
+		plasmid_disk_place place;
+		plasmid_ref contained[8];
+		ALLOW(plasmid_disk_place_of(store, REF(refs[i]), &place, contained, 8));
 		ALLOW(plasmid_touch(store, REF(refs[i])));
 		ALLOW(i % 2 == 0 ? plasmid_unpin(store, REF(refs[i])) : plasmid_free(store, REF(refs[i])));
 	}

@@ -49,6 +49,8 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_receive: layout.Receive,
   plasmid_received: layout.Received,
   plasmid_send: layout.Send,
+  plasmid_disk_place: layout.DiskPlace,
+  plasmid_payload_check: layout.PayloadCheck,
 };
 
 function snake(name: string): string {

@@ -110,6 +110,17 @@ export const Stats = {
   size: 200,
 } as const;
 
+/** `plasmid_disk_place`. */
+export const DiskPlace = {
+  offset: 0,
+  bytes: 8,
+  inband: 24,
+  buffers: 28,
+  references: 32,
+  path: 176,
+  size: 752,
+} as const;
+
 /** `plasmid_payload_check`. */
 export const PayloadCheck = { bytes: 0, verified: 8, unchecked: 12, cursor: 16, size: 24 } as const;
 

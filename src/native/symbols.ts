@@ -57,6 +57,8 @@ const SIGNATURES = {
   plasmid_evict: { args: ["ptr", ...id], returns: "i32" },
   plasmid_spill: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_restore: { args: ["ptr", ...id, "i32"], returns: "i32" },
+  plasmid_disk_place_of: { args: ["ptr", ...id, "ptr", "ptr", "u32"], returns: "i32" },
+  plasmid_disk_verify: { args: ["ptr", "ptr", "u64"], returns: "i32" },
   plasmid_restore_begin: { args: ["ptr", ...id], returns: "i32" },
   plasmid_restore_poll: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_restore_end: { args: ["ptr", "u32"], returns: "i32" },

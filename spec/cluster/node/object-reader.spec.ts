@@ -17,3 +17,12 @@ test("an answer has a limited number of refs, and further containers follow in l
   expect(await statesOf(containers)).toEqual([...Array(33).fill("sealed"), ...Array(7).fill("unsealed")]);
   expect(await statesOf(containers.slice(33))).toEqual(Array(7).fill("sealed"));
 });
+
+test("a container with so many refs that it would block the server is refused", async () => {
+  using folder = new TestFolder();
+  using store = Store.open("main", { directory: folder.path, capacity: "128MiB", maxObjects: 300_000 });
+  using messages = Store.openMessages("main", { directory: folder.path });
+  const { slot, a, b, c, d } = store.put(store.putMany(Array.from({ length: 262_145 }, (_, i) => i)), { pin: true });
+  const { objects } = await new ObjectReader(messages).describe(Uint32Array.of(slot, a, b, c, d));
+  expect(objects).toEqual([{ state: "failed", reason: expect.stringContaining("split it") }]);
+}, 20_000);

@@ -1,6 +1,7 @@
 import { FreedError, NotSealedError, ObjectLostError } from "../../errors.ts";
 import type { EncodedValue } from "../../object/item.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
+import type { SpilledFile } from "../../store/node/spilled-file.ts";
 import type { Store } from "../../store/store.ts";
 import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "./messages.ts";
 
@@ -13,10 +14,21 @@ const PACKED_BYTES = 1 << 20;
 /** An answer ends after so many refs and buffers. Millions would block both servers until they count as dead. */
 const MOST_PARTS = 32_768;
 
-/** Reads this node's objects for other nodes. */
+/** An object with more refs is refused. They take both servers about 5 µs each, during which the directory hears nothing of them. */
+const MOST_REFERENCES = 262_144;
+
+/** An object's file is verified before it is described, and then not again for so long. */
+const VERIFIED_MS = 10_000;
+
+/** An object's encoded value and buffers: in memory, or in a file that has been verified. */
+export type Payload = Uint8Array[] | SpilledFile;
+
+/** Reads this node's objects for other nodes. Those on disk stay there, so they push no others out. */
 export class ObjectReader {
   readonly #store: Store;
   readonly #gathered = new Uint8Array(PACKED_BYTES);
+  /** Whether spilled objects are intact, by their places. */
+  readonly #verified = new Map<string, Promise<boolean>>();
 
   /** `store` must be one of `Store.openMessages`. */
   constructor(store: Store) {
@@ -45,10 +57,11 @@ export class ObjectReader {
     return { small, payload, objects };
   }
 
-  /** Calls `work` with an object's encoded value and buffers, which stay until its promise is fulfilled. @throws FreedError, ObjectLostError */
-  async read(ref: ObjectRef, work: (parts: Uint8Array[]) => Promise<void>): Promise<void> {
-    // A lease of an object on disk would block the event loop while it is read.
-    if (this.#isOnDisk(ref)) await this.#store.get(ref);
+  /** Calls `work` with an object's payload, which stays until its promise is fulfilled. @throws FreedError, ObjectLostError */
+  async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>): Promise<void> {
+    const isOnDisk = this.#store.server.objectInfo(ref)?.state === "spilled";
+    const file = isOnDisk ? await this.#openOrRestore(ref) : undefined;
+    if (file !== undefined) return await work(file).finally(() => file.close());
     await this.#store.lease(ref).use(value => {
       const { inband, buffers } = value as EncodedValue;
       return work([inband, ...buffers]);
@@ -57,9 +70,13 @@ export class ObjectReader {
 
   async #describe(ref: ObjectRef, end: number): Promise<ObjectAnswer> {
     try {
-      // The asker asks again for what is still on disk.
-      if (this.#isOnDisk(ref) && !(await doneBy(this.#store.get(ref), end))) return { state: "unsealed" };
-      return this.#store.lease(ref).use(value => this.#answer(value as EncodedValue));
+      const info = this.#store.server.objectInfo(ref);
+      if (info !== undefined && info.references > MOST_REFERENCES)
+        return { state: "failed", reason: `it has over ${MOST_REFERENCES} refs: split it into several containers` };
+      if (info?.state !== "spilled") return this.#describeLeased(ref);
+      // The asker asks again for what is not read from disk in time.
+      const answer = performance.now() < end ? await resultBy(this.#describeSpilled(ref), end) : undefined;
+      return answer ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };
       if (error instanceof NotSealedError) return { state: "unsealed" };
@@ -68,30 +85,69 @@ export class ObjectReader {
     }
   }
 
-  #isOnDisk(ref: ObjectRef): boolean {
-    return this.#store.server.objectInfo(ref)?.state === "spilled";
+  #describeLeased(ref: ObjectRef): ObjectAnswer {
+    return this.#store.lease(ref).use(value => {
+      const { inband, buffers, references } = value as EncodedValue;
+      const parts = [inband, ...buffers];
+      const lengths = parts.map(({ length }) => length);
+      return this.#answer(lengths, references, isInline(lengths) ? Buffer.concat(parts) : undefined);
+    });
   }
 
-  #answer({ inband, buffers, references }: EncodedValue): ObjectAnswer {
-    const lengths = buffers.map(({ length }) => length);
-    const bytes = lengths.reduce((sum, length) => sum + length, inband.length);
+  async #describeSpilled(ref: ObjectRef): Promise<ObjectAnswer> {
+    const file = await this.#openOrRestore(ref);
+    if (file === undefined) return this.#describeLeased(ref);
+    try {
+      const { lengths, references } = file;
+      const payload = isInline(lengths) ? Buffer.concat(await Array.fromAsync(file.chunks(0))) : undefined;
+      return this.#answer(lengths, references, payload);
+    } finally {
+      await file.close();
+    }
+  }
+
+  // Undefined: the object is in memory now. The restore of a damaged object marks it as lost, and throws.
+  async #openOrRestore(ref: ObjectRef): Promise<SpilledFile | undefined> {
+    const file = await this.#store.node.openSpilled(ref);
+    if (file !== undefined && (await this.#isIntact(ref, file))) return file;
+    await file?.close();
+    // A lease of an object on disk would block the event loop while it is read.
+    await this.#store.get(ref);
+    return undefined;
+  }
+
+  #isIntact(ref: ObjectRef, file: SpilledFile): Promise<boolean> {
+    if (isInline(file.lengths)) return file.isIntact();
+    const key = `${idText(ref)} ${file.place}`;
+    const verified =
+      this.#verified.get(key) ??
+      file.isIntact().finally(() => setTimeout(() => this.#verified.delete(key), VERIFIED_MS).unref());
+    this.#verified.set(key, verified);
+    return verified;
+  }
+
+  #answer([inband, ...buffers]: number[], references: readonly ObjectRef[], payload?: Uint8Array): ObjectAnswer {
     return {
       state: "sealed",
-      inband: inband.length,
-      buffers: lengths,
+      inband: inband!,
+      buffers,
       references: this.#store.node.remoteWords(references),
-      ...(bytes <= INLINE_BYTES && { payload: Buffer.concat([inband, ...buffers]) }),
+      ...(payload !== undefined && { payload }),
     };
   }
 }
 
-/** False if `work` is not done at that time. It goes on, and its result counts for nobody. */
-async function doneBy(work: Promise<unknown>, end: number): Promise<boolean> {
+function isInline(lengths: readonly number[]): boolean {
+  return lengths.reduce((sum, length) => sum + length) <= INLINE_BYTES;
+}
+
+/** Undefined if `work` is not done at that time. It goes on, and its result counts for nobody. */
+async function resultBy<R>(work: Promise<R>, end: number): Promise<R | undefined> {
   work.catch(() => undefined);
-  const timer = Promise.withResolvers<false>();
-  const timeout = setTimeout(() => timer.resolve(false), Math.max(0, end - performance.now()));
+  const timer = Promise.withResolvers<undefined>();
+  const timeout = setTimeout(() => timer.resolve(undefined), Math.max(0, end - performance.now()));
   try {
-    return await Promise.race([work.then(() => true), timer.promise]);
+    return await Promise.race([work, timer.promise]);
   } finally {
     clearTimeout(timeout);
   }

@@ -16,6 +16,8 @@ const STALL_MS = 10_000;
 /** From this size on, a thread of the core sends a payload. */
 const THREAD_BYTES = 2 * CHUNK_BYTES;
 
+type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
 /** Sends payloads in chunks, each followed by its checksum. */
 export class PayloadSender {
   readonly #access: NodeAccess;
@@ -31,8 +33,10 @@ export class PayloadSender {
 
   /** Resolves when the system no longer reads the object's memory. @throws FreedError, ObjectLostError */
   send(node: string, response: ServerResponse, ref: ObjectRef, from: number): Promise<void> {
-    return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), async parts => {
-      const bytes = parts.reduce((sum, { length }) => sum + length, -from);
+    return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), async payload => {
+      const isInMemory = Array.isArray(payload);
+      const lengths = isInMemory ? payload.map(({ length }) => length) : payload.lengths;
+      const bytes = lengths.reduce((sum, length) => sum + length, -from);
       if (bytes < 0) throw new InvalidArgumentError("the object ends before the offset");
       const chunks = Math.ceil(bytes / CHUNK_BYTES);
       response.writeHead(from === 0 ? 200 : 206, {
@@ -40,9 +44,10 @@ export class PayloadSender {
         "content-length": bytes + chunks * SUM_BYTES,
       });
       const sums = this.#sums.of(idText(ref), from + bytes);
+      if (!isInMemory) return await this.#write(node, response, payload.chunks(from), from, sums);
       const { socket } = response.req;
-      const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, parts, from, sums));
-      if (!isSent) await this.#write(node, response, parts, from, sums);
+      const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, payload, from, sums));
+      if (!isSent) await this.#write(node, response, chunksOf(payload, from), from, sums);
       // The connection's queues refer to the object's pages. The server closes it when it has been idle for too long.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     });
@@ -79,40 +84,39 @@ export class PayloadSender {
     return true;
   }
 
-  #write(node: string, response: ServerResponse, parts: Uint8Array[], from: number, sums: ObjectSums): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const chunks = chunksOf(parts, from);
-    let number = from / CHUNK_BYTES;
-    const following = () => {
-      const { value: chunk } = chunks.next();
-      return chunk instanceof Uint8Array
-        ? { chunk, sum: sums.get(number++, () => this.#access.checksum(chunk)) }
-        : undefined;
-    };
-    let next = following();
-    let timer = setTimeout(() => response.destroy(), STALL_MS);
-    response.once("close", () => {
-      clearTimeout(timer);
-      resolve();
+  // Resolves when the response has closed.
+  async #write(node: string, response: ServerResponse, chunks: Chunks, from: number, sums: ObjectSums): Promise<void> {
+    let isClosed = response.destroyed;
+    let isFull = false;
+    let wake = () => {};
+    const change = () => new Promise<void>(resolve => (wake = resolve));
+    const timer = setTimeout(() => response.destroy(), STALL_MS);
+    response.on("drain", () => {
+      isFull = false;
+      wake();
     });
-    const write = () => {
-      clearTimeout(timer);
-      timer = setTimeout(() => response.destroy(), STALL_MS);
-      while (next !== undefined) {
-        const { chunk, sum } = next;
+    response.once("close", () => {
+      isClosed = true;
+      wake();
+    });
+    let number = from / CHUNK_BYTES;
+    try {
+      for await (const chunk of chunks) {
+        // The system sends the last chunk while this one is read and summed.
+        const sum = sums.get(number++, () => this.#access.checksum(chunk));
+        while (isFull && !isClosed) await change();
+        if (isClosed) break;
+        timer.refresh();
         this.#traffic.addSent(node, chunk.length);
         response.write(chunk);
-        const isFree = response.write(sum);
-        // The system sends this chunk while the next one is summed.
-        next = following();
-        if (!isFree) {
-          response.once("drain", write);
-          return;
-        }
+        isFull = !response.write(sum);
       }
       response.end();
-    };
-    write();
-    return promise;
+    } catch {
+      // The other node continues with the next holder.
+      response.destroy();
+    }
+    while (!isClosed) await change();
+    clearTimeout(timer);
   }
 }

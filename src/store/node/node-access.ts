@@ -13,6 +13,7 @@ import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type ArrivingLayout, ArrivingObject } from "./arriving-object.ts";
 import { download } from "./download.ts";
 import { SmallArrival } from "./small-arrival.ts";
+import { SpilledFile } from "./spilled-file.ts";
 import { upload } from "./upload.ts";
 
 /** Rows that one call of the core reads or writes. */
@@ -140,6 +141,11 @@ export class NodeAccess {
     if (bytes < 0 || counts[Exchange.buffers >> 2] !== 0 || bytes > to.length - offset) return -1;
     // A view on the bytes would take as long as the copy.
     return copyRange.call(data, to, offset, 0, bytes);
+  }
+
+  /** See `SpilledFile.open`. */
+  openSpilled(ref: ObjectRef): Promise<SpilledFile | undefined> {
+    return SpilledFile.open(this.#segment, ref);
   }
 
   /** The refs of an object of this store, as other nodes know them: seven words each. */

@@ -1,0 +1,133 @@
+import { constants, type FileHandle, open } from "node:fs/promises";
+import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
+import type { Segment } from "../../native/segment.ts";
+import { ObjectRef } from "../../object/ref.ts";
+
+/** The core copies the refs under its lock. An object with more must be restored. */
+const MOST_REFS = 4096;
+
+/** An object with more buffers must be restored, because each one takes a call of the system. */
+const MOST_BUFFERS = 4096;
+
+const refWords = new Int32Array((MOST_REFS * Ref.size) / 4);
+
+/** Bytes of the payload in the file. */
+interface Part {
+  readonly at: number;
+  readonly bytes: number;
+}
+
+/** A spilled object that is read from its file, so that it takes no space in the store. It stays readable until `close`, even if it moves. */
+export class SpilledFile {
+  readonly #segment: Segment;
+  readonly #place: Uint32Array;
+  readonly #file: FileHandle;
+  /** The encoded value, and then the buffers. */
+  readonly #parts: Part[];
+  /** The refs that the value contains. They keep nothing. */
+  readonly references: readonly ObjectRef[];
+
+  private constructor(segment: Segment, place: Uint32Array, file: FileHandle, references: readonly ObjectRef[]) {
+    this.#segment = segment;
+    this.#place = place;
+    this.#file = file;
+    this.#parts = [{ at: 0, bytes: place[DiskPlace.inband >> 2]! }];
+    this.references = references;
+  }
+
+  /** Undefined if the object is not on disk, or cannot be read like this. A restore then says why, if there is a fault. */
+  static async open(segment: Segment, { slot, a, b, c, d }: ObjectRef): Promise<SpilledFile | undefined> {
+    const place = new Uint32Array(DiskPlace.size / 4);
+    const isThere = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MOST_REFS) === 1;
+    if (!isThere || place[DiskPlace.buffers >> 2]! > MOST_BUFFERS) return undefined;
+    const references = Array.from({ length: place[DiskPlace.references >> 2]! }, (_, i) => {
+      const words = refWords.subarray((i * Ref.size) / 4);
+      return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
+    });
+    let file: FileHandle | undefined;
+    try {
+      file = await open(pathOf(place), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+      const opened = new SpilledFile(segment, place, file, references);
+      await opened.#readTable();
+      return opened;
+    } catch {
+      await file?.close();
+      return undefined;
+    }
+  }
+
+  /** The offset and the path. A compaction changes them. */
+  get place(): string {
+    return `${u64(this.#place, DiskPlace.offset)} ${pathOf(this.#place)}`;
+  }
+
+  /** The bytes of the encoded value, and then of each buffer. */
+  get lengths(): number[] {
+    return this.#parts.map(({ bytes }) => bytes);
+  }
+
+  /** Reads the whole payload. Nothing else of this object may be believed before this is true. */
+  async isIntact(): Promise<boolean> {
+    const place = this.#place.slice();
+    const total = u64(place, DiskPlace.bytes);
+    const buffer = new Uint8Array(Math.min(total, CHUNK_BYTES));
+    let isWhole = false;
+    try {
+      for (let at = 0; at < total; at += buffer.length) {
+        const piece = buffer.subarray(0, total - at);
+        await this.#read(piece, at);
+        isWhole = this.#segment.core.plasmid_disk_verify(place, piece, piece.length) === 1;
+      }
+    } catch {
+      return false;
+    }
+    return isWhole;
+  }
+
+  /** The encoded value and the buffers as one sequence of bytes, from `from` on, in chunks. @throws if the file cannot be read */
+  async *chunks(from: number): AsyncGenerator<Uint8Array, void> {
+    let left = this.#parts.reduce((sum, { bytes }) => sum + bytes, -from);
+    let part = 0;
+    let at = from;
+    while (left > 0) {
+      const chunk = new Uint8Array(Math.min(left, CHUNK_BYTES));
+      for (let filled = 0; filled < chunk.length; ) {
+        while (at >= this.#parts[part]!.bytes) at -= this.#parts[part++]!.bytes;
+        const piece = chunk.subarray(filled, filled + this.#parts[part]!.bytes - at);
+        await this.#read(piece, this.#parts[part]!.at + at);
+        filled += piece.length;
+        at += piece.length;
+      }
+      left -= chunk.length;
+      yield chunk;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+
+  // The table of the buffers follows the encoded value.
+  async #readTable(): Promise<void> {
+    const table = new Uint32Array((this.#place[DiskPlace.buffers >> 2]! * Span.size) / 4);
+    await this.#read(new Uint8Array(table.buffer), Math.ceil(this.#parts[0]!.bytes / 8) * 8);
+    for (let row = 0; row < table.byteLength; row += Span.size)
+      this.#parts.push({ at: u64(table, row + Span.address), bytes: u64(table, row + Span.bytes) });
+  }
+
+  async #read(to: Uint8Array, at: number): Promise<void> {
+    if (at + to.length > u64(this.#place, DiskPlace.bytes) && to.length > 0)
+      throw new RangeError("a buffer lies outside of its object");
+    const start = u64(this.#place, DiskPlace.offset) + at;
+    for (let done = 0; done < to.length; ) {
+      const { bytesRead } = await this.#file.read(to, done, to.length - done, start + done);
+      if (bytesRead === 0) throw new RangeError("the spill file is shorter than it was");
+      done += bytesRead;
+    }
+  }
+}
+
+function pathOf(place: Uint32Array): string {
+  const text = Buffer.from(place.buffer, DiskPlace.path);
+  return text.toString("utf8", 0, text.indexOf(0));
+}
