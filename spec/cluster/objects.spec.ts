@@ -165,6 +165,17 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     await until(() => b.store.putAsync(2, { name: "cached", anywhere: true }).then(Boolean, () => false));
   });
 
+  test("locations() names the nodes with a small copy, and none for a freed object", async () => {
+    const ref = a.store.put("small");
+    const names = async (node: TestNode) => (await node.connection.locations(ref)).map(({ name }) => name);
+    const there = b.store.parse(String(ref));
+    expect(await names(a)).toEqual(["n0"]);
+    await b.store.get(there);
+    expect([await names(a), await names(b)]).toEqual(Array(2).fill(["n0", "n1"]));
+    a.store.free(ref);
+    await until(async () => (await names(a)).length + (await names(b)).length === 0);
+  });
+
   test("the commands list the nodes and locate an object", async () => {
     const ref = b.store.put([10]);
     const ask = async (...args: string[]) => {

@@ -52,6 +52,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       ["references", { at: 2, whole: false, add: NONE, cache: NONE, drop: words, free: NONE }],
       ["freed", { refs: NONE }],
       ["ready", { refs: NONE }],
+      ["presence", { refs: words }],
       ["collect", null],
       ["tasks/idle", null],
       ["tasks/bytes", [String(ref)]],

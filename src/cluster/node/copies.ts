@@ -31,6 +31,10 @@ export class Copies {
     this.#list.addCopies([id]);
   }
 
+  has(id: string): boolean {
+    return this.#copies.has(id);
+  }
+
   /** Withdraws the copies that have left the store. */
   update(): void {
     if (this.#copies.size === 0) return;

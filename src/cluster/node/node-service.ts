@@ -13,6 +13,7 @@ import { ExportedObjects } from "./exported-objects.ts";
 import { Fetcher, type FetcherStats, GONE_MS } from "./fetcher.ts";
 import { FreedNotices } from "./freed-notices.ts";
 import { HeldReferences } from "./held-references.ts";
+import { askPresence, type Presence, presenceOf } from "./locations.ts";
 import {
   checkObjectsRequest,
   checkReferencesRequest,
@@ -195,10 +196,24 @@ export class NodeService {
   async locate(text: string): Promise<string[]> {
     // A ref that keeps nothing: otherwise a look at an object would keep it.
     const ref = this.#store.server.parse(text);
-    const { node } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.originOf(ref)!;
+    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.originOf(ref)!;
     const copies = await this.#directory.holders(text.slice(8, 40));
+    const ask = async (other: string) => {
+      const refs = Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d);
+      const presence = other === this.number ? this.presence({ refs }) : await askPresence(this.#peers, other, refs);
+      return [other, presence] as const;
+    };
+    const presences = new Map(await Promise.all([this.number, ...this.others].map(ask)));
+    const home = presences.get(node) === "ended" ? [] : [node];
     const here = this.#store.contains(ref) ? [this.number] : [];
-    return [...new Set([node, ...here, ...copies.map(({ id }) => id)])];
+    const unlisted = presences.keys().filter(other => presences.get(other) === "unlisted");
+    const listed = copies.map(({ id }) => id).filter(other => presences.get(other) !== "ended");
+    return [...new Set([...home, ...here, ...listed, ...unlisted])];
+  }
+
+  /** Tells what this node has of an object. */
+  presence(body: unknown): Presence {
+    return presenceOf(this.#store.node, this.#copies, body);
   }
 
   /** Publishes a name in the whole cluster. @throws NameTakenError, DirectoryUnavailableError */

@@ -2,6 +2,7 @@ import { serveChannel } from "../../cluster/link/channel-server.ts";
 import { LinkError } from "../../cluster/link/link-error.ts";
 import { MOST_MESSAGE_BYTES } from "../../cluster/link/messages.ts";
 import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
+import { PRESENCE_PATH } from "../../cluster/node/locations.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import type { ServerContext } from "../context.ts";
@@ -47,6 +48,10 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   "/v1/cluster/ready": {
     about: "Takes the objects that were not there when this node asked for them, and are now.",
     answer: (node, _, message) => node.fetchReady(message),
+  },
+  [PRESENCE_PATH]: {
+    about: "Tells another node whether this one has an object.",
+    answer: (node, _, message) => node.presence(message),
   },
   ...Object.fromEntries([
     aboutTasks(TaskPath.IDLE, "Tells another node how many workers have been idle for a while."),
