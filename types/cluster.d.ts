@@ -47,6 +47,7 @@ export declare class NodeConnection implements Disposable {
    * @example `const rows = await node.get("rows", { anywhere: true });`
    */
   get<T = unknown>(target: Target<T>, options?: ClusterGetOptions): Promise<T>;
+  get<T = unknown>(targets: readonly Target<T>[], options?: ClusterGetOptions): Promise<T[]>;
   /**
    * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first. It skips
    * objects that are freed or lost.

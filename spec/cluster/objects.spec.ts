@@ -119,6 +119,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
       expect(await b.connection.get<string>(name, { anywhere: true })).toBe(name);
     }
     expect(await b.connection.get(ref.export(), { anywhere: true })).toEqual({ v: 1 });
+    expect(await b.connection.get<unknown>(["/x", ref.export()], { anywhere: true })).toEqual(["/x", { v: 1 }]);
   });
 
   test("drafts and putMany() publish their names, too", async () => {

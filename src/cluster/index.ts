@@ -75,8 +75,11 @@ export class NodeConnection implements Disposable {
    * @throws (rejects) as `Store.get`; NodeUnavailableError, DirectoryUnavailableError.
    * @example `const rows = await node.get("rows", { anywhere: true });`
    */
-  async get<T = unknown>(target: Target<T>, options: ClusterGetOptions = {}): Promise<T> {
+  get<T = unknown>(target: Target<T>, options?: ClusterGetOptions): Promise<T>;
+  get<T = unknown>(targets: readonly Target<T>[], options?: ClusterGetOptions): Promise<T[]>;
+  async get<T>(target: Target<T> | readonly Target<T>[], options: ClusterGetOptions = {}): Promise<unknown> {
     const { anywhere = false, ...waiting } = options;
+    if (anywhere && Array.isArray(target)) return await Promise.all(target.map(one => this.get(one, options)));
     if (typeof target !== "string" || !anywhere || isRefText(target)) return await this.store.get(target, waiting);
     const end = performance.now() + timeoutOf(waiting);
     const signal = signalOf(waiting, this.store.name);
