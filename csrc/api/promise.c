@@ -78,6 +78,9 @@ static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *locked) 
 	bool is_home = row->home.node == client->plan.generation;
 	int32_t r;
 	uint32_t slot = pm_locate(client, is_home ? row->home.slot : row->ref.slot, row->ref.id, &r);
+	/* An old ref keeps the entry of a lost object, and its slot can equal that at the home. The home may be back. */
+	if (slot != 0 && !is_home && row->home.node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_GONE)
+		slot = pm_locate(client, 0, row->ref.id, &r);
 	if (slot != 0)
 		r = code_of(client, slot);
 	else if (r == PLASMID_E_LOST && !is_home)

@@ -69,6 +69,11 @@ static void a_lost_object_keeps_its_home_and_can_be_promised_again(void) {
 	foreign.slot = 1014;
 	CHECK(plasmid_state(store, REF(foreign)) == PLASMID_E_LOST);
 	CHECK(promise(store, 14, ELSEWHERE, &again).slot != ref.slot);
+	/* The slot in the text of a ref is that of the home. By chance, it can be that of the lost entry, too. */
+	plasmid_remote same = {.ref = ref, .home = {.node = ELSEWHERE, .slot = ref.slot}};
+	WELL(plasmid_promise(store, &same, 1));
+	CHECK(same.state == PLASMID_PROMISED && same.ref.slot != ref.slot);
+	WELL(plasmid_forget(store, same.token));
 	WELL(plasmid_forget(store, again));
 	WELL(plasmid_forget(store, token));
 	ref = promise(store, 15, 0, &token);
