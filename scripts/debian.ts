@@ -6,7 +6,8 @@ const isOnPath = (program: string) => () => Bun.which(program) !== null;
 
 /**
  * Programs and headers that some tests use, with their Debian packages. Spin and Relacy check models, a browser shows the dashboard, promtool
- * checks the metrics, Callgrind counts instructions, the shells complete commands, and Redis is a peer in the benchmarks. The tests of the Python package need numpy.
+ * checks the metrics, Callgrind counts instructions, the shells complete commands, and Redis is a peer in the benchmarks. The tests of the Python package need numpy,
+ * and those of the cluster make their networks with ip.
  */
 const programs = {
   spin: { package: "spin", isThere: isOnPath("spin") },
@@ -16,6 +17,7 @@ const programs = {
   valgrind: { package: "valgrind", isThere: isOnPath("valgrind") },
   zsh: { package: "zsh", isThere: isOnPath("zsh") },
   fish: { package: "fish", isThere: isOnPath("fish") },
+  ip: { package: "iproute2", isThere: isOnPath("ip") },
   "redis-server": { package: "redis-server", isThere: isOnPath("redis-server") },
   "python3 with numpy": { package: "python3-numpy", isThere: () => pythonWithNumpy() !== undefined },
 } as const;

@@ -2,7 +2,8 @@ import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
-import { type DirectoryServer, startDirectory } from "../support/directory.ts";
+import { DirectoryServer } from "../support/directory.ts";
+import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";
 import { LinkProxy } from "./link-proxy.ts";
 
 /** The secret of the test's cluster. */
@@ -11,17 +12,37 @@ export const SECRET = "only-known-in-this-test";
 /** Time limits are longer by this much, because processes of a busy machine wait for a processor. */
 export const BUSY_MS = 2000;
 
+/** The directory has a host of its own, so this port is always free. */
+const DIRECTORY_PORT = "6379";
+
+/** The place of a server, and the way to it. */
+interface Surroundings {
+  readonly proxy?: LinkProxy | undefined;
+  readonly host?: Host | undefined;
+  /** The words before the server's command. */
+  readonly launcher?: readonly string[] | undefined;
+}
+
 /** A node: a server in a process of its own, and this process as its program. */
 export class TestNode implements AsyncDisposable {
   readonly folder = new TestFolder();
   server!: ServeProcess;
   connection!: NodeConnection;
-  readonly #directory: DirectoryServer;
+  readonly #directory: { readonly url: string };
+  readonly #launcher: readonly string[];
   readonly #options: readonly string[];
   /** Through which the other nodes reach this one. */
   readonly proxy: LinkProxy | undefined;
+  /** The network namespace of the server; undefined on loopback. */
+  readonly host: Host | undefined;
 
-  constructor(directory: DirectoryServer, options: readonly string[], proxy?: LinkProxy) {
+  constructor(
+    directory: { readonly url: string },
+    options: readonly string[],
+    { proxy, host, launcher = [] }: Surroundings = {},
+  ) {
+    this.#launcher = [...(host?.launcher ?? []), ...launcher];
+    this.host = host;
     this.#directory = directory;
     this.#options = options;
     this.proxy = proxy;
@@ -36,10 +57,12 @@ export class TestNode implements AsyncDisposable {
     const tokens = join(this.folder.path, "tokens");
     writeFileSync(tokens, `write ${SECRET}\n`);
     chmodSync(tokens, 0o600);
-    const listen = ["--listen", "127.0.0.1:0", "--token-file", tokens];
+    const isDirect = this.host !== undefined && this.proxy === undefined;
+    const address = isDirect ? [`${this.host.address}:0`, "--insecure"] : ["127.0.0.1:0"];
+    const listen = ["--listen", ...address, "--token-file", tokens];
     const advertised = this.proxy === undefined ? [] : ["--advertise", this.proxy.address];
     const cluster = ["--cluster", this.#directory.url, ...advertised, ...this.#options];
-    this.server = await ServeProcess.start(this.folder.path, [...listen, ...cluster]);
+    this.server = await ServeProcess.start(this.folder.path, [...listen, ...cluster], {}, this.#launcher);
     if (!this.server.log.includes(" ready ")) throw new Error(`the server does not start: ${this.server.log}`);
     if (this.proxy !== undefined) this.proxy.target = Number(/127\.0\.0\.1:(\d+)/.exec(this.server.log)![1]);
   }
@@ -66,22 +89,32 @@ export class TestNode implements AsyncDisposable {
 export class TestCluster implements AsyncDisposable {
   readonly directory: DirectoryServer;
   readonly nodes: TestNode[] = [];
+  /** Connects the nodes and the directory; undefined on loopback. */
+  readonly network: TestNetwork | undefined;
 
-  private constructor(directory: DirectoryServer) {
-    this.directory = directory;
+  private constructor(network: TestNetwork | undefined) {
+    this.network = network;
+    this.directory = new DirectoryServer(network?.hub.launcher);
   }
 
-  /** `isProxied`: the nodes reach each other through proxies of the test. */
+  /**
+   * - `isProxied`: the nodes reach each other through proxies of the test.
+   * - `isSeparated`: each server has its own network namespace, if this process can make one. The test then cannot reach its TCP port.
+   */
   static async start(
     count: number,
     options: readonly string[] = ["--capacity", "64MiB"],
-    { isProxied = false } = {},
+    { isProxied = false, isSeparated = false } = {},
   ): Promise<TestCluster> {
-    const cluster = new TestCluster(await startDirectory());
+    const network = isSeparated && hasNamespaces() ? new TestNetwork() : undefined;
+    const cluster = new TestCluster(network);
     try {
+      const tcp = network && ["--bind", network.hub.address, "--port", DIRECTORY_PORT, "--protected-mode", "no"];
+      await cluster.directory.start(tcp);
       for (let i = 0; i < count; i++) {
-        const proxy = isProxied ? await LinkProxy.start() : undefined;
-        cluster.nodes.push(new TestNode(cluster.directory, [...options, "--node-name", `n${i}`], proxy));
+        const host = network?.add();
+        const proxy = isProxied ? await LinkProxy.start(host) : undefined;
+        cluster.#addNode([...options, "--node-name", `n${i}`], { host, proxy });
       }
       await Promise.all(cluster.nodes.map(node => node.start()));
       for (const node of cluster.nodes) await node.connect();
@@ -93,10 +126,9 @@ export class TestCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Starts another node. */
-  async add(options: readonly string[]): Promise<TestNode> {
-    const node = new TestNode(this.directory, options);
-    this.nodes.push(node);
+  /** Starts another node. `launcher`: the words before the command of its server. */
+  async add(options: readonly string[], launcher?: readonly string[]): Promise<TestNode> {
+    const node = this.#addNode(options, { host: this.network?.add(), launcher });
     await node.start();
     await node.connect();
     return node;
@@ -105,6 +137,15 @@ export class TestCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const node of this.nodes) await node[Symbol.asyncDispose]();
     await this.directory[Symbol.asyncDispose]();
+    this.network?.[Symbol.dispose]();
+  }
+
+  #addNode(options: readonly string[], surroundings: Surroundings): TestNode {
+    // Over the network, a node whose link is down also loses the directory.
+    const url = this.network ? `redis://${this.network.hub.address}:${DIRECTORY_PORT}` : this.directory.url;
+    const node = new TestNode({ url }, options, surroundings);
+    this.nodes.push(node);
+    return node;
   }
 }
 

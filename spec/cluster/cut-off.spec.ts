@@ -1,11 +1,12 @@
 import { describe, expect, test } from "bun:test";
-import { ObjectLostError } from "../../src/errors.ts";
+import { DirectoryUnavailableError, NodeUnavailableError, ObjectLostError } from "../../src/errors.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { hasNamespaces } from "../support/network.ts";
+import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
 
-describe.skipIf(withoutDirectory)("a node that was cut off until it counted as dead", () => {
+describe.skipIf(withoutDirectory).concurrent("a node that was cut off until it counted as dead", () => {
   test("still has its own objects, and its references to other nodes become valid again", async () => {
-    await using cluster = await TestCluster.start(2);
+    await using cluster = await TestCluster.start(2, undefined, { isSeparated: true });
     const [a, b] = cluster.nodes as [TestNode, TestNode];
     const own = b.store.put("own");
     const text = String(own);
@@ -29,4 +30,45 @@ describe.skipIf(withoutDirectory)("a node that was cut off until it counted as d
     for (let i = 0; i < 80; i++) a.store.put(new Uint8Array(1_000_000));
     expect(await b.store.get(there)).toBe("kept");
   }, 30_000);
+
+  test.skipIf(!hasNamespaces())(
+    "keeps working on its side of a split network, and joins again afterwards",
+    async () => {
+      await using cluster = await TestCluster.start(3, undefined, { isSeparated: true });
+      const [a, b, alone] = cluster.nodes as [TestNode, TestNode, TestNode];
+      const textOf = (node: TestNode, value: string) => String(node.store.put(value, { pin: true }));
+      const get = async (node: TestNode, text: string) => await node.store.get(node.store.parse(text));
+      const publish = (node: TestNode, name: string, value: string) =>
+        node.store.putAsync(value, { name, pin: true, anywhere: true });
+      for (const name of ["kept", "contested"]) await publish(alone, name, "of the one");
+      // The split finds open connections in both directions.
+      const copy = alone.store.parse(textOf(a, "copy"));
+      await alone.store.get(copy);
+      await get(a, textOf(alone, "copy"));
+      const [ofMany, ofOne] = [textOf(a, "of the many"), textOf(alone, "of the one")];
+
+      cluster.network!.unplug(alone.host!);
+      const [lost, unreached, unpublished] = await Promise.all([
+        failureOf(until(async () => (await a.connection.nodes()).length === 2).then(() => get(a, ofOne))),
+        failureOf(get(alone, ofMany)),
+        failureOf(publish(alone, "late", "of the one")),
+      ]);
+      // Only the side with the directory can tell that the other has left.
+      expect(lost.error).toBeInstanceOf(ObjectLostError);
+      expect(unreached.error).toBeInstanceOf(NodeUnavailableError);
+      expect(unpublished.error).toBeInstanceOf(DirectoryUnavailableError);
+      expect(lost.ms).toBeLessThan(5000 + BUSY_MS);
+      expect(await get(b, ofMany)).toBe("of the many");
+      expect(await alone.store.get([copy, alone.store.put(1)])).toEqual(["copy", 1]);
+      await publish(b, "contested", "of the many");
+
+      cluster.network!.plug(alone.host!);
+      const arrives = (node: TestNode, text: string) =>
+        until(async () => (await failureOf(get(node, text))).error === undefined);
+      await Promise.all([arrives(a, ofOne), arrives(alone, ofMany)]);
+      expect(await a.connection.get("kept", { anywhere: true })).toBe("of the one");
+      expect(await a.connection.get("contested", { anywhere: true })).toBe("of the many");
+    },
+    60_000,
+  );
 });

@@ -8,7 +8,7 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(2);
+    cluster = await TestCluster.start(2, undefined, { isSeparated: true });
     [a, b] = cluster.nodes as [TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());

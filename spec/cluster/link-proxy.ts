@@ -1,4 +1,10 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import type { Host } from "../support/network.ts";
+
+/** The place of a proxy whose node has no host of its own. */
+const LOOPBACK: Place = { address: "127.0.0.1", open: make => make() };
+
+type Place = Pick<Host, "address" | "open">;
 
 /** Whether the bytes of one direction arrive. `hold`: they wait, as on a cut cable. */
 type Traffic = "pass" | "hold";
@@ -17,23 +23,26 @@ export class LinkProxy implements Disposable {
   passed = 0;
   /** New connections are reset. */
   isRefusing = false;
+  readonly #place: Place;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   #requests: Traffic = "pass";
   #replies: Traffic = "pass";
 
-  private constructor() {
+  private constructor(place: Place) {
+    this.#place = place;
     this.#server = createServer(client => this.#join(client));
   }
 
-  static async start(): Promise<LinkProxy> {
-    const proxy = new LinkProxy();
-    await new Promise<void>(resolve => proxy.#server.listen(0, "127.0.0.1", resolve));
+  /** `place`: the host of the node. The proxy listens at its address, and reaches the node over its loopback. */
+  static async start(place = LOOPBACK): Promise<LinkProxy> {
+    const proxy = new LinkProxy(place);
+    await new Promise<void>(resolve => place.open(() => proxy.#server.listen(0, place.address, resolve)));
     return proxy;
   }
 
   get address(): string {
-    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    return `${this.#place.address}:${(this.#server.address() as AddressInfo).port}`;
   }
 
   /** Drops all further bytes, and closes no connection. */
@@ -68,7 +77,9 @@ export class LinkProxy implements Disposable {
       client.resetAndDestroy();
       return;
     }
-    const node = connect(this.target, "127.0.0.1");
+    // In any other namespace, the local address makes the connection fail.
+    const target = { port: this.target, host: "127.0.0.1", localAddress: this.#place.address };
+    const node = this.#place.open(() => connect(target));
     let replied = 0;
     for (const [socket, other] of [
       [client, node],
@@ -85,11 +96,12 @@ export class LinkProxy implements Disposable {
       if (this.#requests === "pass") node.write(bytes);
       else client.pause();
     });
-    node.on("data", bytes => {
-      if (this.#replies === "hold" || replied > this.heldFrom) {
+    node.on("data", (all: Buffer) => {
+      if (this.#replies === "hold" || replied >= this.heldFrom) {
         node.pause();
         return;
       }
+      const bytes = all.subarray(0, Math.min(all.length, this.heldFrom - replied));
       replied += bytes.length;
       this.passed += bytes.length;
       if (replied > this.mostBytes) {

@@ -8,7 +8,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(2, undefined, { isProxied: true });
+    cluster = await TestCluster.start(2, undefined, { isProxied: true, isSeparated: true });
     [a, b] = cluster.nodes as [TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());

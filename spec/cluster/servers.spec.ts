@@ -13,7 +13,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
   let b: TestNode;
   let c: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(3);
+    cluster = await TestCluster.start(3, undefined, { isSeparated: true });
     [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());

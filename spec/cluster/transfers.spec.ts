@@ -1,7 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { NodeUnavailableError, StoreFullError, TimedOutError } from "../../src/errors.ts";
+import { CHUNK_BYTES } from "../../src/native/layout.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { hasNamespaces } from "../support/network.ts";
 import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
 import type { LinkProxy } from "./link-proxy.ts";
 
@@ -19,7 +21,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
   let b: TestNode;
   let c: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(3, undefined, { isProxied: true });
+    cluster = await TestCluster.start(3, undefined, { isProxied: true, isSeparated: true });
     [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -84,6 +86,29 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     a.store.free(ref);
   }, 20_000);
 
+  test.skipIf(!hasNamespaces())(
+    "continues when a link that went down comes back",
+    async () => {
+      const ref = a.store.put(value, { pin: true });
+      const there = c.store.parse<Uint8Array>(String(ref));
+      a.proxy!.bytesPerSecond = 40 * MIB;
+      const before = a.proxy!.passed;
+      const got = c.store.get(there);
+      await until(() => a.proxy!.passed - before > 4 * MIB);
+      cluster.network!.unplug(a.host!);
+      a.proxy!.bytesPerSecond = Number.POSITIVE_INFINITY;
+      await Bun.sleep(500);
+      const hasArrived = c.store.contains(there);
+      cluster.network!.plug(a.host!);
+      expect(hasArrived).toBe(false);
+      expect(Buffer.compare(await got, value)).toBe(0);
+      // The holder has not begun again.
+      expect(a.proxy!.passed - before).toBeLessThan(value.length + 4 * MIB);
+      a.store.free(ref);
+    },
+    20_000,
+  );
+
   test("keeps the memory of its object until the connection ends, although all bytes are in its queues", async () => {
     const leases = (ref: ObjectRef) => a.store.server.objectInfo(ref)?.leases ?? 0;
     const whole = a.store.put(value);
@@ -95,7 +120,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     const before = a.proxy!.passed;
     a.proxy!.heldFrom = 23 * MIB;
     const got = c.store.get(c.store.parse<Uint8Array>(String(ref)));
-    await until(() => a.proxy!.passed - before > 23 * MIB);
+    await until(() => a.proxy!.passed - before >= 23 * MIB);
     await Bun.sleep(200);
     expect(leases(ref)).toBe(1);
     a.proxy!.free();
@@ -122,6 +147,27 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     expect(Buffer.compare(await c.store.get(there), value)).toBe(0);
     a.store.free(ref);
   }, 20_000);
+
+  test("completes from a copy when its holder is killed in any chunk", async () => {
+    const short = value.subarray(0, 3 * CHUNK_BYTES);
+    for (let offset = CHUNK_BYTES / 2; offset < short.length; offset += CHUNK_BYTES) {
+      const ref = a.store.put(short, { pin: true });
+      await b.store.get(b.store.parse(String(ref)));
+      await until(async () => (await c.connection.locations(ref)).length === 2);
+      // The transfer has to begin at the home.
+      b.proxy!.isRefusing = true;
+      b.proxy!.reset();
+      const before = a.proxy!.passed;
+      a.proxy!.heldFrom = offset;
+      const got = c.store.get(c.store.parse<Uint8Array>(String(ref)));
+      await until(() => a.proxy!.passed - before >= offset);
+      await a.kill();
+      for (const { proxy } of [a, b]) proxy!.free();
+      expect(Buffer.compare(await got, short)).toBe(0);
+      await a.start();
+      a.store.free(ref);
+    }
+  }, 40_000);
 });
 
 describe.skipIf(withoutDirectory)("a full destination", () => {
@@ -129,7 +175,7 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(1, undefined, { isProxied: true });
+    cluster = await TestCluster.start(1, undefined, { isProxied: true, isSeparated: true });
     a = cluster.nodes[0]!;
     b = await cluster.add(["--capacity", "16MiB"]);
   }, 30_000);

@@ -31,9 +31,14 @@ export class ServeProcess implements AsyncDisposable {
     this.#lines = this.child.stderr.pipeThrough(new TextDecoderStream())[Symbol.asyncIterator]();
   }
 
-  /** Starts the server, and returns when it is ready, or has ended. */
-  static start(directory: string, args: string[] = [], env: Env = {}): Promise<ServeProcess> {
-    const program = [process.execPath, join(root, "src", "cli", "main.ts")];
+  /** Starts the server, and returns when it is ready, or has ended. `launcher`: the words before its command. */
+  static start(
+    directory: string,
+    args: string[] = [],
+    env: Env = {},
+    launcher: readonly string[] = [],
+  ): Promise<ServeProcess> {
+    const program = [...launcher, process.execPath, join(root, "src", "cli", "main.ts")];
     return ServeProcess.startProgram(program, directory, args, { ...process.env, ...env });
   }
 

@@ -20,15 +20,22 @@ export class DirectoryServer implements AsyncDisposable {
   readonly folder = mkdtempSync(join(tmpdir(), "plasmid-directory-"));
   readonly socket = join(this.folder, "s");
   readonly url = `redis+unix://${this.socket}`;
+  readonly #launcher: readonly string[];
   #args: readonly string[] = [];
   #child: Bun.Subprocess | undefined;
+
+  /** `launcher`: the words before the server's command. */
+  constructor(launcher: readonly string[] = []) {
+    this.#launcher = launcher;
+  }
 
   /** Starts the server, or starts it again after `kill`. Without arguments it gets those of the last time. */
   async start(args = this.#args): Promise<void> {
     this.#args = args;
     rmSync(this.socket, { force: true });
     const own = ["--port", "0", "--unixsocket", this.socket, "--dir", this.folder, "--save", "", "--appendonly", "no"];
-    const child = Bun.spawn([directoryProgram()!, ...own, ...args], { stdio: ["ignore", "ignore", "ignore"] });
+    const command = [...this.#launcher, directoryProgram()!, ...own, ...args];
+    const child = Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] });
     this.#child = child;
     for (const until = performance.now() + START_MS; !(await this.#isUp()); await Bun.sleep(5)) {
       if (performance.now() > until || child.exitCode !== null) throw new Error(`${directoryProgram()} does not start`);
