@@ -1,7 +1,10 @@
 import { describe, expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
+import { LIFE_MS } from "../../../src/cluster/directory/members.ts";
+import { writeNode } from "../../../src/cluster/directory/node.ts";
 import { DirectoryUnavailableError } from "../../../src/errors.ts";
-import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
+import { DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
+import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
 import { join, someNode, until } from "./join.ts";
 
 /** All calls that need the directory. */
@@ -139,6 +142,37 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     expect(lost).toEqual(["replaced"]);
     await until(() => a.nodes().length === 3);
   });
+
+  for (const [direction, hours] of [
+    ["back", -5],
+    ["forward", 5],
+  ] as const) {
+    test(`its clock is set ${direction}: living nodes keep their names, and a dead node loses them`, async () => {
+      using clock = new ShiftedClock();
+      await using server = new DirectoryServer(clock.launcher);
+      await server.start();
+      const left: string[] = [];
+      await using a = await join(server.url, { onLeft: node => left.push(node.id) });
+      await using b = await join(server.url);
+      await b.publish("name", "ref");
+      // This is what a node leaves when it dies just before the change, in a directory that was empty a moment ago.
+      const dead = someNode();
+      const key = `plasmid:tests:node:${dead.id}`;
+      await server.command("HSET", key, "record", writeNode(dead), "name:taken", "1 of the dead");
+      await server.command("SADD", "plasmid:tests:nodes", dead.id);
+      await until(() => a.nodes().length === 3);
+      await server.command("PEXPIRE", key, String(LIFE_MS));
+      await server.command("SET", "plasmid:tests:settling", "1", "PX", "1000");
+
+      clock.shift(hours);
+      const [seconds] = (await server.command("TIME")) as [string];
+      expect(hoursAhead(Number(seconds) * 1000)).toBe(hours);
+      await until(() => left.length > 0);
+      expect(left).toEqual([dead.id]);
+      await a.publish("taken", "of the living");
+      expect(await a.lookUp("name")).toBe("ref");
+    });
+  }
 
   test("unavailable: a node cannot join", async () => {
     const server = await startDirectory();

@@ -96,6 +96,9 @@ return redis.call('LRANGE', lost, 0, -1)
 /**
  * Arguments: record, life, the number of lost names that the node knows already. Returns the records of all living nodes, the lost names,
  * the origin and the version. A node stays alive in a full directory, because nothing is written unless it has changed.
+ *
+ * Keys expire by the directory's time of day. After its clock is set back, a key that nobody renews would stay for that much longer. So
+ * each renewal shortens such keys to one life. Redis 6 refuses the option LT, and keeps them.
  */
 export const RENEW = script(`
 local record, life, known = ARGV[4], ARGV[5], tonumber(ARGV[6])
@@ -104,8 +107,10 @@ if redis.call('HGET', own, 'record') ~= record then redis.pcall('HSET', own, 're
 redis.call('PEXPIRE', own, life)
 if known > 0 then redis.call('LTRIM', lost, known, -1) end
 for _, key in ipairs({ nodes, lost, origin, versions }) do redis.call('PEXPIRE', key, life) end
+redis.pcall('PEXPIRE', settling, life, 'LT')
 local records = {}
 for _, node in ipairs(redis.call('SMEMBERS', nodes)) do
+  redis.pcall('PEXPIRE', prefix .. 'node:' .. node, life, 'LT')
   local found = redis.call('HGET', prefix .. 'node:' .. node, 'record')
   if found then records[#records + 1] = found else redis.call('SREM', nodes, node) end
 end
