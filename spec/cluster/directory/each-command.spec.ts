@@ -1,0 +1,133 @@
+import { expect, test } from "bun:test";
+import { connect, createServer, type Server, type Socket } from "node:net";
+import { REPLY_MS, type Script } from "../../../src/cluster/directory/connection.ts";
+import * as scripts from "../../../src/cluster/directory/scripts.ts";
+import { DirectoryUnavailableError } from "../../../src/errors.ts";
+import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
+import { join, someNode, until } from "./join.ts";
+
+type Moment = "request" | "reply";
+
+const faults: Record<string, (server: DirectoryServer) => Promise<unknown>> = {
+  "killed and restarted": async server => {
+    await server.kill();
+    await server.start();
+  },
+  frozen: async server => {
+    server.freeze();
+    await Bun.sleep(REPLY_MS + 200);
+    server.resume();
+  },
+  emptied: server => server.command("FLUSHALL"),
+};
+
+/** The way of one node to the directory. The first request or reply of one script causes a fault, and waits for its end. */
+class FaultProxy implements Disposable {
+  readonly url: string;
+  /** Resolves when the fault is over; undefined before the fault. */
+  fault: Promise<unknown> | undefined;
+  readonly #listener: Server;
+  readonly #sockets = new Set<Socket>();
+
+  constructor(server: DirectoryServer, script: Script, moment: Moment, cause: () => Promise<unknown>) {
+    this.url = `${server.url}-proxy`;
+    this.#listener = createServer(node => {
+      const directory = connect(server.socket);
+      let isCalled = false;
+      const forward = (from: Socket, to: Socket, kind: Moment) => {
+        let delay: Promise<unknown> = Promise.resolve();
+        this.#sockets.add(from);
+        from.on("error", () => undefined);
+        from.on("close", () => void delay.then(() => to.end()));
+        from.on("data", bytes => {
+          isCalled ||= bytes.includes(script.digest);
+          if (isCalled && kind === moment && this.fault === undefined) {
+            this.fault = cause();
+            delay = this.fault;
+          }
+          void delay.then(() => to.write(bytes));
+        });
+      };
+      forward(node, directory, "request");
+      forward(directory, node, "reply");
+    }).listen(`${server.socket}-proxy`);
+  }
+
+  /** Ends all connections. */
+  cut(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  [Symbol.dispose](): void {
+    this.#listener.close();
+    this.cut();
+  }
+}
+
+/** Repeats a call while the directory is unavailable. Any other error fails the test. */
+async function patiently<T>(call: () => Promise<T>): Promise<T> {
+  for (const end = performance.now() + 20_000; ; await Bun.sleep(50)) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof DirectoryUnavailableError) || performance.now() > end) throw error;
+    }
+  }
+}
+
+/** Takes a node through a life that needs every script. The other node must see each of its steps. */
+async function live(server: DirectoryServer, proxy: FaultProxy): Promise<void> {
+  // Without this, the first reply to each script would be NOSCRIPT.
+  for (const { text } of Object.values(scripts)) await server.command("SCRIPT", "LOAD", text);
+  await using other = await patiently(() => join(server.url));
+  // The test need not wait for other nodes of a new directory.
+  await server.command("DEL", "plasmid:tests:settling");
+  await patiently(() => other.publish("other", "of the other"));
+  const sees = (name: string, ref: string | undefined, holders: number) =>
+    until(() =>
+      patiently(async () => (await other.lookUp(name)) === ref && (await other.holders("1")).length === holders),
+    );
+
+  const self = someNode();
+  const returned = Promise.withResolvers<void>();
+  await using node = await patiently(() => join(proxy.url, { node: self, onReturned: returned.resolve }));
+  for (const name of ["kept", "ended"]) await patiently(() => node.publish(name, "own"));
+  node.addCopies(["1"]);
+  await sees("ended", "own", 1);
+  expect(await patiently(() => node.lookUp("other"))).toBe("of the other");
+  await until(async () => (await patiently(() => node.holders("1"))).length === 1);
+  proxy.cut();
+  await returned.promise;
+  await node.unpublish("ended");
+  node.dropCopies(["1"]);
+  await sees("ended", undefined, 0);
+  await sees("kept", "own", 0);
+  await node.close();
+  await proxy.fault;
+  await sees("kept", undefined, 0);
+  await sees("other", "of the other", 0);
+}
+
+for (const [name, fault] of Object.entries(faults)) {
+  test.skipIf(withoutDirectory).concurrent(
+    `the nodes' entries are right after the directory is ${name} before or after each command`,
+    async () => {
+      const outcomeOf = async (script: Script, moment: Moment) => {
+        await using server = await startDirectory();
+        using proxy = new FaultProxy(server, script, moment, () => fault(server));
+        await live(server, proxy);
+        expect(proxy.fault).toBeDefined();
+      };
+      const runs = Object.entries(scripts).flatMap(([command, script]) =>
+        (["request", "reply"] as const).map(moment =>
+          outcomeOf(script, moment).then(
+            () => [],
+            error => [`${moment} of ${command}: ${error.stack}`],
+          ),
+        ),
+      );
+      expect((await Promise.all(runs)).flat()).toEqual([]);
+    },
+    60_000,
+  );
+}
