@@ -280,7 +280,8 @@ export declare abstract class PoolClient {
   abstract readonly workers: number;
   /**
    * Ends a task: one that waits never runs, and one that runs gets a signal (see `taskContext`). A second call ends the worker of a task that
-   * goes on. Its result is then a TaskCancelledError. Without effect on a task that is done.
+   * goes on. Its result is then a TaskCancelledError. Without effect on a task that is done. The same holds for the call of an actor, but its
+   * process never ends for it.
    *
    * @example `pool.cancel(ref);`
    */

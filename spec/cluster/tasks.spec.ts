@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
-import { ObjectLostError } from "../../src/index.ts";
+import { ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import {
   ActorDiedError,
@@ -98,6 +98,15 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await pool.get(tasks.add.with({ near }).submit(1, 2))).toBe(3);
   }, 20_000);
 
+  test("end when they are cancelled before their parameters arrive", async () => {
+    const near = pool.store.parse(String(second.store.put(0, { pin: true })));
+    const never = pool.store.promise() as ObjectRef<number>;
+    const waiting = tasks.add.with({ near }).submit(never, 1);
+    await until(() => pool.progress().running === 1);
+    pool.cancel(waiting);
+    expect(pool.get(waiting, { timeoutMs: 10_000 })).rejects.toThrow(TaskCancelledError);
+  }, 20_000);
+
   test("can call actors on other nodes", async () => {
     const there = await Pool.connect("main", { directory: second.folder.path });
     // The current pool is that of the second node.
@@ -110,6 +119,16 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await again.store.get(refs)).toEqual(Array.from({ length: 20 }, (_, i) => 7 + i));
     const near = again.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     expect(await again.get(tasks.useActor.with({ near }).submit(found))).toEqual([36, 136]);
+    using folder = temporaryFolder("cancel");
+    const file = join(folder.path, "begun");
+    const cancelled = [found.call.listen(file), found.call.add(1)];
+    await until(() => existsSync(file));
+    for (const ref of cancelled.reverse()) {
+      again.cancel(ref);
+      expect(again.get(ref)).rejects.toThrow(TaskCancelledError);
+    }
+    // A task runs where the actor has made its parameter.
+    expect(await again.get(tasks.pidWith.submit(found.call.add(0)))).toBe(await workerOf(second));
     await there.close();
     expect(found.add(1)).rejects.toThrow(ActorDiedError);
   }, 20_000);

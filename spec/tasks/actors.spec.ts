@@ -1,7 +1,10 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { existsSync } from "node:fs";
-import { ActorDiedError, Pool, TaskError } from "../../src/tasks/index.ts";
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import type { ObjectRef } from "../../src/index.ts";
+import { ActorDiedError, Pool, TaskCancelledError, TaskError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { add, Counter, makeOwner, Recorder, record, useActor } from "./defined.ts";
 
 cleanUpAfterEach();
@@ -12,6 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => pool.close());
 
+const errorOf = (ref: ObjectRef) => pool.get(ref).catch(error => error);
 const isAlive = (pid: number) => existsSync(`/proc/${pid}`);
 
 test("an actor keeps its state between calls", async () => {
@@ -39,6 +43,36 @@ test("calls wait for space for their parameters, and stay in order", async () =>
   await using ofTask = await Recorder.create();
   expect(await pool.get(record.submit(ofTask))).toEqual(numbers);
 }, 30_000);
+
+test("cancel() drops calls that have not begun, signals a running one, and keeps the actor", async () => {
+  using folder = temporaryFolder("cancel");
+  const file = join(folder.path, "begun");
+  await using counter = await Counter.create({ restarts: 1 });
+  const unsent = counter.call.add(1);
+  pool.cancel(unsent);
+  const [running, waiting] = [counter.call.listen(file), counter.call.add(pool.store.promise() as ObjectRef<number>)];
+  while (!existsSync(file)) await Bun.sleep(2);
+  for (const ref of [running, running, waiting]) pool.cancel(ref);
+  for (const ref of [unsent, running, waiting]) expect(await errorOf(ref)).toBeInstanceOf(TaskCancelledError);
+  expect(await counter.restarted()).toBe(false);
+});
+
+test("a call that is cancelled behind a computing one never runs, also after the death of an actor", async () => {
+  using folder = temporaryFolder("cancel");
+  const file = join(folder.path, "begun");
+  await using counter = await Counter.create({ restarts: 1 });
+  const pid = await counter.pid();
+  for (const release of [() => rmSync(file), () => process.kill(pid, "SIGKILL")]) {
+    rmSync(file, { force: true });
+    const [, behind, last] = [counter.call.block(file), counter.call.add(1), counter.call.add(0)];
+    while (!existsSync(file)) await Bun.sleep(2);
+    pool.cancel(behind);
+    await Bun.sleep(1);
+    release();
+    expect(await errorOf(behind)).toBeInstanceOf(TaskCancelledError);
+    expect(await pool.get(last)).toBe(0);
+  }
+});
 
 test("create() rejects if the constructor throws", async () => {
   expect(Counter.create({ args: [-1] })).rejects.toThrow(TaskError);

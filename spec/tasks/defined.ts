@@ -110,6 +110,17 @@ export const Counter = actor(
     wait(): Promise<void> {
       return new Promise(() => undefined);
     }
+    /** Writes a file, and fails when its signal is aborted. */
+    listen(file: string): Promise<never> {
+      appendFileSync(file, "x");
+      return aborted.run();
+    }
+    /** Writes a file, and blocks its thread until that is gone. */
+    block(file: string): void {
+      appendFileSync(file, "x");
+      while (existsSync(file)) Bun.sleepSync(5);
+      Bun.sleepSync(5);
+    }
     die(): void {
       process.kill(process.pid, "SIGKILL");
     }
@@ -354,3 +365,5 @@ export const record = task(import.meta, "record", (recorder: ActorProxy<Instance
   for (let i = 0; i < 12; i++) recorder.call.add(i % 3 === 0 ? Uint8Array.of(i) : large.fill(i));
   return recorder.all();
 });
+/** Returns its process, and ignores its parameter. */
+export const pidWith = task(import.meta, "pidWith", (_given: unknown) => process.pid);

@@ -5,10 +5,11 @@ import { OptionNames } from "../option-names.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 import type { RefsOfCall, TaskPool } from "./current.ts";
-import { failureOf } from "./failure.ts";
+import { cancelledCall, failureOf } from "./failure.ts";
 import { giveFailure } from "./give-failure.ts";
 import { jobOptionsOf } from "./job-options.ts";
 import type { ActorAddress } from "./messages.ts";
+import { freeParameters } from "./parameters.ts";
 import { refOf, wordsOf } from "./ref-words.ts";
 import { ResultReader } from "./result-reader.ts";
 import { Signals } from "./signals.ts";
@@ -75,6 +76,8 @@ export abstract class PoolClient implements TaskPool {
   readonly #code = new WeakMap<Task, ObjectRef>();
   /** For each actor, the last of its calls that could not be sent at once. */
   readonly #delayed = new Map<string, Promise<void>>();
+  /** All such calls, unless they are cancelled. */
+  readonly #unsent = new Set<DelayedCall>();
   readonly #signals = new Signals(this);
   /** Calls of `submitAsync` that wait for space in the queue. */
   readonly #waiting: (() => void)[] = [];
@@ -212,14 +215,25 @@ export abstract class PoolClient implements TaskPool {
 
   // The calls of a program run in order. So those behind one whose parameters wait for space wait, too.
   async #callLater(call: DelayedCall, given: ObjectRef | Promise<ObjectRef>, before?: Promise<void>): Promise<void> {
+    this.#unsent.add(call);
     const [args] = await Promise.allSettled([given, before]);
+    const isWanted = this.#unsent.delete(call);
     const { actor, method, result } = call;
     try {
       if (args.status === "rejected") throw args.reason;
-      this.sendCall(actor, method, args.value, result);
+      if (isWanted) this.sendCall(actor, method, args.value, result);
+      else freeParameters(this.store, args.value);
     } catch (error) {
       giveFailure(this.store, [result], failureOf(error, { task: method, pid: process.pid }));
     }
+  }
+
+  /** @internal Cancels the call of an actor with this result if it is not sent yet. Returns whether it did. */
+  protected cancelDelayed(result: ObjectRef): boolean {
+    const call = this.#unsent.values().find(call => call.result.equals(result));
+    if (call === undefined) return false;
+    giveFailure(this.store, [call.result], cancelledCall(call.method));
+    return this.#unsent.delete(call);
   }
 
   /** @internal The parameters of an actor. The program may change them after the call, although they still wait for space. */
@@ -243,7 +257,8 @@ export abstract class PoolClient implements TaskPool {
 
   /**
    * Ends a task: one that waits never runs, and one that runs gets a signal (see `taskContext`). A second call ends the worker of a task that
-   * goes on. Its result is then a TaskCancelledError. Without effect on a task that is done.
+   * goes on. Its result is then a TaskCancelledError. Without effect on a task that is done. The same holds for the call of an actor, but its
+   * process never ends for it.
    *
    * @example `pool.cancel(ref);`
    */

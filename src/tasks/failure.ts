@@ -83,6 +83,11 @@ export function cancelledMessage(task: string, timeoutMs: number | undefined): s
   return `task "${task}" was cancelled${timeoutMs === undefined ? "" : `: it took longer than ${timeoutMs} ms`}`;
 }
 
+/** The result of a cancelled call. `pid`: the process in which it had begun. */
+export function cancelledCall(task: string, pid = 0): Failure {
+  return new Failure({ kind: "cancelled", message: cancelledMessage(task, undefined), task, pid });
+}
+
 /** Causes of causes that an error keeps. */
 const MOST_CAUSES = 10;
 

@@ -184,9 +184,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
-    if (this.#isClosed) return;
-    if (this.#inline !== undefined) this.#inline.cancel(result);
-    else this.#host.cancel(result);
+    if (this.#isClosed || this.cancelDelayed(result)) return;
+    this.#inline?.cancel(result);
+    this.#host.cancel(result);
   }
 
   /**

@@ -28,6 +28,8 @@ interface Away {
   readonly firstCell: ObjectRef | undefined;
   /** The node has the call, or may have it. */
   isSent: boolean;
+  /** How often it was cancelled before that. Such a message must not overtake the call. */
+  cancels: number;
   /** It has its results on that node. */
   readonly finish: (hasFailed: boolean) => void;
   /** The node does not have it any more. */
@@ -55,6 +57,8 @@ export class AwayTasks {
   /** Calls of actors that are not sent yet, by node. */
   readonly #unsent = new Map<string, SentActorCall[]>();
   #actorCalls = 0;
+  /** The calls of actors that are not done, by their results. */
+  readonly #calls = new Map<string, { readonly number: number; readonly ended: Promise<void> }>();
   /** The task and the node of each result, the oldest first. */
   readonly #known = new Map<string, { task: string; node: string }>();
 
@@ -93,18 +97,28 @@ export class AwayTasks {
   /** Calls an actor of another node. */
   callActor({ number: actor, node }: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
     const number = FIRST_ACTOR_CALL + ++this.#actorCalls;
+    const key = refKey(wordsOf(result));
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    this.#calls.set(key, { number, ended });
+    const finish = () => {
+      // The parameters must stay until the actor has them.
+      void args;
+      this.#calls.delete(key);
+      resolve();
+    };
     const lose = (why: string) => {
       const message = `the actor of call "${method}" is gone: ${why}`;
       giveFailure(this.#store, [result], new Failure({ kind: "actor", message, task: method, pid: 0 }));
+      finish();
     };
-    // The parameters must stay until the actor has them.
     this.#away.set(number, {
       node: node!,
       task: method,
       results: [result],
       firstCell: undefined,
       isSent: false,
-      finish: () => void args,
+      cancels: 0,
+      finish,
       lose,
     });
     const call = { number, actor, method, args: String(args), result: String(result) };
@@ -115,6 +129,17 @@ export class AwayTasks {
     }
     this.#unsent.set(node!, [call]);
     queueMicrotask(() => void this.#sendActorCalls(node!));
+  }
+
+  /** Cancels the call of an actor with this result, if there is one. */
+  cancelCall(result: ObjectRef): void {
+    const call = this.#calls.get(refKey(wordsOf(result)));
+    if (call !== undefined) this.#cancel(call.number);
+  }
+
+  /** Resolves when the call of an actor with this result has ended; undefined if there is none. */
+  callEnded(result: ObjectRef): Promise<void> | undefined {
+    return this.#calls.get(refKey(wordsOf(result)))?.ended;
   }
 
   /** The results of some calls are on the node that ran them, and are fetched when somebody reads them. */
@@ -129,13 +154,13 @@ export class AwayTasks {
     for (const [number, { node, isSent }] of this.#away) {
       if (!isSent) continue;
       if (living.has(node)) numbers.set(node, [...(numbers.get(node) ?? []), number]);
-      else this.#lose(number, `node ${node} has left`);
+      else this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
     }
     await Promise.all(
       [...numbers].map(async ([node, parts]) => {
         const states = checkStates(await this.#node.ask(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
         for (const [i, state] of states.entries()) {
-          if (state === "unknown") this.#lose(parts[i]!, `node ${node} has started again`);
+          if (state === "unknown") this.#lose(parts[i]!, `node ${this.#node.nameOf(node)} has started again`);
           else if (state !== "running") this.#finish(node, parts[i]!, state);
         }
       }),
@@ -150,14 +175,22 @@ export class AwayTasks {
       results: call.results,
       firstCell: call.stream ? call.results[1] : undefined,
       isSent: false,
+      cancels: 0,
       finish: hasFailed => this.#host.scheduler.finishAway(job, hasFailed),
       lose: why => {
         const message = `${why} while it ran task "${call.task}"`;
         this.#host.scheduler.takeBackAway(job, { kind: "died", message, pid: 0 });
       },
     });
-    const message = { epoch: this.#epoch, parts: [number] };
-    job.cancelAway = () => void this.#node.ask(node, TaskPath.CANCEL, message).catch(() => undefined);
+    job.cancelAway = () => this.#cancel(number);
+  }
+
+  #cancel(number: number, times = 1): void {
+    const away = this.#away.get(number);
+    if (away === undefined) return;
+    const message = { epoch: this.#epoch, parts: Array(times).fill(number) };
+    if (away.isSent) this.#node.ask(away.node, TaskPath.CANCEL, message).catch(() => undefined);
+    else away.cancels += times;
   }
 
   #sent(numbers: readonly number[]): void {
@@ -165,6 +198,7 @@ export class AwayTasks {
       const away = this.#away.get(number);
       if (away === undefined || away.isSent) continue;
       away.isSent = true;
+      if (away.cancels > 0) this.#cancel(number, away.cancels);
       if (away.firstCell !== undefined)
         this.#store.node.redirect(wordsOf(away.firstCell), { node: away.node, slot: 0 });
     }
@@ -254,7 +288,7 @@ export class AwayTasks {
         await this.#node.ask(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
         this.#sent(parts.map(({ number }) => number));
       } catch (error) {
-        for (const { number } of parts) this.#lose(number, `node ${node} does not answer: ${error}`);
+        for (const { number } of parts) this.#lose(number, `node ${this.#node.nameOf(node)} does not answer: ${error}`);
       }
     }
     this.#unsent.delete(node);

@@ -86,6 +86,10 @@ export class ClusterTasks implements Placement {
     this.#away.callActor(actor, method, args, result);
   }
 
+  cancelCall(result: ObjectRef): void {
+    this.#away.cancelCall(result);
+  }
+
   async endActor({ number, node }: ActorAddress): Promise<void> {
     await this.#node.ask(node!, TaskPath.END_ACTOR, [number]);
   }
@@ -217,7 +221,7 @@ export class ClusterTasks implements Placement {
     const isOpen = (ref: ObjectRef) =>
       this.#store.originOf(ref)?.node === this.#node.number && node.isPromised(wordsOf(ref));
     const open = refs.filter(isOpen);
-    await Promise.all(open.map(ref => this.#host.scheduler.ended(ref)));
+    await Promise.all(open.map(ref => this.#away.callEnded(ref) ?? this.#host.scheduler.ended(ref)));
   }
 
   #bytesOf(ref: ObjectRef): number {

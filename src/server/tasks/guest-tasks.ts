@@ -2,7 +2,7 @@ import type { NodeService } from "../../cluster/node/node-service.ts";
 import type { Report } from "../../cluster/node/report.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { cancelledMessage, Failure, failureOf } from "../../tasks/failure.ts";
+import { cancelledCall, type Failure, failureOf } from "../../tasks/failure.ts";
 import { giveFailure } from "../../tasks/give-failure.ts";
 import { workerProgramFile } from "../../tasks/host/child.ts";
 import type { Job } from "../../tasks/host/job.ts";
@@ -32,7 +32,8 @@ interface GuestCall {
   results: readonly ObjectRef[];
   /** Their slots, when the call has ended. */
   slots: readonly number[] | undefined;
-  isCancelled: boolean;
+  /** Ends the wait for the parameters. Undefined when the host has the call. */
+  arrival: AbortController | undefined;
 }
 
 /** Another node, since its last start. */
@@ -103,8 +104,8 @@ export class GuestTasks {
     for (const number of guest?.epoch === epoch ? parts : []) {
       const call = guest!.calls.get(number);
       if (call === undefined || call.slots !== undefined) continue;
-      call.isCancelled = true;
-      this.#host.cancel(call.results[0]!);
+      if (call.arrival !== undefined) call.arrival.abort();
+      else this.#host.cancel(call.results[0]!);
     }
   }
 
@@ -150,21 +151,21 @@ export class GuestTasks {
       options,
     };
     if (!this.#host.scheduler.canRun(call)) return "lacking";
-    const entry: GuestCall = { results, slots: undefined, isCancelled: false };
+    const arrival = new AbortController();
+    const entry: GuestCall = { results, slots: undefined, arrival };
     guest.calls.set(number, entry);
     this.#numbers.set(call, number);
     // By then, the other node has told that its reader needs the first value.
     if (stream) setTimeout(() => (entry.results = call.results), KEEP_MS).unref();
     const begin = async () => {
       // The parameters arrive before the task takes a worker. A failed one fails the task.
-      await this.#store.wait([args, ...needs]);
-      if (!entry.isCancelled) return this.#host.scheduler.add(call, guest.owner);
-      const message = cancelledMessage(task, undefined);
-      giveFailure(this.#store, results, new Failure({ kind: "cancelled", message, task, pid: 0 }));
-      this.#done(peer, guest, number, true);
+      await this.#store.wait([args, ...needs], { signal: arrival.signal });
+      arrival.signal.throwIfAborted();
+      entry.arrival = undefined;
+      this.#host.scheduler.add(call, guest.owner);
     };
     begin().catch(error => {
-      giveFailure(this.#store, results, failureOf(error, { task, pid: 0 }));
+      giveFailure(this.#store, results, failureOfArrival(task, arrival, error));
       this.#done(peer, guest, number, true);
     });
     return "taken";
@@ -172,16 +173,22 @@ export class GuestTasks {
 
   #callActor(peer: string, guest: Guest, { number, actor, method, args, result }: SentActorCall): void {
     const promised = this.#promise(result);
-    guest.calls.set(number, { results: [promised], slots: undefined, isCancelled: false });
+    const arrival = new AbortController();
+    const entry: GuestCall = { results: [promised], slots: undefined, arrival };
+    guest.calls.set(number, entry);
     const given = this.#store.parse(args);
-    const arrived = this.#store.wait([given]);
+    const arrived = this.#store.wait([given], { signal: arrival.signal });
+    // The error waits for the turn of the call.
+    arrived.catch(() => undefined);
     const call = async () => {
       await arrived;
+      arrival.signal.throwIfAborted();
+      entry.arrival = undefined;
       this.#host.callActor({ number: actor }, method, given, promised);
     };
     guest.lastCall = guest.lastCall
       .then(call)
-      .catch(error => giveFailure(this.#store, [promised], failureOf(error, { task: method, pid: 0 })));
+      .catch(error => giveFailure(this.#store, [promised], failureOfArrival(method, arrival, error)));
     this.#store
       .wait([promised])
       .then(() => this.#done(peer, guest, number))
@@ -207,7 +214,8 @@ export class GuestTasks {
   }
 
   #remove(peer: string): void {
-    const owner = this.#guests.get(peer)!.owner;
+    const { owner, calls } = this.#guests.get(peer)!;
+    for (const { arrival } of calls.values()) arrival?.abort();
     this.#guests.delete(peer);
     this.#host.disconnect(owner);
   }
@@ -260,4 +268,8 @@ export class GuestTasks {
     });
     if (left.length > 0) setTimeout(() => this.#release(guest, left, leftMs - LOOK_MS), LOOK_MS).unref();
   }
+}
+
+function failureOfArrival(task: string, { signal }: AbortController, error: unknown): Failure {
+  return signal.aborted ? cancelledCall(task) : failureOf(error, { task, pid: 0 });
 }

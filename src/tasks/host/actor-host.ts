@@ -1,7 +1,7 @@
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { Failure } from "../failure.ts";
+import { cancelledCall, Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import type { FromWorker } from "../messages.ts";
 import { freeParameters } from "../parameters.ts";
@@ -27,6 +27,7 @@ interface Call {
   readonly method: string;
   readonly args: ObjectRef;
   readonly result: ObjectRef;
+  isCancelled: boolean;
 }
 
 /** The process of an actor, or its replacement within this process. */
@@ -82,7 +83,7 @@ export class ActorHost {
   }
 
   call(method: string, args: ObjectRef, result: ObjectRef): void {
-    const call = { number: ++this.#numbers, method, args, result };
+    const call = { number: ++this.#numbers, method, args, result, isCancelled: false };
     if (this.#hasEnded) {
       this.#fail(call, this.#why);
       return;
@@ -90,6 +91,23 @@ export class ActorHost {
     this.#calls.set(call.number, call);
     // Calls of the same turn share a message.
     if (this.#unsent.push(call) === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
+  }
+
+  /** Cancels the call with this result. Only the actor knows whether it has begun. Returns false if it has no such call. */
+  cancel(result: ObjectRef): boolean {
+    const call = this.#calls.values().find(call => call.result.equals(result));
+    if (call === undefined) return false;
+    call.isCancelled = true;
+    // The actor must not begin a call before it has read the message that cancels it.
+    const at = this.#unsent.indexOf(call);
+    if (at < 0) this.#child.send({ cancel: call.number });
+    else this.#drop(this.#unsent.splice(at, 1)[0]!);
+    return true;
+  }
+
+  #drop({ number, method, result }: Call): void {
+    giveFailure(this.#store, [result], cancelledCall(`${this.#settings.type}.${method}`));
+    this.#finish(number);
   }
 
   /** Ends the process. Its calls have a moment to end before. */
@@ -156,7 +174,8 @@ export class ActorHost {
     }
     this.#child = isMade ? this.#start(this.#store.promise(), true) : this.#start(this.#made, false);
     for (const call of left) this.#calls.set(call.number, call);
-    this.#send(left);
+    for (const call of left) if (call.isCancelled) this.#drop(call);
+    this.#send(left.filter(({ isCancelled }) => !isCancelled));
   }
 
   #fail({ method, args, result }: Call, why: string): void {

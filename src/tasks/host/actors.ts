@@ -136,6 +136,11 @@ export class Actors {
     freeParameters(this.#store, args);
   }
 
+  /** Cancels the call with this result. Returns false if no actor has it. */
+  cancel(result: ObjectRef): boolean {
+    return this.#rows.values().some(({ host }) => host.cancel(result));
+  }
+
   async end(actor: number): Promise<void> {
     const row = this.#rows.get(actor);
     if (row === undefined) return;

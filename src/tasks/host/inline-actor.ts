@@ -33,6 +33,8 @@ export class InlineActor {
       this.#runner = new ActorRunner(this.#store, message.actor, this.#onMessage, fail);
     } else if ("call" in message) {
       this.#runner?.add(message.call);
+    } else if ("cancel" in message) {
+      this.#runner?.cancel(message.cancel);
     }
   }
 

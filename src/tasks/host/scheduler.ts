@@ -135,6 +135,10 @@ export class Scheduler {
   /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. */
   keep(job: Job): void {
     if (job.state !== "away") return; // It was cancelled.
+    if (job.isCancelled) {
+      this.#end(job, cancelledJob(job));
+      return;
+    }
     try {
       this.#resources.check(job.call);
     } catch (error) {
@@ -241,16 +245,17 @@ export class Scheduler {
     return job;
   }
 
-  /** Cancels the job with this result. The second time, it ends the worker of a task that goes on. */
-  cancel(result: ObjectRef): void {
+  /** Cancels the job with this result. The second time, it ends the worker of a task that goes on. Returns false if there is no such job. */
+  cancel(result: ObjectRef): boolean {
     const packed = this.#byResult.has(result) ? undefined : this.#queue.takePacked(result);
     if (packed !== undefined) {
       const job = this.#jobFor(packed.call, packed.owner, undefined);
       this.#end(job, cancelledJob(job));
-      return;
+      return true;
     }
     const job = this.#jobOf(result);
     if (job !== undefined) this.#cancel(job);
+    return job !== undefined;
   }
 
   /** Cancels the jobs of a client that has ended. */

@@ -83,6 +83,8 @@ export interface Placement extends OtherNodes {
   /** The actor with a name on another node. */
   findActor(name: string): Promise<ActorId | undefined>;
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
+  /** Cancels the call with this result, if an actor of another node has it. */
+  cancelCall(result: ObjectRef): void;
   endActor(actor: ActorAddress): Promise<void>;
 }
 
@@ -199,7 +201,7 @@ export class TaskHost {
   }
 
   cancel(result: ObjectRef): void {
-    this.scheduler.cancel(result);
+    if (!this.scheduler.cancel(result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
   }
 
   /** Starts an actor. `args`: the list of its constructor's parameters. @throws (rejects) TaskError, InvalidArgumentError */

@@ -51,6 +51,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
    */
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
+    if (this.cancelDelayed(result)) return;
     this.flush();
     this.#send({ cancel: wordsOf(result) });
   }

@@ -1,6 +1,7 @@
+import { setImmediate } from "node:timers/promises";
 import type { Store } from "../../store/store.ts";
 import { findActorType } from "../actor.ts";
-import { failureOf } from "../failure.ts";
+import { cancelledCall, failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import type { ActorMessage, CallMessage, FromWorker } from "../messages.ts";
 import { resolveParameters } from "../parameters.ts";
@@ -15,6 +16,9 @@ const MOST_UNREPORTED = 256;
 /** A report waits so long for further calls. */
 const REPORT_MS = 2;
 
+/** After so long without a look at its messages, an actor reads them before the next call: one may cancel that call. */
+const DEAF_MS = 2;
+
 /** One actor: makes it, and runs its calls in order. */
 export class ActorRunner {
   readonly #store: Store;
@@ -23,7 +27,10 @@ export class ActorRunner {
   readonly #onFailure: () => void;
   readonly #queue: CallMessage[] = [];
   #object: Record<string, unknown> | undefined;
-  #running = 0;
+  readonly #running = new Map<number, Cancellation>();
+  /** When it has read its messages last. */
+  #heardAt = 0;
+  #isListening = false;
   /** The calls that are done since the last report. */
   readonly #done: number[] = [];
   #timer: Timer | undefined;
@@ -39,7 +46,18 @@ export class ActorRunner {
 
   add(calls: readonly CallMessage[]): void {
     this.#queue.push(...calls);
+    this.#heardAt = performance.now();
     this.#next();
+  }
+
+  /** Drops a call that has not begun, and aborts the signal of one that runs. */
+  cancel(job: number): void {
+    this.#running.get(job)?.abort();
+    const at = this.#queue.findIndex(call => call.job === job);
+    if (at < 0) return;
+    const [{ method, result }] = this.#queue.splice(at, 1) as [CallMessage];
+    giveFailure(this.#store, [refOf(result)], cancelledCall(`${this.#message.type}.${method}`));
+    this.#report(job);
   }
 
   /** Begins no further calls. */
@@ -66,10 +84,23 @@ export class ActorRunner {
   }
 
   #next(): void {
-    while (this.#object !== undefined && this.#queue.length > 0 && this.#running < this.#message.concurrency) {
-      this.#running++;
-      void this.#call(this.#object, this.#queue.shift()!);
+    if (this.#isListening || this.#queue.length === 0) return;
+    if (performance.now() - this.#heardAt > DEAF_MS) {
+      void this.#listen();
+      return;
     }
+    while (this.#object !== undefined && this.#queue.length > 0 && this.#running.size < this.#message.concurrency)
+      void this.#call(this.#object, this.#queue.shift()!);
+  }
+
+  // The event loop reads messages between two of its turns.
+  async #listen(): Promise<void> {
+    this.#isListening = true;
+    await setImmediate();
+    await setImmediate();
+    this.#isListening = false;
+    this.#heardAt = performance.now();
+    this.#next();
   }
 
   async #call(object: Record<string, unknown>, { job, method, args, result }: CallMessage): Promise<void> {
@@ -89,8 +120,11 @@ export class ActorRunner {
       results: [this.#store.borrow(result)],
       mayRetry: false,
     };
-    await runCall(this.#store, call, new Cancellation());
-    this.#running--;
+    const cancellation = new Cancellation();
+    this.#running.set(job, cancellation);
+    if ((await runCall(this.#store, call, cancellation)) === "cancelled")
+      giveFailure(this.#store, call.results, cancelledCall(task, process.pid));
+    this.#running.delete(job);
     this.#report(job);
     this.#next();
   }

@@ -48,7 +48,7 @@ process.on("message", (message: ToWorker) => {
   } else if ("call" in message) {
     actor.add(message.call);
   } else if ("cancel" in message) {
-    runner?.cancel(message.cancel);
+    (runner ?? actor)?.cancel(message.cancel);
   } else {
     pool.receive(message);
   }
