@@ -1,5 +1,18 @@
 /** A module that imports the package by its name, as those of users do. It travels to other nodes with all that it imports. */
-import { task } from "plasmid-store/tasks";
+import { actor, task } from "plasmid-store/tasks";
 import { inBundle } from "./bundled-part.ts";
 
 export const place = task(import.meta, "place", (text: string) => [process.pid, inBundle(text)]);
+
+const Echo = actor(
+  import.meta,
+  "Echo",
+  class {
+    say = inBundle;
+  },
+);
+
+export const echo = task(import.meta, "echo", async (text: string) => {
+  await using made = await Echo.create();
+  return [await made.say(text), new Error().stack];
+});

@@ -12,13 +12,14 @@ import {
   type Task,
   TaskCancelledError,
   TaskError,
+  task,
   WorkerDiedError,
 } from "../../src/tasks/index.ts";
 import { collected } from "../store/fresh.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "../tasks/defined.ts";
-import { place } from "./bundled.ts";
+import { echo, place } from "./bundled.ts";
 import { SECRET, TestCluster, type TestNode, until } from "./cluster.ts";
 
 const MODULES = join(root, "spec");
@@ -38,9 +39,13 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
   let second: TestNode;
   let third: TestNode;
   let pool: ConnectedPool;
+  const own = temporaryFolder("edited");
   beforeAll(async () => {
-    cluster = await TestCluster.start(2, [...OPTIONS, "--modules", MODULES]);
-    [first, second] = cluster.nodes as [TestNode, TestNode];
+    const options = [...OPTIONS, "--modules", MODULES, "--modules", own.path];
+    cluster = await TestCluster.start(1, options);
+    [first] = cluster.nodes as [TestNode];
+    second = await cluster.add([...options, "--resources", "gpu=1"]);
+    for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === 2);
     pool = await Pool.connect("main", { directory: first.folder.path });
     await until(async () =>
       (await Promise.all(cluster.nodes.map(reportOf))).every(({ workers }) => workers.length === 1),
@@ -49,6 +54,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
   afterAll(async () => {
     await pool?.close();
     await cluster?.[Symbol.asyncDispose]();
+    own[Symbol.dispose]();
   });
 
   test("count in the progress of their program, also if they fail on another node", async () => {
@@ -174,8 +180,24 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await pool.store.get(sums, { timeoutMs: 25_000 })).toEqual(sums.map((_, i) => i * 500_000));
   }, 30_000);
 
+  test("use the new version of an edited import, also in a module that has not run yet", async () => {
+    const near = pool.store.parse(String(second.store.put(0, { pin: true })));
+    const versionIn = async (name: string, version: number) => {
+      const path = join(own.path, name);
+      await Bun.write(join(own.path, "part.ts"), `export const version = ${version};`);
+      const imports = `import { task } from "${join(root, "src/tasks/index.ts")}"; import { version } from "./part.ts";`;
+      await Bun.write(path, `${imports} task(import.meta, "version", () => version);`);
+      return await pool.get(
+        task({ path } as ImportMeta, "version", () => 0)
+          .with({ near })
+          .submit(),
+      );
+    };
+    expect([await versionIn("one.ts", 1), await versionIn("two.ts", 2)]).toEqual([1, 2]);
+  }, 20_000);
+
   test("return their results to a third node", async () => {
-    third = await cluster.add([...OPTIONS, "--modules", MODULES]);
+    third = await cluster.add([...OPTIONS, "--modules", MODULES, "--resources", "gpu=1"]);
     await until(async () => (await first.connection.nodes()).length === 3);
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     const filled = tasks.fill.with({ near }).submit(50_000, 3);
@@ -190,11 +212,13 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const values = tasks.numbers.with({ near }).submit(10_000)[Symbol.asyncIterator]();
     await values.next();
     const once = tasks.stubborn.with({ near }).submit();
+    // Only the second node has the resource, too.
+    const special = tasks.patiently.with({ near, resources: { gpu: 1 } }).submit(999);
     const again = tasks.patiently.with({ near }).submit(1000);
     await until(async () => (await reportOf(third)).running >= 1);
     await third.kill();
     expect(pool.get(once)).rejects.toThrow(WorkerDiedError);
-    expect(await pool.get(again)).toBe(1000);
+    expect(await pool.store.get([again, special])).toEqual([1000, 999]);
     const rest = async () => {
       while (!(await values.next()).done);
     };
@@ -208,8 +232,9 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
 test.skipIf(withoutDirectory)(
   "a node without a module receives it as a bundle if the node accepts code",
   async () => {
-    await using cluster = await TestCluster.start(1, [...OPTIONS, "--modules", MODULES]);
-    const other = await cluster.add([...OPTIONS, "--allow-code"]);
+    using own = temporaryFolder("native");
+    await using cluster = await TestCluster.start(1, [...OPTIONS, "--modules", MODULES, "--modules", own.path]);
+    const other = await cluster.add([...OPTIONS, "--allow-code", "--resources", "gpu=1"]);
     const [first] = cluster.nodes as [TestNode];
     await using pool = await Pool.connect("main", { directory: first.folder.path });
     await until(async () => (await first.connection.nodes()).length === 2);
@@ -219,6 +244,15 @@ test.skipIf(withoutDirectory)(
     expect(await pool.get(placed.with({ near }).submit("a"))).toEqual([await workerOf(other), "a in a bundle"]);
     // Workers use either the module itself or its bundle, and never both.
     expect(await pool.get(placed.submit("b"))).toEqual([await workerOf(first), "b in a bundle"]);
+    const [said, stack] = await pool.get((echo as unknown as Task<[string], string[]>).with({ near }).submit("c"));
+    expect(said).toBe("c in a bundle");
+    expect(stack).toContain(`(${join(import.meta.dir, "bundled.ts")}:`);
+    await Bun.write(join(own.path, "node_modules/@some/addon/index.js"), 'require("./binding.node");');
+    await Bun.write(join(own.path, "node_modules/@some/addon/binding.node"), "machine code");
+    const path = join(own.path, "module.ts");
+    await Bun.write(path, 'import "@some/addon";');
+    const native = task({ path } as ImportMeta, "native", () => 0, { resources: { gpu: 1 } });
+    expect(pool.get(native.submit())).rejects.toThrow("needs native code, which cannot travel: @some/addon.");
   },
   60_000,
 );

@@ -71,10 +71,16 @@ export interface OpenMessage extends Welcome {
   readonly code: boolean;
 }
 
-/** Makes the actor of a new process. */
-export interface ActorMessage {
+/** Where the class of an actor is. */
+export interface ActorSource {
   readonly module: string;
   readonly type: string;
+  /** See `NamedTask`. */
+  readonly file?: string;
+}
+
+/** Makes the actor of a new process. */
+export interface ActorMessage extends ActorSource {
   readonly args: RefWords;
   /** A promised object that is there when the constructor has run. */
   readonly made: RefWords;

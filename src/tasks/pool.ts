@@ -215,7 +215,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.checkOpen();
     if (!isInProcess()) checkProgram(this.store.name);
     const { args = [], ...rules } = options;
-    return await this.#host.createActor(module, type, rules, await this.putForActor(args), SELF);
+    return await this.#host.createActor({ module, type }, rules, await this.putForActor(args), SELF);
   }
 
   /** @internal See `Actor.lookup`. */

@@ -39,6 +39,9 @@ interface Away {
 /** The results on other nodes whose tasks are known, so that an error can name them. */
 const MOST_KNOWN = 10_000;
 
+/** For so long a node is not asked again for a module. By then it may have the module, or other options. */
+const REFUSED_MS = 10_000;
+
 /** The numbers of jobs are smaller. */
 const FIRST_ACTOR_CALL = 2 ** 40;
 
@@ -52,8 +55,9 @@ export class AwayTasks {
   /** This host since its start. */
   readonly #epoch = crypto.randomUUID();
   readonly #away = new Map<number, Away>();
-  /** Modules that a node does not run, so that it is not asked again. */
-  readonly #refused = new Set<string>();
+  readonly #placeAgain: (job: Job) => void;
+  /** Why nodes do not run a module, by module and node. */
+  readonly #refused = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
   /** Calls of actors that are not sent yet, by node. */
   readonly #unsent = new Map<string, SentActorCall[]>();
   #actorCalls = 0;
@@ -62,7 +66,16 @@ export class AwayTasks {
   /** The task and the node of each result, the oldest first. */
   readonly #known = new Map<string, { task: string; node: string }>();
 
-  constructor(node: NodeService, store: Store, host: TaskHost, texts: ModuleTexts, log: Report) {
+  /** `placeAgain` takes a job that is to run again after the end of its node. */
+  constructor(
+    node: NodeService,
+    store: Store,
+    host: TaskHost,
+    texts: ModuleTexts,
+    log: Report,
+    placeAgain: (job: Job) => void,
+  ) {
+    this.#placeAgain = placeAgain;
     this.#node = node;
     this.#store = store;
     this.#host = host;
@@ -73,7 +86,20 @@ export class AwayTasks {
 
   /** Whether the node may run tasks of this module. */
   isPossible(node: string, { call }: Pick<Job, "call">): boolean {
-    return !this.#refused.has(`${node} ${call.module}`);
+    // The module of this node, if there is one, is not the version in the bundle.
+    if (call.file !== undefined) return false;
+    return (this.#refused.get(call.module)?.get(node)?.until ?? 0) <= performance.now();
+  }
+
+  /** Why other nodes do not run the module of a job; an empty text if none has refused it. */
+  refusalOf(job: Job): string {
+    const refusals = [...(this.#refused.get(job.call.module) ?? [])].filter(([node]) => !this.isPossible(node, job));
+    return refusals.map(([node, { why }]) => `Node ${this.#node.nameOf(node)} cannot run it: ${why}.`).join(" ");
+  }
+
+  #refuse(node: string, { call: { module } }: Job, why: string): void {
+    const nodes = this.#refused.get(module) ?? new Map();
+    this.#refused.set(module, nodes.set(node, { why, until: performance.now() + REFUSED_MS }));
   }
 
   /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */
@@ -179,7 +205,7 @@ export class AwayTasks {
       finish: hasFailed => this.#host.scheduler.finishAway(job, hasFailed),
       lose: why => {
         const message = `${why} while it ran task "${call.task}"`;
-        this.#host.scheduler.takeBackAway(job, { kind: "died", message, pid: 0 });
+        if (this.#host.scheduler.takeBackAway(job, { kind: "died", message, pid: 0 })) this.#placeAgain(job);
       },
     });
     job.cancelAway = () => this.#cancel(number);
@@ -246,8 +272,9 @@ export class AwayTasks {
     this.#sent(jobs.flatMap(({ number }, i) => (replies[i] === "taken" ? [number] : [])));
     const unknown = jobs.filter((_, i) => replies[i] === "unknown");
     const left = jobs.filter((_, i) => replies[i] === "refused" || replies[i] === "lacking");
-    for (const [i, { call }] of jobs.entries())
-      if (replies[i] === "refused") this.#refused.add(`${node} ${call.module}`);
+    for (const [i, job] of jobs.entries())
+      if (replies[i] === "refused")
+        this.#refuse(node, job, "it lacks this version of the code, and has no --allow-code");
     this.#forget(left);
     return { unknown, left };
   }
@@ -256,20 +283,21 @@ export class AwayTasks {
   async #sendBundles(node: string, jobs: readonly Job[]): Promise<Job[]> {
     if (jobs.length === 0) return [];
     const parts: SentCall[] = [];
-    try {
-      for (const job of jobs) {
-        const call = this.#sentCall(job);
+    const [bundled, staying]: [Job[], Job[]] = [[], []];
+    for (const job of jobs) {
+      const call = this.#sentCall(job);
+      try {
         parts.push({ ...call, bundle: await this.#texts.bundleOf(call.module, call.version) });
+        bundled.push(job);
+      } catch (error) {
+        this.#log("a module cannot be sent to another node", error);
+        this.#refuse(node, job, (error as Error).message);
+        staying.push(job);
       }
-    } catch (error) {
-      this.#log("a module cannot be sent to another node", error);
-      for (const { call } of jobs) this.#refused.add(`${node} ${call.module}`);
-      this.#forget(jobs);
-      return [...jobs];
     }
-    const { unknown, left } = await this.#offer(node, jobs, parts);
-    this.#forget(unknown);
-    return [...unknown, ...left];
+    const { unknown, left } = await this.#offer(node, bundled, parts);
+    this.#forget([...staying, ...unknown]);
+    return [...staying, ...unknown, ...left];
   }
 
   #forget(jobs: readonly Job[]): void {

@@ -12,7 +12,7 @@ import { openGate } from "../../tasks/stream.ts";
 import type { TaskCall } from "../../tasks/task-call.ts";
 import { AwayTasks } from "./away-tasks.ts";
 import { GuestTasks } from "./guest-tasks.ts";
-import { ModuleTexts } from "./module-texts.ts";
+import type { ModuleTexts } from "./module-texts.ts";
 import {
   checkActorCalls,
   checkCallNumbers,
@@ -38,19 +38,20 @@ export class ClusterTasks implements Placement {
   readonly #node: NodeService;
   readonly #store: Store;
   readonly #host: TaskHost;
-  readonly #texts = new ModuleTexts();
+  readonly #texts: ModuleTexts;
   readonly #away: AwayTasks;
   readonly #guests: GuestTasks;
   readonly #look: Timer;
   #isOffering = false;
   #isStopped = false;
 
-  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, log: Report) {
+  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: Report) {
     this.#node = node;
     this.#store = store;
     this.#host = host;
-    this.#away = new AwayTasks(node, store, host, this.#texts, log);
-    this.#guests = new GuestTasks(node, store, host, rules, this.#texts, log);
+    this.#texts = texts;
+    this.#away = new AwayTasks(node, store, host, texts, log, job => void this.#place(job, node.number));
+    this.#guests = new GuestTasks(node, store, host, rules, texts, log);
     this.#look = setInterval(() => {
       const living = new Set(node.others);
       this.#guests.removeOthers(living);
@@ -164,7 +165,7 @@ export class ClusterTasks implements Placement {
       if (!this.#node.others.includes(node) || !this.#away.isPossible(node, job)) continue;
       if ((await this.#away.send(node, [job])).length === 0) return;
     }
-    scheduler.keep(job);
+    scheduler.keep(job, this.#away.refusalOf(job));
     this.onWaiting();
   }
 

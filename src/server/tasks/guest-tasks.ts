@@ -124,7 +124,11 @@ export class GuestTasks {
   #fileOf({ module, version, task, code, bundle }: SentCall): Reply | { path?: string } {
     try {
       this.#rules.check({ module, task, code });
-      if (code || this.#texts.versionOf(module) === version) return {};
+      if (code) return {};
+      if (this.#texts.versionOf(module) === version) {
+        this.#host.lookForEdit(module);
+        return {};
+      }
     } catch {
       // A bundle may do.
     }

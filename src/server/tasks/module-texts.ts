@@ -9,12 +9,17 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 
 /** The name of this package in imports. A bundle leaves it out: a worker has one copy, which knows the tasks. */
 const PACKAGE = "plasmid-store";
 
 const FOLDER = /^plasmid-modules-(\d+)-/;
+
+const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
+
+/** Finds the name of the package to which a file belongs. */
+const PACKAGE_OF = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//;
 
 /** For so long a version is taken for the present one. */
 const FRESH_MS = 1000;
@@ -25,12 +30,23 @@ function withOwnPath(text: string, path: string): string {
   return text.replace(/\(\s*import\.meta\s*,/g, meta);
 }
 
+/** Stacks name the files of a bundle as its source map does. Relative paths would lead into the folder of bundles. */
+function withFullSources(bundle: string): string {
+  const at = bundle.lastIndexOf(SOURCE_MAP) + SOURCE_MAP.length;
+  const map = JSON.parse(Buffer.from(bundle.slice(at), "base64").toString()) as { sources: string[] };
+  map.sources = map.sources.map(path => resolve(path));
+  return `${bundle.slice(0, at)}${Buffer.from(JSON.stringify(map)).toString("base64")}\n`;
+}
+
 /** The versions of modules, and bundles for nodes that do not have them. */
 export class ModuleTexts {
   readonly #versions = new Map<string, { readonly version: string; readonly at: number }>();
   readonly #bundles = new Map<string, Promise<string>>();
   /** The bundles of other nodes as files, by module and version. */
   readonly #files = new Map<string, string>();
+  /** The last hash of each file that a version has included. */
+  readonly #hashes = new Map<string, number | bigint>();
+  #edits = 0;
   #folder: string | undefined;
 
   /** A hash of the texts of a module and of its own imports; an empty text without the module. */
@@ -38,18 +54,32 @@ export class ModuleTexts {
     const known = this.#versions.get(module);
     const now = performance.now();
     if (known !== undefined && now - known.at < FRESH_MS) return known.version;
-    const version = versionOf(module);
+    const texts = textsOf(module);
+    for (const [path, text] of texts) {
+      const hash = Bun.hash(text);
+      if ((this.#hashes.get(path) ?? hash) !== hash) this.#edits++;
+      this.#hashes.set(path, hash);
+    }
+    const version = versionOf(texts);
     this.#versions.set(module, { version, at: now });
     return version;
   }
 
-  /** The text of a module with all that it imports. @throws (rejects) with the names of files that cannot be bundled */
+  /** Looks at a module, and returns the number of edits in all modules so far. A module may import a file that a worker has from another one. */
+  editsWith(module: string): number {
+    this.versionOf(module);
+    return this.#edits;
+  }
+
+  /** The text of a module with all that it imports. @throws (rejects) with the names of packages and files that cannot be bundled */
   bundleOf(module: string, version: string): Promise<string> {
     const key = `${version} ${module}`;
     let bundle = this.#bundles.get(key);
     if (bundle === undefined) {
       bundle = build(module);
       this.#bundles.set(key, bundle);
+      // The installation of a missing package does not change the version.
+      bundle.catch(() => this.#bundles.delete(key));
     }
     return bundle;
   }
@@ -89,7 +119,8 @@ function removeLeftFolders(): void {
   }
 }
 
-function versionOf(module: string): string {
+/** The texts of a module and of its own imports; none without the module. */
+function textsOf(module: string): Map<string, string> {
   const texts = new Map<string, string>();
   const open = [module];
   for (let path = open.pop(); path !== undefined; path = open.pop()) {
@@ -99,9 +130,14 @@ function versionOf(module: string): string {
       texts.set(path, text);
       open.push(...importsOf(path, text));
     } catch {
-      if (path === module) return "";
+      if (path === module) return new Map();
     }
   }
+  return texts;
+}
+
+function versionOf(texts: ReadonlyMap<string, string>): string {
+  if (texts.size === 0) return "";
   const hasher = new Bun.CryptoHasher("sha256");
   for (const [path, text] of [...texts].sort(([a], [b]) => (a < b ? -1 : 1))) hasher.update(`${path}\n${text}\n`);
   return hasher.digest("hex");
@@ -116,7 +152,10 @@ function importsOf(path: string, text: string): string[] {
 }
 
 async function build(module: string): Promise<string> {
-  const { outputs } = await Bun.build({
+  const natives = new Set<string>();
+  const { outputs, success, logs } = await Bun.build({
+    throw: false,
+    sourcemap: "inline",
     entrypoints: [module],
     target: "bun",
     external: [PACKAGE, `${PACKAGE}/*`],
@@ -124,6 +163,7 @@ async function build(module: string): Promise<string> {
       {
         name: "own-path",
         setup({ onLoad }) {
+          onLoad({ filter: /\.node$/ }, ({ path }) => void natives.add(PACKAGE_OF.exec(path)?.[1] ?? path));
           onLoad({ filter: /\.[cm]?[jt]sx?$/ }, async ({ path, loader }) => ({
             contents: withOwnPath(await Bun.file(path).text(), path),
             loader,
@@ -132,8 +172,10 @@ async function build(module: string): Promise<string> {
       },
     ],
   });
+  if (natives.size > 0) throw new Error(`${module} needs native code, which cannot travel: ${[...natives].join(", ")}`);
+  if (!success) throw new Error(`${module} cannot be bundled: ${logs.map(({ message }) => message).join("; ")}`);
   const assets = outputs.filter(({ kind }) => kind === "asset").map(({ path }) => path);
-  if (assets.length === 0) return await outputs[0]!.text();
+  if (assets.length === 0) return withFullSources(await outputs[0]!.text());
   throw new Error(`${module} needs files that cannot travel as code: ${assets.join(", ")}`);
 }
 

@@ -18,6 +18,7 @@ export class ServedTasks {
   readonly #hosts = new Map<string, TaskHost>();
   readonly #stores: ServedStores;
   readonly #rules: ModuleRules;
+  readonly #texts = new ModuleTexts();
   #cluster: ClusterTasks | undefined;
   readonly #ending = new AbortController();
 
@@ -27,12 +28,11 @@ export class ServedTasks {
     this.#stores = stores;
     this.#rules = rulesOf(modules, allowCode);
     if (workers === 0) return;
-    const texts = new ModuleTexts();
     const options = {
       workers,
       directory: directoryOf({ directory }),
       rules: this.#rules,
-      versionOf: (module: string) => texts.versionOf(module),
+      editsWith: (module: string) => this.#texts.editsWith(module),
       isNode: cluster !== undefined,
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
@@ -58,7 +58,7 @@ export class ServedTasks {
   join(store: string, node: NodeService, log: Report): void {
     const host = this.#hosts.get(store);
     if (host === undefined) return;
-    this.#cluster = new ClusterTasks(node, this.#stores.get(store), host, this.#rules, log);
+    this.#cluster = new ClusterTasks(node, this.#stores.get(store), host, this.#rules, this.#texts, log);
     host.placement = this.#cluster;
   }
 

@@ -3,7 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledCall, Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
-import type { FromWorker } from "../messages.ts";
+import type { ActorSource, FromWorker } from "../messages.ts";
 import { freeParameters } from "../parameters.ts";
 import { wordsOf } from "../ref-words.ts";
 import { Child, type WorkerSettings } from "./child.ts";
@@ -13,9 +13,7 @@ import { InlineActor } from "./inline-actor.ts";
 const GRACE_MS = 1000;
 
 /** How an actor is made, as its host keeps it. */
-export interface ActorSettings {
-  readonly module: string;
-  readonly type: string;
+export interface ActorSettings extends ActorSource {
   /** The list of the constructor's parameters. */
   readonly args: ObjectRef;
   readonly restarts: number;
@@ -126,8 +124,8 @@ export class ActorHost {
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
       : new Child(this.#workers, onMessage, onExit);
-    const { module, type, args, concurrency } = this.#settings;
-    child.send({ actor: { module, type, args: wordsOf(args), made: wordsOf(made), concurrency, isRestart } });
+    const { args, restarts: _, ...settings } = this.#settings;
+    child.send({ actor: { ...settings, args: wordsOf(args), made: wordsOf(made), isRestart } });
     return child;
   }
 

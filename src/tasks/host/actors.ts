@@ -3,7 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../actor.ts";
 import { giveFailure } from "../give-failure.ts";
-import type { ActorRules, FromWorker } from "../messages.ts";
+import type { ActorRules, ActorSource, FromWorker } from "../messages.ts";
 import { freeParameters } from "../parameters.ts";
 import { refOf, wordsOf } from "../ref-words.ts";
 import { ActorHost, type ActorProcess, actorGone, type EndedActor } from "./actor-host.ts";
@@ -85,7 +85,7 @@ export class Actors {
   }
 
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
-  async create(module: string, type: string, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
+  async create(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;
     if (name !== undefined && typeof name !== "string") throw this.#invalid("the name is no text", "give a text");
     if (!isCount(restarts, 0)) throw this.#invalid(`restarts is ${restarts}`, "give a whole number from 0 on");
@@ -95,7 +95,7 @@ export class Actors {
       throw this.#invalid(`the name ${JSON.stringify(name)} belongs to another actor`, "look it up, or end it first");
     const number = ++this.#numbers;
     const made = this.#store.promise();
-    const settings = { module, type, args, restarts, concurrency };
+    const settings = { ...source, args, restarts, concurrency };
     const creator = detached ? undefined : owner;
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator));
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;

@@ -132,8 +132,8 @@ export class Scheduler {
     return job;
   }
 
-  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. */
-  keep(job: Job): void {
+  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. `refusal`: why another node did not take it. */
+  keep(job: Job, refusal?: string): void {
     if (job.state !== "away") return; // It was cancelled.
     if (job.isCancelled) {
       this.#end(job, cancelledJob(job));
@@ -142,7 +142,8 @@ export class Scheduler {
     try {
       this.#resources.check(job.call);
     } catch (error) {
-      this.#end(job, { kind: "task", message: (error as Error).message, pid: 0, cause: error });
+      const message = [(error as Error).message, refusal].filter(Boolean).join(" ");
+      this.#end(job, { kind: "task", message, pid: 0, cause: error });
       return;
     }
     job.state = "queued";
@@ -206,15 +207,14 @@ export class Scheduler {
     this.#remove(job);
   }
 
-  /** Takes back a job that another node has not run. `failure`: it may have begun there. */
-  takeBackAway(job: Job, failure?: End): void {
+  /** Takes back a job that may have begun on another node. True: it is to run again, and needs a place. */
+  takeBackAway(job: Job, failure: End): boolean {
     job.cancelAway = undefined;
-    if (job.isCancelled) this.#end(job, cancelledJob(job));
-    else if (failure === undefined) this.keep(job);
-    else if (this.#outlivesDeath(job)) {
-      job.retries--;
-      this.keep(job);
-    } else this.#end(job, failure);
+    if (job.state !== "away") return false;
+    const again = !job.isCancelled && this.#outlivesDeath(job);
+    if (again) job.retries--;
+    else this.#end(job, job.isCancelled ? cancelledJob(job) : failure);
+    return again;
   }
 
   #jobFor(call: TaskCall, owner: number, parent: number | undefined): Job {

@@ -9,6 +9,7 @@ import type {
   ActorAddress,
   ActorRequest,
   ActorRules,
+  ActorSource,
   FromClient,
   RefWords,
   SubmitMessage,
@@ -41,8 +42,8 @@ export interface HostOptions extends WorkerLimits {
   readonly rules?: ModuleRules;
   /** See `WorkerSettings`. */
   readonly program?: WorkerProgram;
-  /** A text that changes with a module. New workers then replace those that have imported it. Default: modules never change. */
-  readonly versionOf?: (module: string) => string;
+  /** Looks at a module, and returns the number of edits so far. After one, new workers replace the others. Default: modules never change. */
+  readonly editsWith?: (module: string) => number;
   /** See `Welcome`. Default: false. */
   readonly isNode?: boolean;
   /** Whether parameters and results may hold functions by value. Default: false. */
@@ -93,8 +94,8 @@ export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: Store;
   readonly #rules: ModuleRules | undefined;
-  readonly #versionOf: ((module: string) => string) | undefined;
-  readonly #versions = new Map<string, string>();
+  readonly #editsWith: HostOptions["editsWith"];
+  #edits = 0;
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
   #placement: Placement | undefined;
@@ -108,11 +109,11 @@ export class TaskHost {
   #isClosed = false;
 
   constructor(store: Store, options: HostOptions) {
-    const { workers, directory, rules, program, versionOf, isNode = false, code = false, ...limits } = options;
+    const { workers, directory, rules, program, editsWith, isNode = false, code = false, ...limits } = options;
     this.#store = store;
     this.#rules = rules;
     this.program = program;
-    this.#versionOf = versionOf;
+    this.#editsWith = editsWith;
     this.welcome = { workers, isNode };
     const settings: WorkerSettings = {
       open: { store: store.name, directory, origin: this.#origin, parent: process.pid, code, ...this.welcome },
@@ -205,8 +206,8 @@ export class TaskHost {
   }
 
   /** Starts an actor. `args`: the list of its constructor's parameters. @throws (rejects) TaskError, InvalidArgumentError */
-  async createActor(module: string, type: string, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
-    return this.#withNode(await this.#actors.create(module, type, rules, args, owner));
+  async createActor(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
+    return this.#withNode(await this.#actors.create(source, rules, args, owner));
   }
 
   async findActor(name: string): Promise<ActorId | undefined> {
@@ -285,7 +286,7 @@ export class TaskHost {
       // A bundle brings the modules of the tasks that it submits.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file;
       if (file === undefined || call.code) this.#rules?.check(call);
-      if (!call.code) this.#lookForEdit(call.module);
+      if (!call.code) this.lookForEdit(call.module);
       this.#add(file === undefined || call.code ? call : { ...call, file }, owner, parent);
     });
     if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
@@ -299,12 +300,11 @@ export class TaskHost {
     else this.placement.openGate(node, text, goesOn);
   }
 
-  #lookForEdit(module: string): void {
-    if (this.#versionOf === undefined) return;
-    const version = this.#versionOf(module);
-    const known = this.#versions.get(module);
-    this.#versions.set(module, version);
-    if (known !== undefined && known !== version) this.scheduler.replaceWorkers();
+  /** Replaces the workers if they may have an old version of a module. */
+  lookForEdit(module: string): void {
+    const edits = this.#editsWith?.(module) ?? 0;
+    if (edits !== this.#edits) this.scheduler.replaceWorkers();
+    this.#edits = edits;
   }
 
   #add(call: TaskCall, owner: number, parent: number | undefined): void {
@@ -323,9 +323,12 @@ export class TaskHost {
   }
 
   async #createFor({ module, type, rules, args, parent }: ActorRequest, owner: number): Promise<ActorId> {
-    this.#rules?.check({ module, task: type });
-    const creator = this.scheduler.jobs.get(parent ?? 0)?.owner ?? owner;
-    return await this.createActor(module, type, rules, this.#store.bind(refOf(args)), creator);
+    const job = this.scheduler.jobs.get(parent ?? 0);
+    // A bundle also brings the modules of the actors that it creates.
+    const file = job?.call.file;
+    if (file === undefined) this.#rules?.check({ module, task: type });
+    const source = { module, type, ...(file !== undefined && { file }) };
+    return await this.createActor(source, rules, this.#store.bind(refOf(args)), job?.owner ?? owner);
   }
 
   #withNode(actor: ActorId): ActorId {

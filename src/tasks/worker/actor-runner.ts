@@ -67,9 +67,9 @@ export class ActorRunner {
   }
 
   async #make(): Promise<void> {
-    const { module, type, args, made, isRestart } = this.#message;
+    const { module, type, file, args, made, isRestart } = this.#message;
     try {
-      if (findActorType(module, type) === undefined) await import(module);
+      if (findActorType(module, type) === undefined) await import(file ?? module);
       const Type = findActorType(module, type);
       if (Type === undefined) throw new Error(`the module ${module} does not define the actor "${type}"`);
       const object = new Type(...(await this.#resolve(args))) as Record<string, unknown>;
