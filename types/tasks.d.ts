@@ -6,6 +6,8 @@ declare global {
 
 import type { ObjectRef, OpenOptions, PlasmidError, Store, WaitOptions } from "./index.js";
 
+export { inspectSerializability } from "./codec.js";
+
 /**
  * A class whose objects live in processes of their own. State that cannot be stored, such as a connection or a lock, belongs there.
  *

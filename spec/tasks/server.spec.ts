@@ -200,6 +200,12 @@ test("the commands `tasks` and `actors` list the tasks and actors of a server", 
   await pool.get(running);
 });
 
+test("without a server, `plasmid tasks` says that it shows only the pool of a server", async () => {
+  using empty = new TestFolder();
+  const program = [process.execPath, join(root, "src", "cli", "main.ts"), "tasks", "--directory", empty.path];
+  expect(await Bun.spawn(program, { stderr: "pipe" }).stderr.text()).toContain("shows only the pool of `plasmid serve");
+});
+
 test("an edited module runs in new workers", async () => {
   using own = temporaryFolder("edited");
   using stores = new TestFolder();

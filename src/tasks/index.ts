@@ -1,6 +1,7 @@
 /** Functions that run in other processes, on the objects of a store. */
 import "./names.ts";
 
+export { inspectSerializability } from "../codec/index.ts";
 export {
   Actor,
   type ActorCalls,

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { NodeUnavailableError } from "../../errors.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
 import { type ClusterOptions, serverOf, withClusterOptions } from "./cluster-server.ts";
 
@@ -14,7 +15,15 @@ export function withTaskOptions(command: Command): Command {
 /** Asks the server for its tasks and actors. @throws NodeUnavailableError, and the errors of the server */
 export async function reportOf(options: TaskOptions): Promise<HostReport> {
   const server = serverOf(options);
-  const { stores } = await server.ask<{ stores: { name: string }[] }>("GET", "/v1/stores");
+  const { stores } = await server.ask<{ stores: { name: string }[] }>("GET", "/v1/stores").catch(explain);
   const store = options.store ?? process.env.PLASMID_STORE ?? stores[0]!.name;
   return await server.ask<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
+}
+
+// The user may look for the pool of a program, which no server knows.
+function explain(error: unknown): never {
+  if (!(error instanceof NodeUnavailableError)) throw error;
+  const advice =
+    "This command shows only the pool of `plasmid serve --workers N`. After Pool.open, use pool.progress().";
+  throw new NodeUnavailableError(error.message, { cause: error.cause }, advice);
 }
