@@ -204,10 +204,21 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect((await third.store.get(third.store.parse<Float64Array>(String(filled)))).length).toBe(50_000);
   }, 20_000);
 
+  test("of `map` use the workers of all nodes, also if a busy one has all items", async () => {
+    using folder = temporaryFolder("meet");
+    const item = second.store.put({ file: join(folder.path, "pids"), count: 3 }, { pin: true });
+    const there = pool.store.parse<{ file: string; count: number }>(String(item));
+    // The server tells the workers of the cluster with its answer to a call.
+    const known = () => pool.get(tasks.add.submit(0, 0)).then(() => Reflect.get(pool, "otherWorkers") === 2);
+    await until(known);
+    expect(new Set(await pool.map(tasks.meet, [there, there, there])).size).toBe(3);
+  }, 20_000);
+
   test("run again after the death of their node if they can be repeated", async () => {
     const near = pool.store.parse(String(third.store.put(new Uint8Array(100_000), { pin: true })));
+    const { done } = await reportOf(third);
     const unread = tasks.fill.with({ near }).submit(500_000, 3);
-    await until(async () => (await reportOf(third)).done === 1 && (await reportOf(first)).tasks.length === 0);
+    await until(async () => (await reportOf(third)).done > done && (await reportOf(first)).tasks.length === 0);
     // The generator waits for its reader, so other tasks can run.
     const values = tasks.numbers.with({ near }).submit(10_000)[Symbol.asyncIterator]();
     await values.next();

@@ -1,5 +1,5 @@
 /** Tasks that the tests run in workers. */
-import { appendFileSync, existsSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { capture } from "../../src/codec/index.ts";
 import type { ObjectRef } from "../../src/index.ts";
 import { type ActorProxy, actor, Pool, type RefStream, task, taskContext } from "../../src/tasks/index.ts";
@@ -367,3 +367,10 @@ export const record = task(import.meta, "record", (recorder: ActorProxy<Instance
 });
 /** Returns its process, and ignores its parameter. */
 export const pidWith = task(import.meta, "pidWith", (_given: unknown) => process.pid);
+/** Notes its process in a file, and returns it when so many processes have done so. */
+export const meet = task(import.meta, "meet", async ({ file, count }: { file: string; count: number }) => {
+  appendFileSync(file, `${process.pid}\n`);
+  const met = () => new Set(readFileSync(file, "utf8").trim().split("\n")).size;
+  while (met() < count) await Bun.sleep(5);
+  return process.pid;
+});

@@ -72,6 +72,9 @@ export abstract class PoolClient implements TaskPool {
   /** The number of workers. */
   abstract readonly workers: number;
 
+  /** @internal The workers of other nodes, which `map` keeps busy, too. */
+  protected otherWorkers = 0;
+
   /** The functions of tasks that travel as code. */
   readonly #code = new WeakMap<Task, ObjectRef>();
   /** For each actor, the last of its calls that could not be sent at once. */
@@ -329,7 +332,7 @@ export abstract class PoolClient implements TaskPool {
       last = now;
     };
     const mostRunning = () => {
-      const workers = Math.max(1, this.workers);
+      const workers = Math.max(1, this.workers + this.otherWorkers);
       return Math.min(workers * MOST_AHEAD, Math.max(workers * LEAST_AHEAD, aheadMs / meanMs));
     };
     let part: unknown[] = [];

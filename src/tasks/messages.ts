@@ -104,8 +104,8 @@ export interface Welcome {
 
 /** A host's messages to a client. */
 export type ToClient =
-  /** The host keeps the parameters of so many submitted calls by now. */
-  | { readonly taken: number }
+  /** The host keeps the parameters of so many submitted calls by now. `otherWorkers`: those of the other nodes of a cluster. */
+  | { readonly taken: number; readonly otherWorkers?: number }
   /** So many tasks of the client have ended, and so many of these have failed. Workers do not get this. */
   | { readonly ended: number; readonly failed?: number }
   /** Workers or other nodes have so many tasks of the client. Workers do not get this. */

@@ -91,6 +91,14 @@ export class AwayTasks {
     return (this.#refused.get(call.module)?.get(node)?.until ?? 0) <= performance.now();
   }
 
+  /** The jobs that a node has, without generators, which mostly wait for their readers. */
+  jobCountOf(node: string): number {
+    let count = 0;
+    for (const [number, away] of this.#away)
+      if (away.node === node && number < FIRST_ACTOR_CALL && away.firstCell === undefined) count++;
+    return count;
+  }
+
   /** Why other nodes do not run the module of a job; an empty text if none has refused it. */
   refusalOf(job: Job): string {
     const refusals = [...(this.#refused.get(job.call.module) ?? [])].filter(([node]) => !this.isPossible(node, job));

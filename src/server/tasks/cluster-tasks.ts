@@ -4,6 +4,7 @@ import { localText, ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../../tasks/actor.ts";
 import type { Job } from "../../tasks/host/job.ts";
+import { isPlain } from "../../tasks/host/job-queue.ts";
 import type { ModuleRules } from "../../tasks/host/module-rules.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/messages.ts";
@@ -13,7 +14,9 @@ import type { TaskCall } from "../../tasks/task-call.ts";
 import { AwayTasks } from "./away-tasks.ts";
 import { GuestTasks } from "./guest-tasks.ts";
 import type { ModuleTexts } from "./module-texts.ts";
+import { Offers, PAUSE_MS } from "./offers.ts";
 import {
+  ASK_LOAD,
   checkActorCalls,
   checkCallNumbers,
   checkCalls,
@@ -23,12 +26,6 @@ import {
   checkTexts,
   TaskPath,
 } from "./task-messages.ts";
-
-/** Jobs that have waited for so long may go to other nodes, whose workers have been idle for as long. */
-const IDLE_MS = 10;
-
-/** The pause before other nodes are asked again. */
-const PAUSE_MS = 50;
 
 /** How often the nodes are looked at. */
 const LOOK_MS = 500;
@@ -42,7 +39,9 @@ export class ClusterTasks implements Placement {
   readonly #away: AwayTasks;
   readonly #guests: GuestTasks;
   readonly #look: Timer;
-  #isOffering = false;
+  readonly #offers: Offers;
+  /** Counts the jobs that this node cannot run, so that the others take turns. */
+  #turn = 0;
   #isStopped = false;
 
   constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: Report) {
@@ -52,9 +51,11 @@ export class ClusterTasks implements Placement {
     this.#texts = texts;
     this.#away = new AwayTasks(node, store, host, texts, log, job => void this.#place(job, node.number));
     this.#guests = new GuestTasks(node, store, host, rules, texts, log);
+    this.#offers = new Offers(node, host.scheduler, this.#away, this.#guests);
     this.#look = setInterval(() => {
       const living = new Set(node.others);
       this.#guests.removeOthers(living);
+      this.#offers.update(living);
       // A node that does not answer is asked again.
       this.#away.update(living).catch(() => undefined);
     }, LOOK_MS);
@@ -62,6 +63,7 @@ export class ClusterTasks implements Placement {
 
   stop(): void {
     this.#isStopped = true;
+    this.#offers.stop();
     clearInterval(this.#look);
     this.#texts.clear();
   }
@@ -73,6 +75,10 @@ export class ClusterTasks implements Placement {
 
   get node(): string {
     return this.#node.number;
+  }
+
+  get otherWorkers(): number {
+    return this.#offers.otherWorkers;
   }
 
   async findActor(name: string): Promise<ActorId | undefined> {
@@ -131,7 +137,7 @@ export class ClusterTasks implements Placement {
     if (path === TaskPath.END_ACTOR)
       return Promise.all(checkNumbers(message).map(number => this.#host.endActor({ number }))).then(() => null);
     if (path === TaskPath.KEEP) return checkTexts(message).some(text => this.#host.keeps(ObjectRef.parse(text)));
-    if (path === TaskPath.IDLE) return this.#host.scheduler.idleFor(IDLE_MS);
+    if (path === TaskPath.IDLE) return message === ASK_LOAD ? this.#offers.ownLoad : this.#offers.ownLoad.idle;
     if (path === TaskPath.BYTES) return checkTexts(message).map(text => this.#bytesOf(this.#store.server.parse(text)));
     if (path === TaskPath.RUN) return this.#guests.run(peer, checkCalls(message));
     if (path === TaskPath.STATES) return this.#guests.states(peer, checkCallNumbers(message));
@@ -143,6 +149,7 @@ export class ClusterTasks implements Placement {
     if (path === TaskPath.DONE) {
       const { epoch, parts } = checkDone(message);
       this.#away.finish(peer, epoch, parts);
+      this.#offers.onDone(peer);
     }
     return null;
   }
@@ -159,35 +166,25 @@ export class ClusterTasks implements Placement {
   // Tries the best node first, and others only if this one lacks what the job needs.
   async #place(job: Job, best: string): Promise<void> {
     const { scheduler } = this.#host;
-    const others = scheduler.canRun(job.call) ? [best] : [best, ...this.#node.others.filter(node => node !== best)];
+    const others = scheduler.canRun(job.call) ? [best] : [best, ...this.#inTurn().filter(node => node !== best)];
     for (const node of others) {
       if (job.state !== "away") return; // It was cancelled.
       if (!this.#node.others.includes(node) || !this.#away.isPossible(node, job)) continue;
+      if (isPlain(job) && job.call.near === undefined) return this.#offers.add(job, node);
       if ((await this.#away.send(node, [job])).length === 0) return;
     }
     scheduler.keep(job, this.#away.refusalOf(job));
     this.onWaiting();
   }
 
-  onWaiting(): void {
-    if (this.#isOffering) return;
-    this.#isOffering = true;
-    setTimeout(() => void this.#offer(), IDLE_MS).unref();
+  #inTurn(): string[] {
+    const { others } = this.#node;
+    const first = this.#turn++ % Math.max(1, others.length);
+    return [...others.slice(first), ...others.slice(0, first)];
   }
 
-  // Gives jobs to other nodes as long as some wait here.
-  async #offer(): Promise<void> {
-    const { scheduler } = this.#host;
-    while (scheduler.waitingCount > 0 && !this.#isStopped) {
-      for (const node of this.#node.others) {
-        const idle = await this.#node.ask(node, TaskPath.IDLE, null).catch(() => 0);
-        if (typeof idle !== "number" || idle <= 0) continue;
-        const jobs = scheduler.takeAway(idle, job => this.#away.isPossible(node, job));
-        if (jobs.length > 0) for (const left of await this.#away.send(node, jobs)) scheduler.keep(left);
-      }
-      await Bun.sleep(PAUSE_MS);
-    }
-    this.#isOffering = false;
+  onWaiting(): void {
+    this.#offers.onWaiting();
   }
 
   // The node that has most bytes of the parameters.

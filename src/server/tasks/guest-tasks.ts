@@ -27,6 +27,9 @@ const FETCH_MS = 500;
 /** For so long this node knows that it has got a call, in case the message comes again. */
 const REMEMBER_MS = 30_000;
 
+/** For so long a worker is kept for a call whose parameters have not arrived. They may be results of tasks that need it first. */
+const ARRIVAL_MS = 1000;
+
 interface GuestCall {
   /** The results, until the other node knows of them. */
   results: readonly ObjectRef[];
@@ -57,6 +60,8 @@ export class GuestTasks {
   readonly #log: Report;
   readonly #guests = new Map<string, Guest>();
   readonly #numbers = new WeakMap<TaskCall, number>();
+  /** Since when calls wait for their parameters. */
+  readonly #arriving = new Map<GuestCall, number>();
   /** The messages about results that other nodes have not answered. */
   #telling = 0;
   #toldAt = Number.NEGATIVE_INFINITY;
@@ -68,6 +73,17 @@ export class GuestTasks {
     this.#rules = rules;
     this.#texts = texts;
     this.#log = log;
+  }
+
+  /** The calls that are about to need a worker. */
+  get arriving(): number {
+    const now = performance.now();
+    return this.#arriving.values().reduce((count, since) => count + Number(now - since < ARRIVAL_MS), 0);
+  }
+
+  /** Whether another node has sent this job. */
+  has({ call }: Job): boolean {
+    return this.#numbers.has(call);
   }
 
   /** Takes the calls that this node can run. */
@@ -163,7 +179,12 @@ export class GuestTasks {
     if (stream) setTimeout(() => (entry.results = call.results), KEEP_MS).unref();
     const begin = async () => {
       // The parameters arrive before the task takes a worker. A failed one fails the task.
-      await this.#store.wait([args, ...needs], { signal: arrival.signal });
+      this.#arriving.set(entry, performance.now());
+      try {
+        await this.#store.wait([args, ...needs], { signal: arrival.signal });
+      } finally {
+        this.#arriving.delete(entry);
+      }
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
       this.#host.scheduler.add(call, guest.owner);

@@ -5,7 +5,7 @@ import { isJobOptions } from "../../tasks/link/check-request.ts";
 
 /** The paths of the messages. */
 export const TaskPath = {
-  /** Asks how many workers have been idle for a while. */
+  /** Asks how many workers have been idle for a while, or with `ASK_LOAD` for a `Load`. */
   IDLE: "/v1/cluster/tasks/idle",
   /** Asks how many bytes objects of the node have. */
   BYTES: "/v1/cluster/tasks/bytes",
@@ -25,6 +25,17 @@ export const TaskPath = {
   /** Asks whether more than cached objects keeps one of these objects. */
   KEEP: "/v1/cluster/tasks/keep",
 } as const;
+
+export const ASK_LOAD = "load";
+
+/** The workers of a node. */
+export interface Load {
+  readonly workers: number;
+  /** Those that could begin a task now. */
+  readonly free: number;
+  /** Those that have been free for a while. */
+  readonly idle: number;
+}
 
 /** Parts of one kind about the calls of a host. The host has another `epoch` after each start, so that its numbers stay unique. */
 export interface CallsOf<Part> {
@@ -157,3 +168,10 @@ export const checkReplies = (message: unknown): Reply[] =>
 /** @throws ClusterProtocolError */
 export const checkStates = (message: unknown): CallState[] =>
   listOf(message, (part): part is CallState => part === "running" || part === "unknown" || isNumbers(part));
+
+/** A server of an earlier version only tells its idle workers. @throws ClusterProtocolError */
+export function checkLoad(message: unknown): Load {
+  if (isNumber(message)) return { workers: Math.max(1, message), free: message, idle: message };
+  const { workers, free, idle } = (message ?? {}) as Load;
+  return isNumbers([workers, free, idle]) ? { workers, free, idle } : fail("a message has no numbers of workers");
+}

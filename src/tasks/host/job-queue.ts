@@ -141,6 +141,7 @@ export class JobQueue {
   }
 }
 
-function isPlain({ call: { options, file } }: Job): boolean {
+/** Whether a job takes any one worker, and nothing else. */
+export function isPlain({ call: { options, file } }: Job): boolean {
   return options.cpus === undefined && options.resources === undefined && file === undefined;
 }

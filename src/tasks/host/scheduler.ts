@@ -48,7 +48,6 @@ export class Scheduler {
   readonly #awaited = new Map<Job, (() => void)[]>();
   /** The jobs that enter the queue when their parameters are there. */
   readonly #held = new Map<Job, AbortController>();
-  #lastEnd = 0;
   #ownCount = 0;
   #numbers = 0;
   #isClosed = false;
@@ -171,17 +170,19 @@ export class Scheduler {
 
   /** Takes up to `count` jobs out of the queue. Another node can run them. */
   takeAway(count: number, isPossible: (job: Job) => boolean): Job[] {
+    // Sending a short task costs this process more than many of them cost a worker.
+    if (this.workers.size > 0 && this.workers.values().every(({ hasShortTasks }) => hasShortTasks)) return [];
     const taken = this.#queue.take(count);
-    for (const job of taken) if (!isPossible(job)) this.#queue.addFirst(job);
+    for (const job of taken.toReversed()) if (!isPossible(job)) this.#queue.addFirst(job);
     const jobs = taken.filter(isPossible);
     for (const job of jobs) job.state = "away";
     return jobs;
   }
 
-  /** How many workers have been idle for so long. */
+  /** How many workers have been idle for so long, and get no job of the queue. */
   idleFor(ms: number): number {
-    if (this.count > 0 || performance.now() - this.#lastEnd < ms) return 0;
-    return [...this.workers].filter(({ isIdle }) => isIdle).length;
+    if (this.waitingCount > 0 || this.#resources.idleWorkersAreClaimed) return 0;
+    return [...this.workers].filter(({ isIdle, silentMs }) => isIdle && silentMs >= ms).length;
   }
 
   /** Gives jobs to workers now. Returns whether the one with this result still waits for a worker. */
@@ -491,7 +492,6 @@ export class Scheduler {
     freeParameters(this.#store, job.call.args);
     if (this.#jobs.delete(job.number) && job.parent === undefined) this.#ownCount--;
     this.#jobs.get(job.parent ?? 0)?.children?.delete(job);
-    this.#lastEnd = performance.now();
     this.#events.onEnd(job);
     if (this.#awaited.size === 0) return;
     for (const resolve of this.#awaited.get(job) ?? []) resolve();

@@ -79,6 +79,8 @@ export interface Placement extends OtherNodes {
   onWaiting(): void;
   /** Opens the gate of a generator on another node. */
   openGate(node: string, gate: string, goesOn: boolean): void;
+  /** The workers of all other nodes. */
+  readonly otherWorkers: number;
   /** This node. */
   readonly node: string;
   /** The actor with a name on another node. */
@@ -158,10 +160,15 @@ export class TaskHost {
   get report(): HostReport {
     const { jobs, workers } = this.scheduler;
     let running = 0;
-    for (const { worker } of jobs.values()) if (worker !== undefined) running++;
+    // Another node counts the jobs that it has got.
+    let sent = 0;
+    for (const { worker, cancelAway } of jobs.values()) {
+      if (worker !== undefined) running++;
+      else if (cancelAway !== undefined) sent++;
+    }
     const { doneCount: done, failedCount: failed } = this.#history;
     return {
-      waiting: this.jobCount - running,
+      waiting: this.jobCount - running - sent,
       running,
       done,
       failed,
@@ -251,7 +258,8 @@ export class TaskHost {
   receive(message: FromClient, from: Client, owner: number): void {
     if ("submit" in message) {
       for (const call of message.submit) this.#take(call, owner);
-      from.send({ taken: message.submit.length });
+      const otherWorkers = this.#placement?.otherWorkers;
+      from.send({ taken: message.submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
       this.#clients.watch();
     } else if ("cancel" in message) {
       this.cancel(refOf(message.cancel));

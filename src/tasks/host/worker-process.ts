@@ -100,6 +100,11 @@ export class WorkerProcess {
     return [...this.jobs.values()].filter(({ call }) => call.consumes).length < MOST_CONSUMERS;
   }
 
+  /** Whether it works through tasks that take less than a message. */
+  get hasShortTasks(): boolean {
+    return this.#ahead > 2 && this.#active > 1;
+  }
+
   get isIdle(): boolean {
     return this.#isAvailable && this.#active <= 0;
   }

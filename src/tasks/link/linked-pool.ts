@@ -93,7 +93,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal Takes a message of the host. */
   receive(message: ToClient): void {
-    if ("taken" in message) this.#kept.splice(0, message.taken);
+    if (!("taken" in message)) return;
+    this.#kept.splice(0, message.taken);
+    this.otherWorkers = message.otherWorkers ?? this.otherWorkers;
   }
 
   /** @internal */
