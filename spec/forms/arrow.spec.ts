@@ -97,3 +97,9 @@ test("a batch that announces other rows than its columns have is refused", () =>
   expect(arrow.tableFromIPC(bytes).numRows).toBe(78);
   expect(() => fromArrow(bytes)).toThrow("it is damaged or cut off");
 });
+
+test("a stream with rows but no columns is read", () => {
+  const bytes = arrow.tableToIPC(arrow.tableFromArrays({ x: new Int8Array(5) }).select([]));
+  expect(arrow.tableFromIPC(bytes).numRows).toBe(5);
+  expect(fromArrow(bytes).numCols).toBe(0);
+});

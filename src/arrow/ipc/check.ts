@@ -29,7 +29,7 @@ export function checkArrow(bytes: Uint8Array): void {
 
 class Reader {
   readonly #view: DataView;
-  /** The schema has a type whose rows need no bytes. */
+  /** The schema has no columns, or a type whose rows need no bytes. */
   #hasFreeRows = false;
 
   constructor(view: DataView) {
@@ -68,7 +68,9 @@ class Reader {
 
   #schema(metadata: Metadata, place: number): void {
     const schema = metadata.table(place);
-    for (const field of metadata.vector(schema(1), 4)) this.#field(metadata, field);
+    const fields = metadata.vector(schema(1), 4);
+    this.#hasFreeRows ||= fields.length === 0;
+    for (const field of fields) this.#field(metadata, field);
     this.#pairs(metadata, schema(2));
   }
 
