@@ -2,8 +2,19 @@
 
 type Class = new (...args: unknown[]) => object;
 const globals = globalThis as unknown as Record<string, Class>;
-const ARGUMENTS = { Map: [[1, 2]], Set: [1], RegExp: "a+", TypeError: "no", ArrayBuffer: 3, Float64Array: [1.5] };
-const engine = Object.fromEntries(Object.keys(ARGUMENTS).map(name => [name, globals[name]!]));
+const ARGUMENTS = {
+  Map: [[1, 2]],
+  Set: [1],
+  RegExp: "a+",
+  TypeError: "no",
+  ArrayBuffer: 3,
+  Float64Array: [1.5],
+  String: "ab",
+  Number: 3,
+  Boolean: true,
+  Error: "no",
+};
+const engine = Object.fromEntries([...Object.keys(ARGUMENTS), "SharedArrayBuffer"].map(name => [name, globals[name]!]));
 
 for (const [name, type] of Object.entries(engine)) globals[name] = class Traced extends type {};
 
@@ -15,4 +26,8 @@ for (const classes of [globals, engine]) {
     const expected = new engine[name]!(argument);
     if (!Bun.deepEquals(Object.setPrototypeOf(back, engine[name]!.prototype), expected)) console.log(name, back);
   }
+  const shared: SharedArrayBuffer[] = [];
+  const buffer = new classes.SharedArrayBuffer!(4);
+  decode(encode(buffer, { shared }), { shared });
+  if (shared[0] !== buffer) console.log("SharedArrayBuffer", shared);
 }

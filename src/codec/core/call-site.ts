@@ -13,6 +13,8 @@ const IMPORTED = /^\s*at (\/[^()]*?):(\d+:\d+)$/;
 const REQUIRED = /^\s*at <anonymous> \((\/[^()]*?):(\d+:\d+)\)$/;
 const WRAPPER = /^\s*at anonymous \(unknown\)$/;
 
+// Bun's transpiler drops `new` before `Error`, which a class in the place of the global refuses.
+const GlobalError = Error;
 const { then } = Promise.prototype;
 const settled = Promise.resolve();
 let turn = 0;
@@ -20,7 +22,7 @@ let ending = false;
 
 /** The module whose evaluation makes this call, through functions or not; null if none does. */
 export function callSite(): CallSite | null {
-  const lines = (new Error().stack ?? "").split("\n");
+  const lines = (new GlobalError().stack ?? "").split("\n");
   const at = lines.findIndex(
     (line, i) => IMPORTED.test(line) || (REQUIRED.test(line) && WRAPPER.test(lines[i + 1] ?? "")),
   );

@@ -621,6 +621,6 @@ export class Encoder extends BackReferenceWriter {
   }
 }
 
-const debug = Number(process.env.PLASMID_CODEC_DEBUG);
+const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
 if (debug > 0)
   (require("../inspect/narrate.ts") as typeof import("../inspect/narrate.ts")).narrate(Encoder.prototype, debug);

@@ -5,11 +5,19 @@ import { nativeAncestor } from "../core/unsupported-reasons.ts";
 
 const PRIMITIVES = ["number", "string", "boolean", "bigint", "symbol"];
 
+// A program may have replaced the globals, but a box always has the engine's prototype.
+const prototypeOf = (primitive: unknown) => Object.getPrototypeOf(primitive) as object;
+const NUMBER = prototypeOf(0);
+const STRING = prototypeOf("");
+const BOOLEAN = prototypeOf(false);
+const BIGINT = prototypeOf(0n);
+const SYMBOL = prototypeOf(Symbol.iterator);
+
 /** A primitive in an object: `Object(5)`. */
 export const boxed: Composite = {
   kind: "composite",
   code: c.EXT_BOXED,
-  prototypes: [Number.prototype, String.prototype, Boolean.prototype, BigInt.prototype, Symbol.prototype],
+  prototypes: [NUMBER, STRING, BOOLEAN, BIGINT, SYMBOL],
   isInstance: types.isBoxedPrimitive,
   pairs: false,
   step: () => ".valueOf()",
@@ -17,7 +25,7 @@ export const boxed: Composite = {
 
   owns(value, key) {
     if (typeof key === "symbol" || !types.isStringObject(value)) return false;
-    return key === "length" || (String(Number(key) >>> 0) === key && Number(key) < value.length);
+    return key === "length" || (`${+key >>> 0}` === key && +key < value.length);
   },
 
   parts(value) {
@@ -35,9 +43,9 @@ export const boxed: Composite = {
 };
 
 function unboxed(value: object): unknown {
-  if (types.isNumberObject(value)) return Number.prototype.valueOf.call(value);
-  if (types.isStringObject(value)) return String.prototype.valueOf.call(value);
-  if (types.isBooleanObject(value)) return Boolean.prototype.valueOf.call(value);
-  if (types.isBigIntObject(value)) return BigInt.prototype.valueOf.call(value);
-  return Symbol.prototype.valueOf.call(value as unknown as symbol);
+  if (types.isNumberObject(value)) return NUMBER.valueOf.call(value);
+  if (types.isStringObject(value)) return STRING.valueOf.call(value);
+  if (types.isBooleanObject(value)) return BOOLEAN.valueOf.call(value);
+  if (types.isBigIntObject(value)) return BIGINT.valueOf.call(value);
+  return SYMBOL.valueOf.call(value);
 }

@@ -26,6 +26,7 @@ const KINDS: ReadonlyMap<string, ErrorConstructor> = new Map(
 );
 const kindOfPrototype = new Map<object, string>([...KINDS].map(([name, kind]) => [kind.prototype as object, name]));
 
+const EngineError = engineClass<ErrorConstructor>("Error");
 const isError = Error.isError as (value: unknown) => boolean;
 
 /** Hidden properties that errors have of their own, where they have them. */
@@ -103,7 +104,7 @@ function isOrigin(value: object, key: string | symbol): boolean {
   if (typeof position !== "number") return false;
   const behindFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
   const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(behindFile ?? "")?.groups?.[key];
-  return named === undefined || Number(named) === position;
+  return named === undefined || +named === position;
 }
 
 /** Whether a function made the object and only inherits from Error, as classes did before ES2015. It is decoded as a real error. */
@@ -114,7 +115,7 @@ export function isMadeByFunction(value: object): boolean {
 
 /** Whether an error is written as one of the engine's, because a reader may not know its class. */
 export function isPlainError(value: object, { plainErrors }: Allowed): boolean {
-  if (!plainErrors || !(value instanceof Error) || kindOfPrototype.has(Object.getPrototypeOf(value) as object))
+  if (!plainErrors || !(value instanceof EngineError) || kindOfPrototype.has(Object.getPrototypeOf(value) as object))
     return false;
   const maker = constructorOf(value);
   if (maker === undefined || nameOf(maker) !== undefined) return false;

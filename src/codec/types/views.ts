@@ -63,7 +63,7 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
 /** A SharedArrayBuffer, which stays what it is: only its place in a table is written. */
 export const sharedBuffer: Leaf<SharedArrayBuffer> = {
   kind: "leaf",
-  prototypes: [SharedArrayBuffer.prototype],
+  prototypes: [engineClass<SharedArrayBufferConstructor>("SharedArrayBuffer").prototype],
   isInstance: types.isSharedArrayBuffer,
   readers: new Map([[c.EXT_SHARED, readShared]]),
   unsupportedReason: bufferRefusal,
@@ -339,7 +339,7 @@ function readTrackingView(decoder: Decoder): ArrayBufferView {
   const kind = readKind(decoder);
   const byteOffset = decoder.readUint();
   const buffer = readBufferBelow(decoder);
-  const grows = isArrayBuffer(buffer) ? buffer.resizable : buffer instanceof SharedArrayBuffer && buffer.growable;
+  const grows = isArrayBuffer(buffer) ? buffer.resizable : types.isSharedArrayBuffer(buffer) && buffer.growable;
   if (!grows) decoder.fail("a view that follows its buffer's length, on one of fixed length", start);
   if (byteOffset > buffer.byteLength || byteOffset % ELEMENT_BYTES[kind]! !== 0) {
     decoder.fail(`${viewName(kind)} at byte ${byteOffset} of a buffer of ${buffer.byteLength}`, start);
