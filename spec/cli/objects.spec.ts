@@ -159,6 +159,9 @@ test("get works without the classes of a value and names the possible output for
   store.put(new Map([[1, 2]]), { name: "map" });
   const child = start(["get", "map", "--encoded", ...at]);
   expect(decode(await child.stdout.bytes())).toEqual(new Map([[1, 2]]));
+  await store.putAsync(new Blob(["text"]), { name: "blob" });
+  const blob = decode(await start(["get", "blob", "--encoded", ...at]).stdout.bytes()) as Blob;
+  expect(await blob.text()).toBe("text");
 });
 
 test("a file in another format than its option says is refused with the reason", async () => {

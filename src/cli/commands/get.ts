@@ -1,3 +1,4 @@
+import { encodeAsync } from "../../codec/index.ts";
 import { NotSealedError } from "../../errors.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import { toJson } from "../../forms/to-json.ts";
@@ -69,7 +70,7 @@ get.action(async (name: string, options: Options) => {
     }
     if (options.output === undefined && process.stdout.isTTY)
       throw new Failure(`--${kinds[0]} is not for a terminal: write it to a file with -o, or to a pipe`);
-    const bytes = bytesOf(value, kinds[0]);
+    const bytes = await bytesOf(value, kinds[0]);
     await interruptible(signal =>
       writingFile(options.output ?? "-", signal, async writer => {
         using _ = new Progress(name, () => ({ bytes: writer.position, of: bytes.length }));
@@ -106,13 +107,15 @@ function asJson(write: () => string): string {
 }
 
 /** @throws Failure if the value does not have this form, or none by itself */
-function bytesOf(value: unknown, kind: Kind | undefined): Uint8Array {
+function bytesOf(value: unknown, kind: Kind | undefined): Uint8Array | Promise<Uint8Array> {
   if (kind === "json") return Buffer.from(`${nearestJson(value)}\n`);
   const forms = FORMS.filter(form => form.fits(value));
   const isWanted = ({ name }: Form) =>
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
   const form = forms.find(isWanted);
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
+  // The value may have Blobs.
+  if (form?.name === "encoded") return encodeAsync(value);
   if (form !== undefined) return form.write(value);
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];
   const what = kind === undefined ? "the value has no form of a file by itself" : `the value has no form for --${kind}`;
