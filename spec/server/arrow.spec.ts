@@ -5,7 +5,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { Store } from "../../src/index.ts";
-import { bodyOf } from "../../src/server/http/forms.ts";
+import { type Body, bodyOf } from "../../src/server/http/forms.ts";
 import { until } from "../cluster/cluster.ts";
 import { TestServer } from "./client.ts";
 
@@ -86,7 +86,7 @@ test("an Arrow body is in the store before its end, and leaves nothing when its 
 test("a table is sent from the memory of its columns, as a whole and in ranges", async () => {
   await using server = await TestServer.start();
   const ids = new Float64Array(ROWS);
-  const { bytes } = bodyOf(flechette.tableFromArrays({ ids }), TYPE);
+  const { bytes } = bodyOf(flechette.tableFromArrays({ ids }), TYPE) as Body;
   expect([bytes].flat().some(piece => piece.buffer === ids.buffer)).toBe(true);
 
   await put(server, "n", arrow.tableToIPC(double, "stream"));

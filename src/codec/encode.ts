@@ -93,6 +93,22 @@ export async function encodeAsync(value: unknown, options?: EncodeOptions): Prom
   return blobs.run(() => encodeWith(value, given, blobs));
 }
 
+/** @internal Returns the bytes of `encodeAsync` without a copy of large buffers. Only a value with Blobs needs a promise. */
+export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[]> {
+  const blobs = new Blobs();
+  return blobs.run(() => {
+    const encoder = spare ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
+    spare = null;
+    encoder.blobs = blobs;
+    try {
+      return encoder.encodePieces(value);
+    } finally {
+      encoder.blobs = null;
+      spare = encoder;
+    }
+  });
+}
+
 // A list in the place of the options would get no buffers.
 function checked(options: EncodeOptions): EncodeOptions {
   checkOptions(options, "{ buffers }");

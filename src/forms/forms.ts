@@ -1,5 +1,7 @@
+import { encodePieces } from "../codec/encode.ts";
 import { decode, encode } from "../codec/index.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
+import { npyPieces } from "../tensor/npy.ts";
 import { decodeText } from "../text-file.ts";
 import { fromArrow, isTable, toArrow, toArrowPieces } from "./arrow.ts";
 import { isJson } from "./is-json.ts";
@@ -15,8 +17,8 @@ export interface Form {
   /** Whether the value has this form without a loss. */
   fits(value: unknown): boolean;
   write(value: unknown): Uint8Array;
-  /** The bytes of `write` as views of the value, if `write` copies large arrays. */
-  pieces?(value: unknown): Pieces;
+  /** The bytes of `write` as views of the value, if `write` copies large arrays. The bytes of Blobs come later. */
+  pieces?(value: unknown): Pieces | Promise<Pieces>;
   /** @throws if the bytes are not of this form */
   read(body: Uint8Array): unknown;
 }
@@ -27,6 +29,10 @@ function bytesOf(value: unknown): Uint8Array {
   return ArrayBuffer.isView(view)
     ? new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
     : new Uint8Array(view);
+}
+
+function asTensor(value: unknown): Tensor {
+  return value instanceof Tensor ? value : new Tensor(value as Float64Array, [(value as Float64Array).length]);
 }
 
 const isBinary = (value: unknown) => ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
@@ -54,8 +60,8 @@ export const FORMS: readonly Form[] = [
     name: "npy",
     type: "application/x-npy",
     fits: value => value instanceof Tensor || isNumeric(value),
-    write: value =>
-      toNpy(value instanceof Tensor ? value : new Tensor(value as Float64Array, [(value as Float64Array).length])),
+    write: value => toNpy(asTensor(value)),
+    pieces: value => npyPieces(asTensor(value)),
     read: fromNpy,
   },
   {
@@ -71,6 +77,7 @@ export const FORMS: readonly Form[] = [
     type: "application/x-plasmid",
     fits: () => true,
     write: value => encode(value),
+    pieces: encodePieces,
     // Only the programs know the classes.
     read: body => decode(body, { unknown: "keep" }),
   },

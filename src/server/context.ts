@@ -1,4 +1,5 @@
 import type { NodeService } from "../cluster/node/node-service.ts";
+import type { Bodies } from "./bodies.ts";
 import type { EventFeeds } from "./event-feeds.ts";
 import type { Housekeeping } from "./housekeeping.ts";
 import type { StallWatch } from "./http/stall-watch.ts";
@@ -11,6 +12,7 @@ export interface ServerContext {
   readonly settings: ServeSettings;
   readonly stores: ServedStores;
   readonly stalls: StallWatch;
+  readonly bodies: Bodies;
   readonly feeds: EventFeeds;
   readonly housekeeping: Housekeeping;
   readonly startedMs: number;

@@ -23,6 +23,7 @@ const RETRY_MS = 5000;
 
 let directory: string | undefined;
 const housekeepers = new Map<string, Housekeeper>();
+const running = new Map<number, AbortController>();
 
 function keep(household: Household): void {
   try {
@@ -47,12 +48,14 @@ function sweep(folders: Sweep): void {
 }
 
 async function run(id: number, job: Job): Promise<void> {
+  const cancelled = new AbortController();
+  running.set(id, cancelled);
   try {
     // The name of a destroyed store may belong to a new one, which this server does not serve.
     housekeepers.get(job.store)?.requireStore();
     using store = Store.open(job.store, { directory, mustExist: true });
     if ("list" in job) {
-      const body = await listObjects(store, new URLSearchParams(job.list));
+      const body = await listObjects(store, new URLSearchParams(job.list), cancelled.signal);
       self.postMessage({ id, body } satisfies Report, [body.buffer]);
       return;
     }
@@ -62,6 +65,8 @@ async function run(id: number, job: Job): Promise<void> {
   } catch (error) {
     const { status, code, message } = httpErrorOf(error);
     report({ id, error: { status, code, message } });
+  } finally {
+    running.delete(id);
   }
 }
 
@@ -77,6 +82,10 @@ self.onmessage = ({ data }: MessageEvent<Order>) => {
   }
   if ("shares" in data) {
     for (const housekeeper of housekeepers.values()) housekeeper.use(data.shares);
+    return;
+  }
+  if ("cancel" in data) {
+    running.get(data.cancel)?.abort();
     return;
   }
   void run(data.id, data.job);

@@ -1,4 +1,5 @@
 import { directoryOf } from "../store/admin/directory.ts";
+import { Budget } from "./budget.ts";
 import type { Household, Shares } from "./housekeeper.ts";
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
@@ -8,6 +9,8 @@ import type { ServeSettings } from "./settings/resolve.ts";
 const COMPILED = "/$bunfs/root/server/housekeeping-worker.js";
 
 const SWEEP_MS = 60_000;
+/** Listings take turns on one thread. More of them at once would only need more memory, and all would end late. */
+const MOST_LISTINGS = 4;
 
 /** The folders in which the thread removes what killed programs left, and the time between two rounds. */
 export interface Sweep {
@@ -19,8 +22,13 @@ export interface Sweep {
 /** The work of a request: an object that is to leave the memory, by its name or ref, or the query of a listing. */
 export type Job = { store: string; evict: string } | { store: string; list: string };
 
-/** What the server sends to the thread: first the stores and the folders, then new shares and jobs. */
-export type Order = { households: Household[] } | { sweep: Sweep } | { shares: Shares } | { id: number; job: Job };
+/** What the server sends to the thread: first the stores and the folders, then new shares, jobs, and the ids of jobs that nobody needs. */
+export type Order =
+  | { households: Household[] }
+  | { sweep: Sweep }
+  | { shares: Shares }
+  | { id: number; job: Job }
+  | { cancel: number };
 
 /**
  * What the thread sends: a check that failed, a store whose housekeeping cannot begin yet, one that somebody has destroyed, or the end of a
@@ -37,6 +45,7 @@ export class Housekeeping {
   readonly #settings: ServeSettings;
   readonly #log: Log;
   readonly #jobs = new Map<number, PromiseWithResolvers<Uint8Array | undefined>>();
+  readonly #listings = new Budget(MOST_LISTINGS);
   /** The stores that somebody has destroyed. */
   readonly destroyed = new Set<string>();
   #worker: Worker | undefined;
@@ -81,9 +90,14 @@ export class Housekeeping {
     await this.#run({ store, evict: target });
   }
 
-  /** Returns the JSON of a page of objects. @throws HttpError */
-  async list(store: string, query: URLSearchParams): Promise<Uint8Array> {
-    return (await this.#run({ store, list: String(query) }))!;
+  /** Returns the JSON of a page of objects. `ended` ends the wait for its turn, and `gone` also the listing. @throws HttpError, AbortedError */
+  async list(store: string, query: URLSearchParams, ended: AbortSignal, gone: AbortSignal): Promise<Uint8Array> {
+    const release = await this.#listings.take(1, ended);
+    try {
+      return (await this.#run({ store, list: String(query) }, gone))!;
+    } finally {
+      release();
+    }
   }
 
   stop(): void {
@@ -93,12 +107,15 @@ export class Housekeeping {
     this.#jobs.clear();
   }
 
-  #run(job: Job): Promise<Uint8Array | undefined> {
+  #run(job: Job, gone?: AbortSignal): Promise<Uint8Array | undefined> {
     if (this.#worker === undefined) throw ended();
     const id = ++this.#lastId;
     const end = Promise.withResolvers<Uint8Array | undefined>();
     this.#jobs.set(id, end);
     this.#worker.postMessage({ id, job } satisfies Order);
+    const cancel = () => this.#jobs.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Order);
+    if (gone?.aborted) cancel();
+    else gone?.addEventListener("abort", cancel);
     return end.promise;
   }
 

@@ -2,6 +2,7 @@ import type { RequestListener } from "node:http";
 import packageJson from "../../package.json" with { type: "json" };
 import { forHttp } from "../advice.ts";
 import { loadArrow } from "../forms/arrow.ts";
+import { Bodies } from "./bodies.ts";
 import type { ServerContext } from "./context.ts";
 import { EventFeeds } from "./event-feeds.ts";
 import { Housekeeping } from "./housekeeping.ts";
@@ -76,6 +77,7 @@ export class PlasmidServer {
       stores,
       tasks: tasksOf(stores, settings),
       stalls: new StallWatch(settings.stallTimeout),
+      bodies: new Bodies(),
       feeds: new EventFeeds(),
       housekeeping: new Housekeeping(settings, log),
       startedMs: Date.now(),

@@ -1,3 +1,5 @@
+import { AbortedError } from "../errors.ts";
+
 /** The longest piece of work before other requests get a turn. */
 const PIECE_MS = 1;
 
@@ -15,10 +17,11 @@ class Turn {
   }
 }
 
-/** Takes all steps, and lets the event loop run in between. Returns the result of the last one. */
-export async function finishInTurns<T>(steps: Iterator<void, T>): Promise<T> {
+/** Takes all steps, and lets the event loop run in between. Returns the result of the last one. @throws AbortedError */
+export async function finishInTurns<T>(steps: Iterator<void, T>, signal?: AbortSignal): Promise<T> {
   const turn = new Turn();
   for (;;) {
+    if (signal?.aborted) throw new AbortedError("the request has ended");
     const step = steps.next();
     if (step.done) return step.value;
     if (turn.isOver) await turn.next();

@@ -63,6 +63,15 @@ export function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer> {
   if (!(tensor instanceof Tensor)) {
     throw new InvalidArgumentError("toNpy() needs a Tensor", {}, "Make one: new Tensor(data, shape).");
   }
+  const [header, data] = npyPieces(tensor);
+  const file = new Uint8Array(header.length + data.length);
+  file.set(header);
+  file.set(data, header.length);
+  return file;
+}
+
+/** @internal Returns the two parts of a file. The data is a view of the Tensor, unless its elements are in neither order. */
+export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array] {
   const { shape, strides, dtype, size } = tensor;
   const isRowMajor = isLaidOut(shape, strides, rowMajor(shape));
   const isColumnMajor = !isRowMajor && isLaidOut(shape, strides, columnMajor(shape));
@@ -72,12 +81,11 @@ export function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer> {
   const text = `{'descr': '${descr}', 'fortran_order': ${isColumnMajor ? "True" : "False"}, 'shape': (${lengths}), }`;
   // Version 1.0: 10 bytes, then the header, which ends with a line feed.
   const start = Math.ceil((10 + text.length + 1) / ALIGNMENT) * ALIGNMENT;
-  const file = new Uint8Array(start + data.byteLength);
-  const header = `${MAGIC}\x01\x00${String.fromCharCode((start - 10) & 255, (start - 10) >> 8)}${text}`;
-  for (let i = 0; i < start; i++) file[i] = i < header.length ? header.charCodeAt(i) : 0x20;
-  file[start - 1] = 0x0a;
-  file.set(new Uint8Array(data.buffer, data.byteOffset, data.byteLength), start);
-  return file;
+  const header = new Uint8Array(start);
+  const filled = `${MAGIC}\x01\x00${String.fromCharCode((start - 10) & 255, (start - 10) >> 8)}${text}`;
+  for (let i = 0; i < start; i++) header[i] = i < filled.length ? filled.charCodeAt(i) : 0x20;
+  header[start - 1] = 0x0a;
+  return [header, new Uint8Array(data.buffer, data.byteOffset, data.byteLength)];
 }
 
 /** @internal Returns the offset of the elements. `head` has the prefix of the file, or all of a shorter one. */

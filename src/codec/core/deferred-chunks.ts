@@ -49,6 +49,19 @@ export class DeferredChunks {
     this.total = 0;
   }
 
+  /** As `fill`, but the parts that were left out stay views. `rest` must not change afterwards. */
+  pieces(rest: Uint8Array, head: number): Uint8Array[] {
+    if (rest.length + this.total > MAX_MESSAGE_BYTES) failSize();
+    const pieces: Uint8Array[] = [];
+    let from = 0;
+    for (const { at, bytes, size } of this.deferredChunks) {
+      if (bytes.length !== size) failResized();
+      pieces.push(rest.subarray(from, at + head), bytes);
+      from = at + head;
+    }
+    return [...pieces, rest.subarray(from)];
+  }
+
   /** The message of which `written[0, end)` is the rest; `head` bytes were put before it later on. */
   fill(written: Uint8Array, end: number, head: number): Uint8Array<ArrayBuffer> {
     if (end + this.total > MAX_MESSAGE_BYTES) failSize();
@@ -57,12 +70,7 @@ export class DeferredChunks {
     let from = 0;
     let p = 0;
     for (const { at, bytes, size } of this.deferredChunks) {
-      if (bytes.length !== size) {
-        throw new EncodeError(
-          "a getter changed the size of a buffer that was met before; encode a snapshot of it",
-          "$",
-        );
-      }
+      if (bytes.length !== size) failResized();
       for (; from < at + head; from++) message[p++] = written[from]!;
       copyBytes(bytes, message, p);
       p += size;
@@ -74,4 +82,8 @@ export class DeferredChunks {
 
 function failSize(): never {
   throw new EncodeError("the message would pass 4 GiB; give `buffers`, so that large buffers stay out of it", "$");
+}
+
+function failResized(): never {
+  throw new EncodeError("a getter changed the size of a buffer that was met before; encode a snapshot of it", "$");
 }

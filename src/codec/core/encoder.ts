@@ -147,6 +147,18 @@ export class Encoder extends BackReferenceWriter {
     }
   }
 
+  /** @internal Like `encode`, but returns the message in pieces. Those of large buffers are views of the value. */
+  encodePieces(value: unknown): Uint8Array[] {
+    if (this.active) return [this.encodeAside(value)];
+    if (this.fixed) this.useOwn();
+    try {
+      return this.ownGaps.pieces(this.copyStart(this.run(value)), this.headBytes);
+    } finally {
+      this.ownGaps.clear();
+      this.keepOwn();
+    }
+  }
+
   /**
    * Encodes a value to the start of `target`, and is fastest with the same `target` each time. Sets `buffers` and `references`.
    *

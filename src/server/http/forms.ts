@@ -80,28 +80,35 @@ function accepted(header: string | undefined): readonly Form[] {
     .map(({ form }) => form);
 }
 
-interface Body {
+export interface Body {
   type: string;
   bytes: Uint8Array | Pieces;
 }
 
 /**
  * The value's body in the form that the client prefers. JSON may also be the nearest that there is, if the value has no form but a message.
+ * Only a message with Blobs needs a promise.
  *
  * @throws HttpError if the value has no accepted form
  */
-export function bodyOf(value: unknown, accept: string | undefined): Body {
+export function bodyOf(value: unknown, accept: string | undefined): Body | Promise<Body> {
   const forms = accepted(accept);
   const form = forms.find(({ fits }) => fits(value));
   const hasJson = forms.some(({ name }) => name === "json");
+  if (form === undefined) {
+    const fitting = FORMS.filter(form => form.fits(value));
+    if (hasJson && fitting.length === 1) return nearestJson(value);
+    throw unacceptable(`the value has these forms: ${fitting.map(({ type }) => type).join(", ")}`);
+  }
+  // Without a charset, some clients take a text for Latin-1.
+  const type = form.name === "text" ? `${form.type}; charset=utf-8` : form.type;
   try {
-    // Without a charset, some clients take a text for Latin-1.
-    const charset = form?.name === "text" ? "; charset=utf-8" : "";
-    if (form !== undefined) return { type: form.type + charset, bytes: form.pieces?.(value) ?? form.write(value) };
+    const bytes = form.pieces?.(value) ?? form.write(value);
+    return bytes instanceof Promise ? bytes.then(bytes => ({ type, bytes })) : { type, bytes };
   } catch (error) {
-    if (error instanceof RangeError && form?.name === "json")
+    if (error instanceof RangeError && form.name === "json")
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
-    if (error instanceof InvalidArgumentError && form?.name === "arrow") throw unacceptable(error.message);
+    if (error instanceof InvalidArgumentError && form.name === "arrow") throw unacceptable(error.message);
     // A message can't have refs in it.
     if (!(error instanceof EncodeError)) throw error;
     if (!hasJson)
@@ -110,9 +117,6 @@ export function bodyOf(value: unknown, accept: string | undefined): Body {
       );
     return nearestJson(value);
   }
-  const fitting = FORMS.filter(form => form.fits(value));
-  if (hasJson && fitting.length === 1) return nearestJson(value);
-  throw unacceptable(`the value has these forms: ${fitting.map(({ type }) => type).join(", ")}`);
 }
 
 /** More parts would keep other requests waiting. */

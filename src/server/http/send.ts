@@ -5,7 +5,7 @@ import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
 /** A body up to this size is copied, so that it needs no lease until the client has read it. */
-const SMALL = 65_536;
+export const SMALL = 65_536;
 /** Written at a time. A stalled client costs the memory of one part, because the system may take none of it. */
 const PART = 524_288;
 
@@ -20,14 +20,15 @@ export function sendJson(
   response.end(body);
 }
 
-/** Sends a long JSON text in parts, and cuts off a stalled client. */
-export function sendLongJson(response: ServerResponse, body: Uint8Array, stalls: StallWatch): void {
+/** Sends a JSON text in parts, and cuts off a stalled client. The promise is fulfilled when the response has closed. */
+export async function sendLongJson(response: ServerResponse, body: Uint8Array, stalls: StallWatch): Promise<void> {
   if (response.destroyed) return;
   writeJsonHead(response, 200, body, {});
-  void sendParts(response, cutPieces([body], 0, body.length, PART), stalls);
+  if (body.length <= SMALL) response.end(body);
+  else await sendParts(response, cutPieces([body], 0, body.length, PART), stalls);
 }
 
-function jsonOf(value: unknown): Buffer {
+export function jsonOf(value: unknown): Buffer {
   return Buffer.from(`${JSON.stringify(value)}\n`);
 }
 
@@ -93,6 +94,14 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
   });
 }
 
+/** Whether the response needs the body until it has closed. @throws HttpError if the request's range has no byte */
+export function isLong(request: IncomingMessage, body: Uint8Array | Pieces, etag: string): boolean {
+  const length = body instanceof Uint8Array ? body.length : bytesIn(body);
+  if (length <= SMALL || request.method === "HEAD") return false;
+  const range = rangeOf(request, length, etag);
+  return range === undefined || range.to - range.from > SMALL;
+}
+
 /**
  * Sends bytes, of which the view must stay good until the returned promise is fulfilled: when the response has closed, whatever happened to
  * the client. Without a promise, the bytes were copied.
@@ -128,6 +137,7 @@ export function sendBytes(
 
 /** Writes the parts as fast as the client takes them, and cuts off a stalled one. The promise is fulfilled when the response has closed. */
 function sendParts(response: ServerResponse, parts: Pieces, stalls: StallWatch): Promise<void> {
+  if (response.destroyed) return Promise.resolve();
   return new Promise(resolve => {
     let next = 0;
     let written = 0;

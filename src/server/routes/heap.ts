@@ -1,8 +1,8 @@
 import type { ServerContext } from "../context.ts";
 import { wholeNumber } from "../http/query.ts";
 import type { Route } from "../http/router.ts";
-import { sendJson } from "../http/send.ts";
 import { finishInTurns } from "../turns.ts";
+import { sendReport } from "./send-report.ts";
 
 const MOST = 16_384;
 const DEFAULT = 1024;
@@ -14,8 +14,9 @@ export const HEAP_ROUTE: Route<ServerContext> = {
   access: "read",
   query: [{ name: "parts", about: `number of parts, at most ${MOST}; ${DEFAULT} by default`, type: "integer" }],
   answers: { 200: "as JSON" },
-  async handle({ context, path, query, response }) {
+  handle(call) {
+    const { context, path, query } = call;
     const parts = wholeNumber(query, "parts", DEFAULT, MOST);
-    sendJson(response, 200, await finishInTurns(context.stores.get(path.store!).server.heapSteps(parts)));
+    return sendReport(call, () => finishInTurns(context.stores.get(path.store!).server.heapSteps(parts)));
   },
 };

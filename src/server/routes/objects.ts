@@ -1,18 +1,20 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../errors.ts";
-import { idText, isRefText, localText, type ObjectRef } from "../../object/ref.ts";
+import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";
-import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerContext } from "../context.ts";
-import { bodyOf, FORM_TYPES } from "../http/forms.ts";
+import { FORM_TYPES } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
-import { sendBytes, sendJson, sendLongJson } from "../http/send.ts";
-import { endOf } from "./end-of.ts";
+import { sendJson } from "../http/send.ts";
+import { endOf, goneOf } from "./end-of.ts";
+import { checkMatch, etagOf, lookUp } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
+import { sendObject } from "./send-object.ts";
+import { sendReportText } from "./send-report.ts";
 
 type ObjectCall = Call<ServerContext>;
 
@@ -25,22 +27,6 @@ function targetOf({ path, query }: ObjectCall): string {
     throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: .../objects/NAME or .../objects?name=NAME");
   }
   return name;
-}
-
-function etagOf(ref: ObjectRef): string {
-  return `"${idText(ref)}"`;
-}
-
-/** Whether a header such as If-None-Match has the ETag. A proxy that compresses has put `W/` before it. */
-function hasTag(header: string, etag: string): boolean {
-  return header.split(",").some(tag => ["*", etag, `W/${etag}`].includes(tag.trim()));
-}
-
-/** @throws HttpError if the client wants another object than this one */
-function checkMatch({ request }: ObjectCall, ref: ObjectRef): void {
-  const wanted = request.headers["if-match"];
-  if (wanted !== undefined && !hasTag(wanted, etagOf(ref)))
-    throw new HttpError(412, "ERR_PLASMID_MATCH", `the object is ${etagOf(ref)}, and If-Match names another one`);
 }
 
 /** The object to change. With If-Match it is a ref, because another object may get the name meanwhile. */
@@ -61,25 +47,6 @@ function arrival(call: ObjectCall, store: Store, text: string): Promise<unknown>
   return store.wait([target], { timeoutMs, signal: endOf(call) });
 }
 
-/** Returns a ref that keeps nothing. @throws ObjectNotFoundError */
-function lookUp(store: Store, text: string): ObjectRef {
-  const target = parseTarget(store.server, text);
-  const ref = typeof target === "string" ? store.server.lookUp(target) : target;
-  if (ref !== undefined) return ref;
-  throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
-}
-
-/** Leases the object, or the next one if the name is bound again meanwhile. */
-function leaseOf(store: Store, text: string): { ref: ObjectRef; lease: Lease<unknown> } {
-  const ref = lookUp(store, text);
-  try {
-    return { ref, lease: store.lease(ref) };
-  } catch (error) {
-    if (lookUp(store, text).equals(ref)) throw error;
-    return leaseOf(store, text);
-  }
-}
-
 /** How long a request without `wait` gives an object to come from another node. */
 const ARRIVAL_MS = 30_000;
 
@@ -94,7 +61,7 @@ async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promi
   const ref = store.parse(text);
   try {
     await store.wait([ref], { timeoutMs, signal: endOf(call) });
-    await send(call, store, localText(ref));
+    await sendObject(call, store, localText(ref));
   } finally {
     store.server.release([ref]);
   }
@@ -106,28 +73,7 @@ function read(call: ObjectCall): Promise<void> | undefined {
   const name = targetOf(call);
   if (isElsewhere(call, store, name)) return fetchAndSend(call, store, name);
   const arriving = arrival(call, store, name);
-  return arriving === undefined ? send(call, store, name) : arriving.then(() => send(call, store, name));
-}
-
-function send(call: ObjectCall, store: Store, name: string): Promise<void> | undefined {
-  const { request, response, context } = call;
-  const { ref, lease } = leaseOf(store, name);
-  const etag = etagOf(ref);
-  let sending: Promise<void> | undefined;
-  try {
-    checkMatch(call, ref);
-    const known = request.headers["if-none-match"];
-    if (known !== undefined && hasTag(known, etag)) {
-      response.writeHead(304, { etag, vary: "accept" }).end();
-      return undefined;
-    }
-    const { type, bytes } = bodyOf(lease.value, request.headers.accept);
-    sending = sendBytes(request, response, bytes, { "content-type": type, etag }, context.stalls);
-  } finally {
-    if (sending === undefined) lease.finish();
-  }
-  // The bytes stay in place until the response has closed: the system may send them late.
-  return sending?.then(() => lease.finish());
+  return arriving === undefined ? sendObject(call, store, name) : arriving.then(() => sendObject(call, store, name));
 }
 
 /** @throws HttpError for headers that change what the request means, and that a name of a store cannot follow */
@@ -287,8 +233,7 @@ function routesFor(path: string): Route<ServerContext>[] {
 async function listOrRead(call: ObjectCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
   const store = call.context.stores.get(call.path.store!);
-  const body = await call.context.housekeeping.list(store.name, call.query);
-  sendLongJson(call.response, body, call.context.stalls);
+  await sendReportText(call, ended => call.context.housekeeping.list(store.name, call.query, ended, goneOf(call)));
 }
 
 export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [

@@ -6,10 +6,10 @@ import type { StructureName } from "../../store/structure-name.ts";
 import type { ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
 import { flag } from "../http/query.ts";
-import type { Route } from "../http/router.ts";
-import { sendJson } from "../http/send.ts";
+import type { Call, Route } from "../http/router.ts";
 import { previewOf } from "../preview/preview.ts";
 import { finishInTurns } from "../turns.ts";
+import { sendReport } from "./send-report.ts";
 
 const MOST_RELATED = 1000;
 /** A larger object is only read from disk on request. */
@@ -46,38 +46,38 @@ export const PREVIEW_ROUTE: Route<ServerContext> = {
   answers: {
     200: "as JSON. `object.site` is the line of the program that made the object. It is there while that program has the store open with `callSites`.",
   },
-  async handle({ context, path, query, response }) {
-    const store = context.stores.get(path.store!);
-    const name = query.get("name");
-    if (name === null || name === "") throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: ?name=NAME");
-    // A Store of its own: when it closes, the server keeps nothing of the object. Otherwise looking at objects would keep them.
-    const open = () => Store.openMessages(store.name, { directory: context.settings.directory, mustExist: true });
-    const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);
-    const holders = store.holders(ref);
-    const object = store.server.objectInfo(ref);
-    if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
-    if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
-    const containers = object.contained === 0 ? [] : await finishInTurns(store.server.containerSteps(ref));
-    const containedIn = relatedOf(store, containers);
-    if (object.structure !== undefined) {
-      sendJson(response, 200, { object, holders, contains: [], containedIn, value: { kind: "structure" } });
-      return;
-    }
-    if (object.state === "spilled" && object.bytes > MOST_RESTORED && !flag(query, "restore")) {
-      sendJson(response, 200, { object, holders, contains: [], containedIn, value: { kind: "on-disk" } });
-      return;
-    }
-    using messages = open();
-    const lease = messages.lease(ref);
-    try {
-      const message = lease.value as EncodedValue;
-      const contains = relatedOf(store, message.references);
-      sendJson(response, 200, { object, holders, contains, containedIn, value: previewOf(message) });
-    } finally {
-      lease.finish();
-    }
-  },
+  handle: call => sendReport(call, () => describe(call)),
 };
+
+async function describe({ context, path, query }: Call<ServerContext>): Promise<object> {
+  const store = context.stores.get(path.store!);
+  const name = query.get("name");
+  if (name === null || name === "") throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: ?name=NAME");
+  // A Store of its own: when it closes, the server keeps nothing of the object. Otherwise looking at objects would keep them.
+  const open = () => Store.openMessages(store.name, { directory: context.settings.directory, mustExist: true });
+  const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);
+  const holders = store.holders(ref);
+  const object = store.server.objectInfo(ref);
+  if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
+  if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
+  const containers = object.contained === 0 ? [] : await finishInTurns(store.server.containerSteps(ref));
+  const containedIn = relatedOf(store, containers);
+  if (object.structure !== undefined) {
+    return { object, holders, contains: [], containedIn, value: { kind: "structure" } };
+  }
+  if (object.state === "spilled" && object.bytes > MOST_RESTORED && !flag(query, "restore")) {
+    return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
+  }
+  using messages = open();
+  const lease = messages.lease(ref);
+  try {
+    const message = lease.value as EncodedValue;
+    const contains = relatedOf(store, message.references);
+    return { object, holders, contains, containedIn, value: previewOf(message) };
+  } finally {
+    lease.finish();
+  }
+}
 
 function find(open: () => Store, name: string): ObjectRef {
   using store = open();

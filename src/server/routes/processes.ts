@@ -1,9 +1,9 @@
 import { commandOf } from "../../process-command.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
 import type { ServerContext } from "../context.ts";
-import type { Route } from "../http/router.ts";
-import { sendJson } from "../http/send.ts";
+import type { Call, Route } from "../http/router.ts";
 import { finishInTurns } from "../turns.ts";
+import { sendReport } from "./send-report.ts";
 
 const LONGEST = 1000;
 
@@ -13,18 +13,20 @@ export const PROCESSES_ROUTE: Route<ServerContext> = {
   about: "The processes that have the store open, with their command lines, what they keep, and what they wait for.",
   access: "read",
   answers: { 200: "as JSON" },
-  async handle({ context, path, response }) {
-    const { server } = context.stores.get(path.store!);
-    const holders = holdersOf(await finishInTurns(server.holderSteps()));
-    const waits = server.waits();
-    const processes = holders
-      .filter(({ pid }) => pid !== 0)
-      .map(holder => ({
-        ...holder,
-        waitsFor: waits.get(holder.pid) ?? [],
-        command: commandOf(holder.pid)?.slice(0, LONGEST) ?? null,
-        isServer: holder.pid === process.pid,
-      }));
-    sendJson(response, 200, { processes });
-  },
+  handle: call => sendReport(call, () => processesOf(call)),
 };
+
+async function processesOf({ context, path }: Call<ServerContext>): Promise<object> {
+  const { server } = context.stores.get(path.store!);
+  const holders = holdersOf(await finishInTurns(server.holderSteps()));
+  const waits = server.waits();
+  const processes = holders
+    .filter(({ pid }) => pid !== 0)
+    .map(holder => ({
+      ...holder,
+      waitsFor: waits.get(holder.pid) ?? [],
+      command: commandOf(holder.pid)?.slice(0, LONGEST) ?? null,
+      isServer: holder.pid === process.pid,
+    }));
+  return { processes };
+}

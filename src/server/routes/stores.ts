@@ -6,6 +6,7 @@ import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { finishInTurns } from "../turns.ts";
 import { sendEvents } from "./send-events.ts";
+import { sendReport } from "./send-report.ts";
 
 type StoreCall = Call<ServerContext>;
 
@@ -18,7 +19,7 @@ function answer(about: string, path: string, give: (call: StoreCall) => unknown)
     about,
     access: "read",
     answers: { 200: "as JSON" },
-    handle: async call => sendJson(call.response, 200, await give(call)),
+    handle: call => sendReport(call, () => give(call)),
   };
 }
 

@@ -124,6 +124,11 @@ export class Lease<T = unknown> implements Disposable {
     endLeases(this.#segment, [], this.#references);
   }
 
+  /** @internal The buffers that end with the lease. The value's other buffers are copies that the decoder has made. */
+  get buffers(): readonly ArrayBuffer[] {
+    return this.#buffers;
+  }
+
   [Symbol.dispose](): void {
     this.release();
   }

@@ -1,0 +1,54 @@
+import { Budget, type Release } from "./budget.ts";
+import type { Body } from "./http/forms.ts";
+
+/** The bytes that all running responses may have outside of the stores. */
+const MOST_COPIED = 128 * 2 ** 20;
+/** So many bodies fit, whatever their size. */
+const LEAST_BODIES = 4;
+
+/** A body that stays valid until its last response has closed. */
+export class SharedBody {
+  readonly body: Body;
+  readonly #end: Release;
+  #responses = 0;
+
+  constructor(body: Body, end: Release) {
+    this.body = body;
+    this.#end = end;
+  }
+
+  /** Keeps the body during `send`, and until its promise settles. */
+  async use(send: (body: Body) => Promise<void> | undefined): Promise<void> {
+    this.#responses++;
+    try {
+      await send(this.body);
+    } finally {
+      if (--this.#responses === 0) this.#end();
+    }
+  }
+}
+
+/** The long bodies of running responses. Stalled clients would otherwise keep a copy each, without a limit. */
+export class Bodies {
+  /** Counts the bytes that are copies. */
+  readonly copies = new Budget(MOST_COPIED, MOST_COPIED / LEAST_BODIES);
+  readonly #shared = new Map<string, SharedBody>();
+
+  get isEmpty(): boolean {
+    return this.#shared.size === 0;
+  }
+
+  find(key: string): SharedBody | undefined {
+    return this.#shared.get(key);
+  }
+
+  /** Offers a body to other requests. The caller must use it at once. */
+  share(key: string, body: Body, end: Release): SharedBody {
+    const shared = new SharedBody(body, () => {
+      if (this.#shared.get(key) === shared) this.#shared.delete(key);
+      end();
+    });
+    this.#shared.set(key, shared);
+    return shared;
+  }
+}
