@@ -60,7 +60,8 @@ async function run(id: number, job: Job): Promise<void> {
       return;
     }
     // A ref of the store would keep the object in memory.
-    store.server.evict(parseTarget(ObjectRef, job.evict));
+    if ("evict" in job) store.server.evict(parseTarget(ObjectRef, job.evict));
+    else store.stats();
     report({ id });
   } catch (error) {
     const { status, code, message } = httpErrorOf(error);

@@ -19,8 +19,8 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** The work of a request: an object that is to leave the memory, by its name or ref, or the query of a listing. */
-export type Job = { store: string; evict: string } | { store: string; list: string };
+/** The work of a request: an object that is to leave the memory, by its name or ref, the query of a listing, or a probe of the lock. */
+export type Job = { store: string; evict: string } | { store: string; list: string } | { store: string };
 
 /** What the server sends to the thread: first the stores and the folders, then new shares, jobs, and the ids of jobs that nobody needs. */
 export type Order =
@@ -98,6 +98,11 @@ export class Housekeeping {
     } finally {
       release();
     }
+  }
+
+  /** Takes the lock of a store once. @throws HttpError */
+  async probe(store: string): Promise<void> {
+    await this.#run({ store });
   }
 
   stop(): void {

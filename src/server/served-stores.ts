@@ -3,6 +3,7 @@ import { sizeText } from "../size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
 import { POOL_CLIENTS } from "../tasks/host/child.ts";
+import type { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { OccupiedError } from "./settings/settings-error.ts";
@@ -12,11 +13,13 @@ export class ServedStores {
   readonly #stores = new Map<string, Store>();
   /** The stores that did not exist before. */
   readonly #made = new Set<Store>();
+  readonly #locks: LockWatch;
   readonly #directory: string | undefined;
 
   /** Opens the stores, and makes those that are missing. @throws OccupiedError if another server has one of them */
-  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log) {
+  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log, locks: LockWatch) {
     const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && { maxClients: POOL_CLIENTS }) };
+    this.#locks = locks;
     this.#directory = directory;
     try {
       for (const name of new Set(stores)) {
@@ -48,8 +51,10 @@ export class ServedStores {
     const all = new Map<string, StoreStats>();
     for (const [name, store] of this.#stores) {
       try {
+        this.#locks.check(name);
         all.set(name, store.stats());
       } catch (error) {
+        this.#locks.note(name, error);
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     }

@@ -15,6 +15,7 @@ import { sendError, sendJson } from "./http/send.ts";
 import { StallWatch } from "./http/stall-watch.ts";
 import { joinCluster } from "./joining.ts";
 import { type Listener, listenOnSocket, listenOnTcp } from "./listeners.ts";
+import { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
@@ -64,6 +65,7 @@ export class PlasmidServer {
   readonly #log: Log;
   readonly #router: Router<ServerContext>;
   readonly #context: ServerContext;
+  readonly #locks: LockWatch;
   readonly #listeners: Listener[] = [];
   #running = 0;
   readonly #stopping = new AbortController();
@@ -71,7 +73,9 @@ export class PlasmidServer {
   private constructor(settings: ServeSettings, log: Log, routes: readonly Route<ServerContext>[]) {
     this.#log = log;
     this.#router = new Router(routes);
-    const stores = new ServedStores(settings, log);
+    const housekeeping = new Housekeeping(settings, log);
+    this.#locks = new LockWatch(store => housekeeping.probe(store));
+    const stores = new ServedStores(settings, log, this.#locks);
     this.#context = {
       settings,
       stores,
@@ -79,7 +83,7 @@ export class PlasmidServer {
       stalls: new StallWatch(settings.stallTimeout),
       bodies: new Bodies(),
       feeds: new EventFeeds(),
-      housekeeping: new Housekeeping(settings, log),
+      housekeeping,
       startedMs: Date.now(),
       node: undefined,
       stopping: this.#stopping.signal,
@@ -155,6 +159,7 @@ export class PlasmidServer {
       this.#running++;
       response.once("close", () => this.#running--);
       response.setHeader("x-content-type-options", "nosniff");
+      let store: string | undefined;
       try {
         checkSender(request, guard);
         const { route, path, query } = this.#router.find(request);
@@ -162,10 +167,13 @@ export class PlasmidServer {
           checkAccess(request, guard, route.access);
           if (this.#stopping.signal.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
         }
+        store = path.store;
+        if (store !== undefined) this.#locks.check(store);
         // A PUT first looks whether there is space for the body.
         if (route.method !== "PUT") askForBody(request);
         await route.handle({ context: this.#context, request, response, path, query });
       } catch (error) {
+        if (store !== undefined) this.#locks.note(store, error);
         const answer = httpErrorOf(error);
         if (answer.status === 500)
           this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
