@@ -1,4 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";
@@ -43,6 +45,41 @@ test("a client that stops reading a long listing can be cut off", async () => {
     const [, cutOff] = watch.mock.calls[0]!;
     cutOff();
     expect((await readRest(client, 0)).bytes).toBeLessThan(4000 * 500);
+  } finally {
+    client.socket.destroy();
+  }
+});
+
+test("the requests of one connection run one after the other", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  store.put(new Uint8Array(8 * MIB), { name: "large", pin: true });
+  const head = (method: string) => `${method} /v1/stores/main/objects/large HTTP/1.1\r\nHost: localhost\r\n`;
+  const socket = connect(join(server.directory, "serve.sock"));
+  socket.write(`${head("GET")}\r\n${head("DELETE")}Connection: close\r\n\r\n`);
+  await once(socket, "readable");
+  await server.fetch("/healthz");
+  expect(store.contains("large")).toBe(true);
+  await once(
+    socket.resume().on("data", () => {}),
+    "close",
+  );
+  expect(store.contains("large")).toBe(false);
+});
+
+test("a client that stops reading events can be cut off", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  using watch = spyOn(StallWatch.prototype, "watch");
+  const client = await stallAt(join(server.directory, "serve.sock"), "/v1/stores/main/events");
+  try {
+    while (watch.mock.calls.length === 0) {
+      for (let i = 0; i < 100; i++) store.put(i, { name: String(i).padEnd(500), replace: true });
+      await Bun.sleep(1);
+    }
+    const [, cutOff] = watch.mock.calls[0]!;
+    cutOff();
+    await readRest(client, 0);
   } finally {
     client.socket.destroy();
   }

@@ -156,6 +156,8 @@ export class PlasmidServer {
 
   #handler(guard: Guard): RequestListener {
     return async (request, response) => {
+      // A client may send thousands of requests at once and read nothing. Their responses would pile up in memory.
+      if (response.socket === null) await new Promise(resolve => response.once("socket", resolve));
       this.#running++;
       response.once("close", () => this.#running--);
       response.setHeader("x-content-type-options", "nosniff");

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
 import { endOf } from "./end-of.ts";
@@ -23,7 +24,7 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   try {
     for await (const { id, event } of context.feeds.read(store, last, ended)) {
       const text = `id: ${id}\nevent: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;
-      if (!response.write(text)) await drained(response, ended);
+      if (!response.write(text)) await drained(call, ended);
     }
   } finally {
     clearInterval(heartbeat);
@@ -31,9 +32,13 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   }
 }
 
-function drained(response: Call<ServerContext>["response"], closed: AbortSignal): Promise<void> {
-  return new Promise(resolve => {
-    response.once("drain", () => resolve());
-    closed.addEventListener("abort", () => resolve(), { once: true });
-  });
+/** Waits until the client has taken the events. A stalled one is cut off, because small puts take the lock while it listens. */
+async function drained({ context, response }: Call<ServerContext>, ended: AbortSignal): Promise<void> {
+  const done = context.stalls.watch(
+    () => 0,
+    () => response.destroy(),
+  );
+  // The events end with the signal, whatever the reason is.
+  await once(response, "drain", { signal: ended }).catch(() => {});
+  done();
 }
