@@ -24,7 +24,7 @@ async function exhaust(server: TestServer): Promise<Release> {
   };
 }
 
-test("stalled clients of a text share one copy, which no new client gets after a free", async () => {
+test("stalled clients of a text share one body, which no new client gets after a free", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const ref = store.put("a".repeat(LONG), { name: "text" });
@@ -44,7 +44,11 @@ test("long copies wait for memory, and views and short responses do not", async 
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const rows = Array.from({ length: 100 }, (_, i) => String(i).repeat(200));
-  const values = { text: "a".repeat(100_000), bytes: new Uint8Array(100_000), both: { x: new Int8Array(100_000) } };
+  const values = {
+    text: "\uFEFFé".repeat(20_000),
+    bytes: new Uint8Array(100_000),
+    both: { x: new Int8Array(100_000) },
+  };
   for (const [name, value] of Object.entries({ ...values, tree: rows.slice(0, 10).map(() => [...rows]) }))
     store.put(value, { name, pin: true });
   await store.putAsync(new Blob([values.text]), { name: "blob", pin: true });
@@ -52,15 +56,17 @@ test("long copies wait for memory, and views and short responses do not", async 
   const release = await exhaust(server);
 
   for (const path of ["/bytes", "/both", "?limit=1"]) expect((await server.fetch(OBJECTS + path)).status).toBe(200);
-  expect((await server.fetch(`${OBJECTS}/text`, { headers: { range: "bytes=0-9" } })).status).toBe(206);
+  expect(await (await server.fetch(`${OBJECTS}/text`)).bytes()).toEqual(new TextEncoder().encode(values.text));
+  const json = { accept: "application/json" };
+  expect((await server.fetch(`${OBJECTS}/text`, { headers: { ...json, range: "bytes=0-9" } })).status).toBe(206);
   using take = spyOn(Budget.prototype, "take");
   const paths = [`${OBJECTS}/text`, `${OBJECTS}/blob`, `${OBJECTS}?limit=200`, "/v1/stores/main/preview?name=tree"];
-  const waiting = paths.map(async path => (await server.fetch(path)).bytes());
+  const waiting = paths.map(async (path, i) => (await server.fetch(path, { headers: i === 0 ? json : {} })).bytes());
   while (take.mock.calls.filter(([amount]) => amount > 1).length < paths.length) await Bun.sleep(1);
   release();
   const [text, blob, ...reports] = await Promise.all(waiting);
-  expect(text).toHaveLength(100_000);
-  expect(await (decode(blob!) as Blob).text()).toBe(values.text);
+  expect(JSON.parse(Buffer.from(text!).toString())).toBe(values.text);
+  expect(await (decode(blob!) as Blob).bytes()).toEqual(new TextEncoder().encode(values.text));
   for (const report of reports) expect(JSON.parse(Buffer.from(report).toString())).toBeObject();
 });
 

@@ -25,10 +25,18 @@ export class MessageDecoder extends Decoder {
     buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null,
     references: ArrayLike<unknown> | null,
   ): EncodedValue {
-    return {
-      inband: source.slice(start, end),
-      buffers: Array.from(buffers ?? [], buffer => (buffer instanceof Uint8Array ? buffer : new Uint8Array(buffer))),
-      references: Array.from(references ?? []) as ObjectRef[],
-    };
+    return messageOf(source.slice(start, end), buffers ?? [], references ?? []);
   }
+}
+
+export function messageOf(
+  inband: Uint8Array,
+  buffers: ArrayLike<ArrayBufferLike | Uint8Array>,
+  references: ArrayLike<unknown>,
+): EncodedValue {
+  return {
+    inband,
+    buffers: Array.from(buffers, buffer => (buffer instanceof Uint8Array ? buffer : new Uint8Array(buffer))),
+    references: Array.from(references) as ObjectRef[],
+  };
 }

@@ -6,7 +6,8 @@ import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
 import type { EncodedObject, EncodedValue } from "./item.ts";
 import { copiedLeases, endLeases, leasedBuffers, leasedReferences } from "./lease-rows.ts";
-import { MessageDecoder, MessageEncoder } from "./message-codec.ts";
+import { LongText } from "./long-text.ts";
+import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
 
 /** A typed array of at least so many bytes is stored behind the encoded value and read in place. The core's PM_LARGE_BYTES. */
@@ -42,6 +43,8 @@ export interface ValueWithBuffers {
 export class ObjectCodec {
   /** A value is being read from, or written to, the exchange. */
   busy = false;
+  /** A lease of a long text gives a `LongText`. */
+  keepsTexts = false;
   #runsNoCode = false;
   readonly #segment: Segment;
   /** See `Segment.privatized`. */
@@ -231,7 +234,7 @@ export class ObjectCodec {
     const segment = this.#segment;
     const { counts, words } = segment;
     const inband = counts[Exchange.inband >> 2]!;
-    const token = counts[Exchange.inbandToken >> 2]!;
+    let token = counts[Exchange.inbandToken >> 2]!;
     const at = u64(counts, Exchange.inbandAt);
     const privatized = counts[Exchange.turned >> 2]!;
     const self = new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
@@ -242,6 +245,13 @@ export class ObjectCodec {
     this.busy = true;
     try {
       const source = at === 0 ? segment.data : new Uint8Array(segment.borrow(at, inband));
+      if (token !== 0 && remember === undefined && buffersOf === leasedBuffers && this.#staysInPlace(source)) {
+        const context = segment.contextOf(token);
+        const view = new Uint8Array(segment.view(at, inband, context));
+        token = 0;
+        const value = this.#mode === "messages" ? messageOf(view, buffers, references) : new LongText(view);
+        return { value, buffers: [...buffers, view.buffer], contexts: [...contexts, context], references };
+      }
       const views =
         remember !== undefined && CachedViews.fits(inband, buffers.length, references.length)
           ? new CachedViews(self, source.slice(0, inband), buffers, privatized)
@@ -259,6 +269,11 @@ export class ObjectCodec {
       this.busy = false;
       if (token !== 0) segment.core.plasmid_forget(segment.at, token);
     }
+  }
+
+  // Whether the value is a view on its long message, which then needs a lease like a buffer.
+  #staysInPlace(message: Uint8Array): boolean {
+    return this.#mode === "messages" || (this.keepsTexts && LongText.isWholeOf(message));
   }
 }
 

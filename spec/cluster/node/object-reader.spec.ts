@@ -18,6 +18,19 @@ test("an answer has a limited number of refs, and further containers follow in l
   expect(await statesOf(containers.slice(33))).toEqual(Array(7).fill("sealed"));
 });
 
+test("a long encoded value is read in place, and its lease ends afterwards", async () => {
+  using folder = new TestFolder();
+  using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
+  using messages = Store.openMessages("main", { directory: folder.path });
+  const ref = store.put("text ".repeat(100_000));
+  const leases = () => store.server.objectInfo(ref)!.leases;
+  await new ObjectReader(messages).read(ref, async payload => {
+    expect((payload as Uint8Array[])[0]).toHaveLength(500_005);
+    expect(leases()).toBe(1);
+  });
+  expect(leases()).toBe(0);
+});
+
 test("a container with so many refs that it would block the server is refused", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "128MiB", maxObjects: 300_000 });

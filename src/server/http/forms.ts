@@ -4,6 +4,7 @@ import { InvalidArgumentError } from "../../errors.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
+import { LongText } from "../../object/long-text.ts";
 import { HttpError } from "./http-error.ts";
 
 export const OCTETS = "application/octet-stream";
@@ -80,6 +81,9 @@ function accepted(header: string | undefined): readonly Form[] {
     .map(({ form }) => form);
 }
 
+/** Without a charset, some clients take a text for Latin-1. */
+const TEXT = "text/plain; charset=utf-8";
+
 export interface Body {
   type: string;
   bytes: Uint8Array | Pieces;
@@ -93,6 +97,10 @@ export interface Body {
  */
 export function bodyOf(value: unknown, accept: string | undefined): Body | Promise<Body> {
   const forms = accepted(accept);
+  if (value instanceof LongText) {
+    const isPlain = forms.find(({ fits }) => fits(""))?.name === "text";
+    return isPlain ? { type: TEXT, bytes: value.bytes } : bodyOf(String(value), accept);
+  }
   const form = forms.find(({ fits }) => fits(value));
   const hasJson = forms.some(({ name }) => name === "json");
   if (form === undefined) {
@@ -100,8 +108,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
     if (hasJson && fitting.length === 1) return nearestJson(value);
     throw unacceptable(`the value has these forms: ${fitting.map(({ type }) => type).join(", ")}`);
   }
-  // Without a charset, some clients take a text for Latin-1.
-  const type = form.name === "text" ? `${form.type}; charset=utf-8` : form.type;
+  const type = form.name === "text" ? TEXT : form.type;
   try {
     const bytes = form.pieces?.(value) ?? form.write(value);
     return bytes instanceof Promise ? bytes.then(bytes => ({ type, bytes })) : { type, bytes };

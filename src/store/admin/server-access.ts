@@ -84,6 +84,16 @@ export class ServerAccess {
     return this.#refs.parse(text);
   }
 
+  /** Calls `lease`, whose value is a `LongText` instead of a long string. */
+  keepingTexts<R>(lease: () => R): R {
+    this.#codec.keepsTexts = true;
+    try {
+      return lease();
+    } finally {
+      this.#codec.keepsTexts = false;
+    }
+  }
+
   /** Ends what these refs keep, which would otherwise last until a garbage collection. */
   release(refs: readonly ObjectRef[]): void {
     endLeases(this.#segment, [], refs);

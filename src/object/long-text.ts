@@ -1,0 +1,25 @@
+import { isUtf8 } from "node:buffer";
+
+/** MessagePack's mark of a text with a length of four bytes. */
+const STR_32 = 0xdb;
+const HEAD_BYTES = 5;
+
+/** A value that is one long text, as its UTF-8 in the store. A server sends it without decoding it. */
+export class LongText {
+  readonly bytes: Uint8Array;
+
+  /** `message`: one for which `isWholeOf` is true. */
+  constructor(message: Uint8Array) {
+    this.bytes = message.subarray(HEAD_BYTES);
+  }
+
+  static isWholeOf(message: Uint8Array): boolean {
+    if (message[0] !== STR_32 || message.length < HEAD_BYTES) return false;
+    const length = new DataView(message.buffer, message.byteOffset).getUint32(1);
+    return length === message.length - HEAD_BYTES && isUtf8(message.subarray(HEAD_BYTES));
+  }
+
+  toString(): string {
+    return new TextDecoder("utf-8", { ignoreBOM: true }).decode(this.bytes);
+  }
+}
