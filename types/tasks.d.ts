@@ -25,14 +25,14 @@ export declare class Actor<C extends ActorType> {
   /**
    * Starts a process with one object of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken.
+   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken; DirectoryUnavailableError if a cluster cannot check it.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
   /**
    * The actor with a name, in any process of the pool.
    *
-   * @throws (rejects) InvalidArgumentError if there is none.
+   * @throws (rejects) InvalidArgumentError if there is none; in a cluster also DirectoryUnavailableError and NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
   lookup(name: string): Promise<ActorProxy<InstanceType<C>>>;

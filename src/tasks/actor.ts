@@ -188,7 +188,7 @@ export class Actor<C extends ActorType> {
   /**
    * Starts a process with one object of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken.
+   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken; DirectoryUnavailableError if a cluster cannot check it.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
@@ -202,7 +202,7 @@ export class Actor<C extends ActorType> {
   /**
    * The actor with a name, in any process of the pool.
    *
-   * @throws (rejects) InvalidArgumentError if there is none.
+   * @throws (rejects) InvalidArgumentError if there is none; in a cluster also DirectoryUnavailableError and NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
   async lookup(name: string): Promise<ActorProxy<InstanceType<C>>> {

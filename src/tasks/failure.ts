@@ -1,7 +1,7 @@
 import { REDUCE } from "../codec/core/serializers.ts";
 import { storedError } from "../codec/core/stored-error.ts";
 import { encode } from "../codec/index.ts";
-import { InvalidArgumentError, ObjectLostError } from "../errors.ts";
+import { DirectoryUnavailableError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../errors.ts";
 import {
   ActorDiedError,
   TaskCancelledError,
@@ -19,10 +19,19 @@ const KINDS = {
   unknown: TaskUnknownError,
 } as const;
 
+/** The errors with which a host refuses a request. Its client gets them with their classes. */
+const REFUSALS = {
+  invalid: InvalidArgumentError,
+  directory: DirectoryUnavailableError,
+  node: NodeUnavailableError,
+} as const;
+
+type Refusal = keyof typeof REFUSALS;
+
 /** The result of a task that failed, as data. */
 export interface FailureData extends TaskPlace {
-  /** "lost": the task has had a result, which is gone. "invalid": the host refused an argument. */
-  readonly kind: keyof typeof KINDS | "lost" | "invalid";
+  /** "lost": the task has had a result, which is gone. */
+  readonly kind: keyof typeof KINDS | "lost" | Refusal;
   readonly message: string;
   readonly cause?: unknown;
 }
@@ -30,8 +39,9 @@ export interface FailureData extends TaskPlace {
 /** @internal Messages name this function, so that reading a failure throws it. */
 export function failedTask({ kind, message, task, pid, cause }: FailureData): never {
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
-  if (kind === "invalid") throw storedError(new InvalidArgumentError(message));
-  const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind] : TaskError;
+  // The message has its advice already.
+  if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
+  const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   throw new Failure(message, { task, pid }, cause);
 }
 
@@ -76,6 +86,13 @@ export function failureOf(error: unknown, place: TaskPlace): Failure {
     // A thrown value may have getters and methods that throw, too.
     return new Failure({ kind: "task", message: `${how}: it threw a value that cannot be read`, ...place });
   }
+}
+
+/** The answer to a request that a host could not serve. */
+export function failureOfRequest(error: unknown, place: TaskPlace): Failure {
+  const kind = (Object.keys(REFUSALS) as Refusal[]).find(kind => error instanceof REFUSALS[kind]);
+  if (kind === undefined) return failureOf(error, place);
+  return new Failure({ kind, message: (error as Error).message, ...place });
 }
 
 /** `timeoutMs`: the limit that the task exceeded, if that is why. */

@@ -2,6 +2,7 @@ import { AbortedError, InvalidArgumentError, NameTakenError } from "../../errors
 import { checkObjectName } from "../../store/name.ts";
 import type { DirectoryAddress } from "./connection.ts";
 import { Entries } from "./entries.ts";
+import { actorField, objectField, readField } from "./fields.ts";
 import { LIFE_MS, type MemberEvents, Members } from "./members.ts";
 import { type ClusterNode, checkNode, readNode } from "./node.ts";
 import { Publications } from "./publications.ts";
@@ -20,6 +21,8 @@ export interface DirectoryOptions extends DirectoryAddress, MemberEvents {
   readonly node: ClusterNode;
   /** Another node has published a name of this one with `replace`, or while this one was out of reach. */
   readonly onNameLost?: ((name: string) => void) | undefined;
+  /** Another node has claimed the name of an actor of this one, while this one was out of reach. */
+  readonly onActorLost?: ((name: string) => void) | undefined;
 }
 
 /**
@@ -32,7 +35,7 @@ export class Directory {
   readonly #registration: Registration;
   readonly #publications: Publications;
 
-  private constructor({ url, tls, cluster, node, onNameLost, ...events }: DirectoryOptions) {
+  private constructor({ url, tls, cluster, node, onNameLost, onActorLost, ...events }: DirectoryOptions) {
     if (!/^[\w.-]{1,64}$/.test(cluster)) {
       throw new InvalidArgumentError(
         `the name of the cluster, ${JSON.stringify(cluster)}, is not valid`,
@@ -42,7 +45,10 @@ export class Directory {
     }
     const prefix = `plasmid:${cluster}:`;
     this.#members = new Members(events);
-    this.#entries = new Entries(name => onNameLost?.(name));
+    this.#entries = new Entries(field => {
+      const { name, isActor } = readField(field);
+      (isActor ? onActorLost : onNameLost)?.(name);
+    });
     this.#registration = new Registration({ url, tls }, prefix, checkNode(node), this.#members, this.#entries);
     this.#publications = new Publications({ url, tls }, `${prefix}published`);
   }
@@ -84,10 +90,38 @@ export class Directory {
    * @throws (rejects) NameTakenError if another ref has the name, and `replace` is not set; DirectoryUnavailableError.
    */
   async publish(name: string, ref: string, { replace = false } = {}): Promise<void> {
-    checkObjectName(name);
-    await this.#entries.publish(name, ref, async () => {
+    await this.#claim(objectField(checkObjectName(name)), name, ref, replace);
+  }
+
+  /**
+   * Claims the name of an actor for this node. If several nodes try, one wins. Returns false if another node has it.
+   *
+   * @throws (rejects) DirectoryUnavailableError
+   */
+  async claimActor(name: string): Promise<boolean> {
+    try {
+      await this.#claim(actorField(name), name, this.#registration.node.id, false);
+      return true;
+    } catch (error) {
+      if (error instanceof NameTakenError) return false;
+      throw error;
+    }
+  }
+
+  /** Ends the claim of this node. The directory forgets it at once, or when it is back. */
+  async releaseActor(name: string): Promise<void> {
+    if (this.#entries.unpublish(actorField(name))) await this.#registration.settle();
+  }
+
+  /** Returns the living node that has claimed the name of an actor. @throws (rejects) DirectoryUnavailableError */
+  nodeOfActor(name: string): Promise<string | undefined> {
+    return this.#read(actorField(name));
+  }
+
+  async #claim(field: string, name: string, value: string, replace: boolean): Promise<void> {
+    await this.#entries.publish(field, value, async () => {
       const reply = await this.#settled(() =>
-        this.#registration.run(PUBLISH, [name, ref, String(LIFE_MS), replace ? "1" : "0"]),
+        this.#registration.run(PUBLISH, [field, value, String(LIFE_MS), replace ? "1" : "0"]),
       );
       if (typeof reply === "number") return reply;
       const [holder] = reply as [string, string];
@@ -97,14 +131,18 @@ export class Directory {
 
   /** Ends a name of this node. Returns false if this node has not published it. The directory forgets the name at once, or when it is back. */
   async unpublish(name: string): Promise<boolean> {
-    const wasHere = this.#entries.unpublish(name);
+    const wasHere = this.#entries.unpublish(objectField(name));
     await this.#registration.settle();
     return wasHere;
   }
 
   /** Returns the text of the ref that a living node has published under the name. @throws (rejects) DirectoryUnavailableError */
   async lookUp(name: string): Promise<string | undefined> {
-    const reply = await this.#settled(() => this.#registration.run(LOOK_UP, [checkObjectName(name)]));
+    return await this.#read(objectField(checkObjectName(name)));
+  }
+
+  async #read(field: string): Promise<string | undefined> {
+    const reply = await this.#settled(() => this.#registration.run(LOOK_UP, [field]));
     return reply === null ? undefined : (reply as [string])[0];
   }
 
@@ -118,7 +156,7 @@ export class Directory {
       if (signal?.aborted) throw new AbortedError("the wait was aborted by its signal", { cause: signal.reason });
       const { promise, resolve } = Promise.withResolvers<void>();
       const wake = () => resolve();
-      const forget = this.#publications.watch(name, wake);
+      const forget = this.#publications.watch(objectField(name), wake);
       signal?.addEventListener("abort", wake);
       const timer = setTimeout(wake, LOOK_MS);
       try {

@@ -13,10 +13,10 @@ interface Published {
   readonly version: number;
 }
 
-const nameField = (name: string) => `name:${name}`;
-const copyField = (id: string) => `copy:${id}`;
+const COPY = "copy:";
+const copyField = (id: string) => `${COPY}${id}`;
 
-/** What this node has published, so that a directory that lost it gets it again. */
+/** What this node has published, so that a directory that lost it gets it again. Each name is a field: see `fields.ts`. */
 export class Entries {
   readonly #names = new Map<string, Published>();
   readonly #copies = new Set<string>();
@@ -36,7 +36,7 @@ export class Entries {
     try {
       this.#names.set(name, { ref, version: await work() });
     } catch (error) {
-      this.#doubtful.add(nameField(name));
+      this.#doubtful.add(name);
       throw error;
     } finally {
       const others = this.#busy.get(name)! - 1;
@@ -47,7 +47,7 @@ export class Entries {
 
   /** Returns whether this node had published the name. */
   unpublish(name: string): boolean {
-    this.#doubtful.add(nameField(name));
+    this.#doubtful.add(name);
     return this.#names.delete(name);
   }
 
@@ -63,7 +63,7 @@ export class Entries {
       if (own === undefined || own.version > Number(entry.slice(0, space))) continue;
       this.#names.delete(name);
       // A write in between may have restored it.
-      this.#doubtful.add(nameField(name));
+      this.#doubtful.add(name);
       queueMicrotask(() => this.#onLost(name));
     }
   }
@@ -78,7 +78,7 @@ export class Entries {
 
   /** The directory may have lost everything. */
   doubtAll(): void {
-    for (const name of this.#names.keys()) this.#doubtful.add(nameField(name));
+    for (const name of this.#names.keys()) this.#doubtful.add(name);
     for (const id of this.#copies) this.#doubtful.add(copyField(id));
   }
 
@@ -100,7 +100,7 @@ export class Entries {
     const fields: string[] = [];
     for (const field of this.#doubtful) {
       if (fields.length === BATCH) break;
-      if (field.startsWith("name:") && this.#busy.has(field.slice(5))) continue;
+      if (this.#busy.has(field)) continue;
       this.#doubtful.delete(field);
       fields.push(field);
     }
@@ -110,10 +110,9 @@ export class Entries {
   async #write(fields: readonly string[], send: Send): Promise<void> {
     const [names, added, removed]: [string[], string[], string[]] = [[], [], []];
     for (const field of fields) {
-      const key = field.slice(5);
-      const published = field.startsWith("name:") ? this.#names.get(key) : undefined;
-      if (published !== undefined) names.push(key, String(published.version), published.ref);
-      else if (field.startsWith("copy:") && this.#copies.has(key)) added.push(field);
+      const published = this.#names.get(field);
+      if (published !== undefined) names.push(field, String(published.version), published.ref);
+      else if (field.startsWith(COPY) && this.#copies.has(field.slice(COPY.length))) added.push(field);
       else removed.push(field);
     }
     const work: Promise<unknown>[] = [];

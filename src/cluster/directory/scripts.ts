@@ -4,11 +4,13 @@ import { Script } from "./connection.ts";
  * The data of the directory, below the prefix of the cluster. Every key expires, unless a living node renews it.
  *
  * - `nodes`: the set of all ids
- * - `node:ID`: a hash for each node, with the fields `fence`, `record`, `name:NAME` ("version ref") and `copy:OBJECT`
+ * - `node:ID`: a hash for each node, with the fields `fence`, `record`, `name:NAME` ("version ref"), `actor:NAME` ("version node") and `copy:OBJECT`
  * - `lost:ID`: the names that the node has lost to others ("version name")
  * - `version`: the number of changes so far, which is also the version of a name. A change adds a name or takes something away
  * - `origin`: the fence of the node that found the directory empty. It distinguishes these versions from earlier ones
  * - `settling`: exists for a moment after the directory was empty, until all nodes have registered again
+ *
+ * The scripts get and return a name as its field, so they treat the names of objects and of actors alike.
  *
  * A command of an earlier start or connection may arrive late. Its fence is an old one then, and it changes nothing.
  */
@@ -32,7 +34,7 @@ end
 
 local function holder_of(ids, name)
   for _, node in ipairs(ids) do
-    local value = redis.call('HGET', prefix .. 'node:' .. node, 'name:' .. name)
+    local value = redis.call('HGET', prefix .. 'node:' .. node, name)
     if value then
       local version, ref = string.match(value, '^(%d+) (.*)$')
       return node, tonumber(version), ref
@@ -52,7 +54,7 @@ local function count_change(life)
 end
 
 local function take_from(node, name, version, life)
-  redis.call('HDEL', prefix .. 'node:' .. node, 'name:' .. name)
+  redis.call('HDEL', prefix .. 'node:' .. node, name)
   redis.call('RPUSH', prefix .. 'lost:' .. node, version .. ' ' .. name)
   redis.call('PEXPIRE', prefix .. 'lost:' .. node, life)
 end
@@ -137,7 +139,7 @@ if holder and replace ~= '1' then return { holder, taken } end
 if holder and holder ~= id then take_from(holder, name, version, life) end
 version = redis.call('INCR', versions)
 redis.call('PEXPIRE', versions, life)
-redis.call('HSET', own, 'name:' .. name, version .. ' ' .. ref)
+redis.call('HSET', own, name, version .. ' ' .. ref)
 redis.call('PUBLISH', prefix .. 'published', name)
 return version
 `);
@@ -161,7 +163,7 @@ for i = 5, #ARGV, 3 do
     refused[#refused + 1] = version .. ' ' .. name
   else
     if holder and holder ~= id then take_from(holder, name, other, life) end
-    redis.call('HSET', own, 'name:' .. name, version .. ' ' .. ref)
+    redis.call('HSET', own, name, version .. ' ' .. ref)
     redis.call('PUBLISH', prefix .. 'published', name)
   end
 end

@@ -63,6 +63,8 @@ export class NodeService {
   readonly number: string;
   /** Checks the requests of other nodes. */
   readonly link: LinkServer;
+  /** Called when another node has claimed the name of an actor of this one. */
+  onActorLost: (name: string) => void = () => undefined;
   readonly #log: Report;
   #directory!: Directory;
   #timer: Timer | undefined;
@@ -131,6 +133,11 @@ export class NodeService {
 
   get isDirectoryAvailable(): boolean {
     return this.#directory.isAvailable;
+  }
+
+  /** The names of actors in the directory. */
+  get actorNames(): Pick<Directory, "claimActor" | "releaseActor" | "nodeOfActor"> {
+    return this.#directory;
   }
 
   get fetches(): FetcherStats {
@@ -338,6 +345,7 @@ export class NodeService {
       onReturned: () => {
         for (const { id } of this.#directory?.nodes() ?? []) if (id !== this.number) this.#held.reset(id);
       },
+      onActorLost: name => this.onActorLost(name),
       onNameLost: name => {
         this.#published.delete(name);
         this.#log("another node has published a name of this one", name);

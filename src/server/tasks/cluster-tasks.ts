@@ -52,6 +52,7 @@ export class ClusterTasks implements Placement {
     this.#away = new AwayTasks(node, store, host, texts, log, job => void this.#place(job, node.number));
     this.#guests = new GuestTasks(node, store, host, rules, texts, log);
     this.#offers = new Offers(node, host.scheduler, this.#away, this.#guests);
+    node.onActorLost = name => host.loseActorName(name);
     this.#look = setInterval(() => {
       const living = new Set(node.others);
       this.#guests.removeOthers(living);
@@ -82,11 +83,25 @@ export class ClusterTasks implements Placement {
   }
 
   async findActor(name: string): Promise<ActorId | undefined> {
-    for (const node of this.#node.others) {
-      const [number] = checkNumbers(await this.#node.ask(node, TaskPath.FIND_ACTOR, [name]).catch(() => []));
-      if (number !== undefined) return { number, node };
+    for (;;) {
+      const node = await this.#node.actorNames.nodeOfActor(name);
+      if (node === undefined) return undefined;
+      if (node === this.#node.number) return this.#host.findOwnActor(name);
+      if (this.#node.others.includes(node)) {
+        const [number] = checkNumbers(await this.#node.ask(node, TaskPath.FIND_ACTOR, [name]));
+        return number === undefined ? undefined : { number, node };
+      }
+      // The node has just joined. This one learns its address with the next renewal.
+      await Bun.sleep(PAUSE_MS);
     }
-    return undefined;
+  }
+
+  claimName(name: string): Promise<boolean> {
+    return this.#node.actorNames.claimActor(name);
+  }
+
+  releaseName(name: string): Promise<void> {
+    return this.#node.actorNames.releaseActor(name);
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {

@@ -39,6 +39,8 @@ export class ActorHost {
   readonly #onMessage: (message: FromWorker, child: ActorProcess) => void;
   readonly #calls = new Map<number, Call>();
   readonly #unsent: Call[] = [];
+  /** Called when its process has died for the last time. */
+  onEnd: () => void = () => undefined;
   #child: ActorProcess;
   #numbers = 0;
   #restarts: number;
@@ -108,8 +110,9 @@ export class ActorHost {
     this.#finish(number);
   }
 
-  /** Ends the process. Its calls have a moment to end before. */
-  async end(): Promise<void> {
+  /** Ends the process. Its calls have a moment to end before. `why`: the reason that later calls get. */
+  async end(why = this.#why): Promise<void> {
+    this.#why = why;
     const stop = performance.now() + (this.#hasEnded ? 0 : GRACE_MS);
     this.#hasEnded = true;
     this.#send(this.#unsent.splice(0));
@@ -167,6 +170,7 @@ export class ActorHost {
     const begun = again ? left.splice(0, this.#settings.concurrency) : left.splice(0);
     for (const call of begun) this.#fail(call, why);
     if (!again) {
+      this.onEnd();
       if (!isMade) giveFailure(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
       return;
     }

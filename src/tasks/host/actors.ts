@@ -6,7 +6,7 @@ import { giveFailure } from "../give-failure.ts";
 import type { ActorRules, ActorSource, FromWorker } from "../messages.ts";
 import { freeParameters } from "../parameters.ts";
 import { refOf, wordsOf } from "../ref-words.ts";
-import { ActorHost, type ActorProcess, actorGone, type EndedActor } from "./actor-host.ts";
+import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
 import type { WorkerSettings } from "./child.ts";
 
 /** How often the host looks for actors that nobody can call any more. */
@@ -37,6 +37,13 @@ interface Row {
   isAsking: boolean;
 }
 
+/** An actor whose constructor may still run. `made` is there afterwards. */
+interface Started {
+  readonly number: number;
+  readonly made: ObjectRef;
+  readonly token: ObjectRef | undefined;
+}
+
 /** Takes a message of an actor. `owner`: the client that has created it; undefined for a detached one. */
 type ActorListener = (message: FromWorker, child: ActorProcess, owner: number | undefined) => void;
 
@@ -46,6 +53,9 @@ export interface OtherNodes {
   neededBy(ref: ObjectRef): readonly string[];
   /** Whether more than cached objects keeps one of the objects there. @throws (rejects) if a node does not say */
   keep(refs: readonly ObjectRef[]): Promise<boolean>;
+  /** Claims the name of an actor for this node. False if another node has it. @throws (rejects) DirectoryUnavailableError */
+  claimName(name: string): Promise<boolean>;
+  releaseName(name: string): Promise<void>;
 }
 
 /** An actor at one moment. */
@@ -64,6 +74,8 @@ export class Actors {
   readonly #workers: WorkerSettings;
   readonly #onMessage: ActorListener;
   readonly #rows = new Map<number, Row>();
+  /** The names that this node is claiming for new actors, with their clients as in `Row`. */
+  readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
   /** The last actors that have ended. */
   readonly #ended = new Map<number, EndedActor>();
   /** Actors that have a moment for their last calls. They need the store for so long. */
@@ -91,19 +103,18 @@ export class Actors {
     if (!isCount(restarts, 0)) throw this.#invalid(`restarts is ${restarts}`, "give a whole number from 0 on");
     if (!isCount(concurrency, 1)) throw this.#invalid(`concurrency is ${concurrency}`, "give a whole number from 1 on");
     if (detached && name === undefined) throw this.#invalid("a detached actor has no name", "give it one");
-    if (name !== undefined && this.find(name) !== undefined)
-      throw this.#invalid(`the name ${JSON.stringify(name)} belongs to another actor`, "look it up, or end it first");
-    const number = ++this.#numbers;
-    const made = this.#store.promise();
-    const settings = { ...source, args, restarts, concurrency };
+    if (name !== undefined && this.#isUsed(name)) throw this.#taken(name);
     const creator = detached ? undefined : owner;
-    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator));
-    const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
-    // The token in the row holds nothing, so that the end of the proxies shows.
-    const held = token && refOf(wordsOf(token));
-    const keepers = { token: held, keeper: held, denials: 0, isAsking: false };
-    const row = { host, name, owner: creator, isOrphan: false, ...keepers };
-    this.#rows.set(number, row);
+    let started: Started;
+    try {
+      // The constructor of a creator that loses must not run.
+      if (name !== undefined && this.others !== undefined) await this.#claim(name, creator);
+      started = this.#start({ ...source, args, restarts, concurrency }, name, creator);
+    } finally {
+      if (name !== undefined) this.#claims.delete(name);
+      void this.#release(name);
+    }
+    const { number, made, token } = started;
     try {
       await this.#store.get(made);
     } catch (error) {
@@ -114,7 +125,37 @@ export class Actors {
     return { number, ...(token !== undefined && { token }) };
   }
 
-  // A function that `create` makes would keep all of its variables, the token among them.
+  #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
+    const number = ++this.#numbers;
+    const made = this.#store.promise();
+    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator));
+    host.onEnd = this.#release.bind(this, name);
+    const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
+    // The token in the row holds nothing, so that the end of the proxies shows.
+    const held = token && refOf(wordsOf(token));
+    const keepers = { token: held, keeper: held, denials: 0, isAsking: false };
+    const row = { host, name, owner: creator, isOrphan: false, ...keepers };
+    this.#rows.set(number, row);
+    return { number, made, token };
+  }
+
+  async #claim(name: string, owner: number | undefined): Promise<void> {
+    const claim = { owner, isAbandoned: false };
+    this.#claims.set(name, claim);
+    if (!(await this.others!.claimName(name))) throw this.#taken(name);
+    if (claim.isAbandoned) throw this.#invalid("the actor's program or pool has ended", "create it again");
+  }
+
+  #isUsed(name: string): boolean {
+    return this.#claims.has(name) || this.find(name) !== undefined;
+  }
+
+  // A new actor of this node may have the name by now.
+  async #release(name: string | undefined): Promise<void> {
+    if (name !== undefined && !this.#isUsed(name)) await this.others?.releaseName(name);
+  }
+
+  // A function that `#start` makes would keep all of its variables, the token among them.
   #listenerFor(owner: number | undefined): (message: FromWorker, child: ActorProcess) => void {
     return (message, child) => this.#onMessage(message, child, owner);
   }
@@ -141,26 +182,29 @@ export class Actors {
     return this.#rows.values().some(({ host }) => host.cancel(result));
   }
 
-  async end(actor: number): Promise<void> {
+  /** `why`: the reason that later calls get, if it is not the usual one. */
+  async end(actor: number, why?: string): Promise<void> {
     const row = this.#rows.get(actor);
     if (row === undefined) return;
     this.#rows.delete(actor);
+    const ended = row.host.end(why);
     this.#ended.set(actor, row.host.endedActor);
     if (this.#ended.size > MOST_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
-    const ended = row.host.end();
     this.#ending.add(ended);
-    await ended;
+    await Promise.all([ended, this.#release(row.name)]);
     this.#ending.delete(ended);
   }
 
   /** Ends the named actors of a client that has ended. Other programs may have proxies of those without a name. */
   async endAllOf(owner: number): Promise<void> {
     for (const row of this.#rows.values()) if (row.owner === owner) row.isOrphan = true;
+    for (const claim of this.#claims.values()) if (claim.owner === owner) claim.isAbandoned = true;
     await this.#endWhere(row => row.owner === owner && row.name !== undefined);
   }
 
   async endAll(): Promise<void> {
     clearInterval(this.#timer);
+    for (const claim of this.#claims.values()) claim.isAbandoned = true;
     await this.#endWhere(() => true);
     await Promise.all(this.#ending);
   }
@@ -242,6 +286,10 @@ export class Actors {
       const { done, value } = steps.next();
       if (done) return value.map(container => this.#keeperOf(container, needed, depth + 1)).find(Boolean);
     }
+  }
+
+  #taken(name: string): InvalidArgumentError {
+    return this.#invalid(`the name ${JSON.stringify(name)} belongs to another actor`, "look it up, or end it first");
   }
 
   #invalid(what: string, advice: string): InvalidArgumentError {

@@ -1,9 +1,8 @@
 import "../names.ts";
-import { InvalidArgumentError } from "../../errors.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../actor.ts";
-import { Failure, failureOf } from "../failure.ts";
+import { Failure, failureOf, failureOfRequest } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import type {
   ActorAddress,
@@ -83,7 +82,7 @@ export interface Placement extends OtherNodes {
   readonly otherWorkers: number;
   /** This node. */
   readonly node: string;
-  /** The actor with a name on another node. */
+  /** The actor with a name on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<ActorId | undefined>;
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
   /** Cancels the call with this result, if an actor of another node has it. */
@@ -140,6 +139,12 @@ export class TaskHost {
   set placement(placement: Placement) {
     this.#placement = placement;
     this.#actors.others = placement;
+    // A server takes programs a moment before it joins its cluster.
+    for (const { name } of this.#actors.reports) if (name !== undefined) void this.#claimLate(placement, name);
+  }
+
+  async #claimLate(placement: Placement, name: string): Promise<void> {
+    if (!(await placement.claimName(name).catch(() => false))) this.loseActorName(name);
   }
 
   /** The number of jobs that are not done. */
@@ -218,13 +223,20 @@ export class TaskHost {
   }
 
   async findActor(name: string): Promise<ActorId | undefined> {
-    return this.findOwnActor(name) ?? (await this.placement?.findActor(name));
+    return this.placement === undefined ? this.findOwnActor(name) : await this.placement.findActor(name);
   }
 
   /** As `findActor`, but only on this node. */
   findOwnActor(name: string): ActorId | undefined {
     const found = this.#actors.find(name);
     return found && this.#withNode(found);
+  }
+
+  /** Ends the actor whose name an actor of another node has by now. */
+  loseActorName(name: string): void {
+    const found = this.#actors.find(name);
+    const why = `another actor got the name ${JSON.stringify(name)} while its node was cut off`;
+    if (found !== undefined) void this.#actors.end(found.number, why);
   }
 
   /** Whether more than cached objects keeps an object of another node here. */
@@ -374,9 +386,7 @@ export class TaskHost {
     try {
       value = (await work) ?? null;
     } catch (error) {
-      const place = { task: "actor", pid: process.pid };
-      const isRefused = error instanceof InvalidArgumentError;
-      value = isRefused ? new Failure({ kind: "invalid", message: error.message, ...place }) : failureOf(error, place);
+      value = failureOfRequest(error, { task: "actor", pid: process.pid });
     }
     if (value instanceof Failure) giveFailure(this.#store, [answer], value);
     else if (!this.#isClosed) await fulfilWhenFits(this.#store, answer, value).catch(() => undefined);

@@ -1,0 +1,78 @@
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import { DirectoryUnavailableError, InvalidArgumentError } from "../../src/errors.ts";
+import { ActorDiedError, type ConnectedPool, Pool } from "../../src/tasks/index.ts";
+import { withoutDirectory } from "../support/directory.ts";
+import { Counter } from "../tasks/defined.ts";
+import { failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+
+const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec")];
+
+describe.skipIf(withoutDirectory)("the name of an actor", () => {
+  let cluster: TestCluster;
+  let [a, b] = [] as unknown as [TestNode, TestNode];
+  const pools: ConnectedPool[] = [];
+  /** Makes the node's pool the current one. */
+  const enter = async (node: TestNode) => pools.push(await Pool.connect("main", { directory: node.folder.path }));
+  const valueOn = async (node: TestNode, name: string) => {
+    await enter(node);
+    return await (await Counter.lookup(name)).add(0);
+  };
+  beforeAll(async () => {
+    cluster = await TestCluster.start(2, OPTIONS, { isSeparated: true });
+    [a, b] = cluster.nodes as [TestNode, TestNode];
+  }, 60_000);
+  afterAll(async () => {
+    for (const pool of pools) await pool.close();
+    await cluster?.[Symbol.asyncDispose]();
+  });
+
+  test("goes to one of several creators, is no name of an object, and ends with its actor", async () => {
+    await a.store.putAsync("object", { name: "raced", pin: true, anywhere: true });
+    const attempts = [];
+    for (const [i, node] of [a, b, a, b].entries()) {
+      await enter(node);
+      attempts.push(Counter.create({ name: "raced", args: [i] }).catch((error: Error) => error));
+    }
+    const made = await Promise.all(attempts);
+    expect(made.filter(one => one instanceof InvalidArgumentError)).toHaveLength(3);
+    const winner = made.findIndex(one => !(one instanceof Error));
+    expect([await valueOn(a, "raced"), await valueOn(b, "raced")]).toEqual([winner, winner]);
+    expect(await b.connection.get("raced", { anywhere: true })).toBe("object");
+    await (await Counter.lookup("raced"))[Symbol.asyncDispose]();
+    await enter(winner % 2 === 0 ? b : a);
+    await using _again = await Counter.create({ name: "raced" });
+  }, 20_000);
+
+  test("is free when its node counts as dead, and stays with the new actor when that node returns", async () => {
+    await enter(b);
+    const old = await Counter.create({ name: "contested", args: [1] });
+    await Counter.create({ name: "kept", args: [3] });
+    await enter(a);
+    const { network } = cluster;
+    if (network === undefined) b.server.child.kill("SIGSTOP");
+    else network.unplug(b.host!);
+    await until(async () => !(await failureOf(Counter.create({ name: "contested", args: [2] }))).error);
+    if (network === undefined) {
+      b.server.child.kill("SIGCONT");
+    } else {
+      await enter(b);
+      for (const call of [() => Counter.create({ name: "late" }), () => Counter.lookup("contested")])
+        expect((await failureOf(call())).error).toBeInstanceOf(DirectoryUnavailableError);
+      network.plug(b.host!);
+    }
+    await until(async () => (await failureOf(old.add(0))).error instanceof ActorDiedError);
+    expect(old.add(0)).rejects.toThrow('another actor got the name "contested"');
+    expect([await valueOn(b, "contested"), await valueOn(b, "kept"), await valueOn(a, "kept")]).toEqual([2, 3, 3]);
+  }, 40_000);
+
+  test("ends with the server of its node", async () => {
+    await enter(b);
+    await Counter.create({ name: "mortal", detached: true });
+    await b.kill();
+    await b.start();
+    await enter(a);
+    await using _again = await Counter.create({ name: "mortal" });
+  }, 20_000);
+});
