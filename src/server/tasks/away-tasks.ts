@@ -14,6 +14,7 @@ import {
   checkReplies,
   checkStates,
   type DoneCall,
+  type Reply,
   type SentActorCall,
   type SentCall,
   TaskPath,
@@ -28,8 +29,10 @@ interface Away {
   readonly firstCell: ObjectRef | undefined;
   /** The node has the call, or may have it. */
   isSent: boolean;
-  /** How often it was cancelled before that. Such a message must not overtake the call. */
+  /** How often it was cancelled. */
   cancels: number;
+  /** The node has yet to hear of that: the message must not overtake the call, or it got lost. */
+  isCancelDue: boolean;
   /** It has its results on that node. */
   readonly finish: (hasFailed: boolean) => void;
   /** The node does not have it any more. */
@@ -113,19 +116,10 @@ export class AwayTasks {
   /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */
   async send(node: string, jobs: readonly Job[]): Promise<Job[]> {
     for (const job of jobs) this.#add(node, job);
-    try {
-      const { unknown, left } = await this.#offer(
-        node,
-        jobs,
-        jobs.map(job => this.#sentCall(job)),
-      );
-      return [...left, ...(await this.#sendBundles(node, unknown))];
-    } catch (error) {
-      // The node may have got them. `update` asks it.
-      this.#sent(jobs.map(({ number }) => number));
-      this.#log("another node does not answer to the tasks of this one", error);
-      return [];
-    }
+    const parts = jobs.map(job => this.#sentCall(job));
+    const { unknown, left } = await this.#offer(node, jobs, parts);
+    const back = new Set([...left, ...(await this.#sendBundles(node, unknown))]);
+    return jobs.filter(job => back.has(job));
   }
 
   /** Calls an actor of another node. */
@@ -152,6 +146,7 @@ export class AwayTasks {
       firstCell: undefined,
       isSent: false,
       cancels: 0,
+      isCancelDue: false,
       finish,
       lose,
     });
@@ -187,8 +182,10 @@ export class AwayTasks {
     const numbers = new Map<string, number[]>();
     for (const [number, { node, isSent }] of this.#away) {
       if (!isSent) continue;
-      if (living.has(node)) numbers.set(node, [...(numbers.get(node) ?? []), number]);
-      else this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
+      if (!living.has(node)) this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
+      else if (numbers.has(node)) numbers.get(node)!.push(number);
+      else numbers.set(node, [number]);
+      this.#sendCancel(number);
     }
     await Promise.all(
       [...numbers].map(async ([node, parts]) => {
@@ -210,6 +207,7 @@ export class AwayTasks {
       firstCell: call.stream ? call.results[1] : undefined,
       isSent: false,
       cancels: 0,
+      isCancelDue: false,
       finish: hasFailed => this.#host.scheduler.finishAway(job, hasFailed),
       lose: why => {
         const message = `${why} while it ran task "${call.task}"`;
@@ -219,12 +217,20 @@ export class AwayTasks {
     job.cancelAway = () => this.#cancel(number);
   }
 
-  #cancel(number: number, times = 1): void {
+  #cancel(number: number): void {
     const away = this.#away.get(number);
     if (away === undefined) return;
-    const message = { epoch: this.#epoch, parts: Array(times).fill(number) };
-    if (away.isSent) this.#node.ask(away.node, TaskPath.CANCEL, message).catch(() => undefined);
-    else away.cancels += times;
+    away.cancels++;
+    away.isCancelDue = true;
+    this.#sendCancel(number);
+  }
+
+  #sendCancel(number: number): void {
+    const away = this.#away.get(number);
+    if (!away?.isSent || !away.isCancelDue) return;
+    away.isCancelDue = false;
+    const message = { epoch: this.#epoch, parts: Array(away.cancels).fill(number) };
+    this.#node.ask(away.node, TaskPath.CANCEL, message).catch(() => (away.isCancelDue = true));
   }
 
   #sent(numbers: readonly number[]): void {
@@ -232,7 +238,7 @@ export class AwayTasks {
       const away = this.#away.get(number);
       if (away === undefined || away.isSent) continue;
       away.isSent = true;
-      if (away.cancels > 0) this.#cancel(number, away.cancels);
+      this.#sendCancel(number);
       if (away.firstCell !== undefined)
         this.#store.node.redirect(wordsOf(away.firstCell), { node: away.node, slot: 0 });
     }
@@ -276,7 +282,7 @@ export class AwayTasks {
     jobs: readonly Job[],
     parts: readonly SentCall[],
   ): Promise<{ unknown: Job[]; left: Job[] }> {
-    const replies = checkReplies(await this.#node.ask(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
+    const replies = await this.#ask(node, parts);
     this.#sent(jobs.flatMap(({ number }, i) => (replies[i] === "taken" ? [number] : [])));
     const unknown = jobs.filter((_, i) => replies[i] === "unknown");
     const left = jobs.filter((_, i) => replies[i] === "refused" || replies[i] === "lacking");
@@ -285,6 +291,17 @@ export class AwayTasks {
         this.#refuse(node, job, "it lacks this version of the code, and has no --allow-code");
     this.#forget(left);
     return { unknown, left };
+  }
+
+  async #ask(node: string, parts: readonly SentCall[]): Promise<Reply[]> {
+    if (parts.length === 0) return [];
+    try {
+      return checkReplies(await this.#node.ask(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
+    } catch (error) {
+      this.#log("another node does not answer to the tasks of this one", error);
+      // The node may have got them. `update` asks it.
+      return parts.map(() => "taken");
+    }
   }
 
   // A module that cannot travel runs at home.

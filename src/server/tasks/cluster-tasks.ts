@@ -183,12 +183,12 @@ export class ClusterTasks implements Placement {
     const { scheduler } = this.#host;
     const others = scheduler.canRun(job.call) ? [best] : [best, ...this.#inTurn().filter(node => node !== best)];
     for (const node of others) {
-      if (job.state !== "away") return; // It was cancelled.
+      if (job.state !== "away" || job.isCancelled) break;
       if (!this.#node.others.includes(node) || !this.#away.isPossible(node, job)) continue;
       if (isPlain(job) && job.call.near === undefined) return this.#offers.add(job, node);
       if ((await this.#away.send(node, [job])).length === 0) return;
     }
-    scheduler.keep(job, this.#away.refusalOf(job));
+    scheduler.keep(job, { refusal: this.#away.refusalOf(job) });
     this.onWaiting();
   }
 

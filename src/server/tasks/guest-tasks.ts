@@ -1,3 +1,4 @@
+import { LIFE_MS } from "../../cluster/directory/members.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import type { Report } from "../../cluster/node/report.ts";
 import { ObjectRef } from "../../object/ref.ts";
@@ -37,6 +38,8 @@ interface GuestCall {
   slots: readonly number[] | undefined;
   /** Ends the wait for the parameters. Undefined when the host has the call. */
   arrival: AbortController | undefined;
+  /** How often it was cancelled. The second time ends its worker. */
+  cancels: number;
 }
 
 /** Another node, since its last start. */
@@ -48,6 +51,8 @@ interface Guest {
   done: DoneCall[];
   /** Settles when the actor of the last call has got it. */
   lastCall: Promise<void>;
+  /** Until then it may be missing in this node's list, because it has just joined. */
+  newUntil: number;
 }
 
 /** Runs the tasks that other nodes send. */
@@ -117,9 +122,13 @@ export class GuestTasks {
 
   cancel(peer: string, { epoch, parts }: CallsOf<number>): void {
     const guest = this.#guests.get(peer);
+    const counts = new Map<number, number>();
     for (const number of guest?.epoch === epoch ? parts : []) {
       const call = guest!.calls.get(number);
-      if (call === undefined || call.slots !== undefined) continue;
+      const count = (counts.get(number) ?? 0) + 1;
+      counts.set(number, count);
+      if (call === undefined || call.slots !== undefined || count <= call.cancels) continue;
+      call.cancels = count;
       if (call.arrival !== undefined) call.arrival.abort();
       else this.#host.cancel(call.results[0]!);
     }
@@ -133,7 +142,10 @@ export class GuestTasks {
 
   /** Ends the tasks of nodes that have left. */
   removeOthers(living: ReadonlySet<string>): void {
-    for (const peer of [...this.#guests.keys()]) if (!living.has(peer)) this.#remove(peer);
+    for (const [peer, guest] of [...this.#guests]) {
+      if (living.has(peer)) guest.newUntil = 0;
+      else if (performance.now() >= guest.newUntil) this.#remove(peer);
+    }
   }
 
   // The file to import, if it is not the module itself.
@@ -172,7 +184,7 @@ export class GuestTasks {
     };
     if (!this.#host.scheduler.canRun(call)) return "lacking";
     const arrival = new AbortController();
-    const entry: GuestCall = { results, slots: undefined, arrival };
+    const entry: GuestCall = { results, slots: undefined, arrival, cancels: 0 };
     guest.calls.set(number, entry);
     this.#numbers.set(call, number);
     // By then, the other node has told that its reader needs the first value.
@@ -199,7 +211,7 @@ export class GuestTasks {
   #callActor(peer: string, guest: Guest, { number, actor, method, args, result }: SentActorCall): void {
     const promised = this.#promise(result);
     const arrival = new AbortController();
-    const entry: GuestCall = { results: [promised], slots: undefined, arrival };
+    const entry: GuestCall = { results: [promised], slots: undefined, arrival, cancels: 0 };
     guest.calls.set(number, entry);
     const given = this.#store.parse(args);
     const arrived = this.#store.wait([given], { signal: arrival.signal });
@@ -233,7 +245,8 @@ export class GuestTasks {
     if (known?.epoch === epoch) return known;
     if (known !== undefined) this.#remove(peer);
     const owner = this.#host.connect({ send: () => undefined, onEnd: job => this.#ended(peer, job) });
-    const guest = { epoch, owner, calls: new Map(), done: [], lastCall: Promise.resolve() };
+    const newUntil = this.#node.others.includes(peer) ? 0 : performance.now() + LIFE_MS;
+    const guest = { epoch, owner, calls: new Map(), done: [], lastCall: Promise.resolve(), newUntil };
     this.#guests.set(peer, guest);
     return guest;
   }

@@ -135,7 +135,9 @@ export class Offers {
       const load = isOwn ? this.ownLoad : await this.#loadOf(node);
       const jobs = this.#takeOwn(node, target, load);
       jobs.push(...this.#takeOthers(node, load.idle - jobs.length));
-      this.#keep(isOwn || jobs.length === 0 ? jobs : await this.#away.send(node, jobs));
+      const queued = isOwn ? [] : this.#takeQueued(node, load.idle - jobs.length);
+      if (isOwn) this.#keep(jobs);
+      else await this.#send(node, jobs, queued);
       const timer = setTimeout(resolve, isOwn ? IDLE_MS : PAUSE_MS);
       await promise;
       clearTimeout(timer);
@@ -157,17 +159,30 @@ export class Offers {
     return jobs;
   }
 
-  // Jobs that wait for other nodes, or in the queue of this one.
+  // Jobs that wait for other nodes.
   #takeOthers(node: string, count: number): Job[] {
-    const isOwn = node === this.#node.number;
-    // The node of a guest expects its result here.
-    const isPossible = (job: Job) => isOwn || (this.#away.isPossible(node, job) && !this.#guests.has(job));
+    const isPossible = (job: Job) => node === this.#node.number || this.#canSend(node, job);
     const jobs: Job[] = [];
     for (const other of this.#targets.values())
       if (performance.now() - other.fullSince >= IDLE_MS) jobs.push(...other.take(count - jobs.length, isPossible));
     if (this.#scheduler.waitingCount === 0) this.#isQueueDue = false;
-    if (!isOwn && this.#isQueueDue) jobs.push(...this.#scheduler.takeAway(count - jobs.length, isPossible));
     return jobs;
+  }
+
+  #takeQueued(node: string, count: number): Job[] {
+    return this.#isQueueDue ? this.#scheduler.takeAway(count, job => this.#canSend(node, job)) : [];
+  }
+
+  // The node of a guest expects its result here.
+  #canSend(node: string, job: Job): boolean {
+    return this.#away.isPossible(node, job) && !this.#guests.has(job);
+  }
+
+  // Jobs of the queue that the node does not take get their places back, ahead of later ones.
+  async #send(node: string, jobs: readonly Job[], queued: readonly Job[]): Promise<void> {
+    const back = new Set(await this.#away.send(node, [...jobs, ...queued]));
+    for (const job of queued.toReversed()) if (back.delete(job)) this.#scheduler.keep(job, { isFirst: true });
+    this.#keep([...back]);
   }
 
   #keep(jobs: readonly Job[]): void {

@@ -15,6 +15,7 @@ export const TaskPath = {
   DONE: "/v1/cluster/tasks/done",
   /** Asks for the states of calls, in case a message got lost or the node has started again. */
   STATES: "/v1/cluster/tasks/states",
+  /** Names a call once for each time that it was cancelled so far, so that the message can come again. */
   CANCEL: "/v1/cluster/tasks/cancel",
   /** Opens the gate of a generator on the node. */
   GATE: "/v1/cluster/tasks/gate",

@@ -131,8 +131,8 @@ export class Scheduler {
     return job;
   }
 
-  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. `refusal`: why another node did not take it. */
-  keep(job: Job, refusal?: string): void {
+  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. `refusal`: why another node did not take it. `isFirst`: it came from the queue. */
+  keep(job: Job, { refusal = "", isFirst = false } = {}): void {
     if (job.state !== "away") return; // It was cancelled.
     if (job.isCancelled) {
       this.#end(job, cancelledJob(job));
@@ -146,7 +146,8 @@ export class Scheduler {
       return;
     }
     job.state = "queued";
-    this.#enqueue(job);
+    if (isFirst) this.#queue.addFirst(job);
+    else this.#enqueue(job);
     this.#assignSoon();
   }
 

@@ -1,0 +1,103 @@
+/** Rare orders of messages about tasks. The test plays the other node and the host, so nothing depends on timing. */
+import { expect, test } from "bun:test";
+import { AwayTasks } from "../../src/server/tasks/away-tasks.ts";
+import { GuestTasks } from "../../src/server/tasks/guest-tasks.ts";
+import { Offers } from "../../src/server/tasks/offers.ts";
+import { type CallsOf, type SentCall, TaskPath } from "../../src/server/tasks/task-messages.ts";
+import type { Job } from "../../src/tasks/host/job.ts";
+import { until } from "./cluster.ts";
+
+const OTHER = "other";
+const RESULT = `plasmid:${"1".repeat(32)}@1`;
+const ignore = () => undefined;
+
+const jobOf = (number: number) =>
+  ({ number, state: "away", call: { module: "module.ts", task: "task", results: [], options: {} } }) as unknown as Job;
+
+/** A node whose messages `answer` gets, and its tasks on other nodes. */
+function sender(answer: (path: string, message: CallsOf<never>) => unknown) {
+  const ask = async (_: string, path: string, message: CallsOf<never>) => answer(path, message);
+  const node = { number: "own", others: [OTHER], isDirectoryAvailable: true, explainLosses: ignore, ask } as never;
+  const texts = { versionOf: () => "1", bundleOf: async () => "bundle" } as never;
+  return { node, away: new AwayTasks(node, {} as never, {} as never, texts, ignore, ignore) };
+}
+
+/** A node that has a call of an actor from a node that is not in its list. */
+async function receiver() {
+  const seen: string[] = [];
+  const host = {
+    connect: () => 1,
+    callActor: () => seen.push("call"),
+    cancel: () => seen.push("cancel"),
+    disconnect: () => seen.push("end"),
+  };
+  const store = {
+    promise: () => "result",
+    parse: () => "args",
+    originOf: () => ({ node: "own" }),
+    wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(ignore)),
+  };
+  const node = { number: "own", others: [] };
+  const guests = new GuestTasks(node as never, store as never, host as never, {} as never, {} as never, ignore);
+  guests.callActors(OTHER, { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result: RESULT }] });
+  await until(() => seen.pop() === "call");
+  return { guests, seen };
+}
+
+test("a refused task comes back although the bundle of another one gets no answer", async () => {
+  const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
+    if (parts.some(({ bundle }) => bundle !== undefined)) throw new Error("the link is cut");
+    return ["lacking", "unknown"];
+  });
+  const jobs = [jobOf(1), jobOf(2)];
+  expect(await away.send(OTHER, jobs)).toEqual([jobs[0]!]);
+});
+
+test("tasks that another node refuses get their places in the queue back", async () => {
+  const { node, away } = sender(path =>
+    path === TaskPath.IDLE ? { workers: 2, free: 2, idle: 2 } : ["refused", "refused"],
+  );
+  const queue = [1, 2, 3].map(jobOf);
+  let kept = 0;
+  const scheduler = {
+    waitingCount: 3,
+    workers: new Set(),
+    idleFor: () => 0,
+    takeAway: (count: number) => (kept > 0 ? [] : queue.splice(0, count)),
+    keep: (job: Job, { isFirst = false } = {}) => queue[isFirst ? "unshift" : "push"](job) && kept++,
+  };
+  const offers = new Offers(node, scheduler as never, away, { arriving: 0 } as never);
+  offers.onWaiting();
+  await until(() => kept === 2).finally(() => offers.stop());
+  expect(queue.map(({ number }) => number)).toEqual([1, 2, 3]);
+});
+
+test("a cancellation that gets lost is sent again", async () => {
+  const cancels: unknown[] = [];
+  const { away } = sender((path, { parts }) => {
+    if (path === TaskPath.CANCEL && cancels.push(parts) === 1) throw new Error("the link is cut");
+    return [path === TaskPath.RUN ? "taken" : "running"];
+  });
+  const job = jobOf(1);
+  await away.send(OTHER, [job]);
+  job.cancelAway!();
+  for (let i = 0; i < 3; i++) await away.update(new Set([OTHER]));
+  expect(cancels).toEqual([[1], [1]]);
+});
+
+test("a cancellation that comes twice counts once", async () => {
+  const { guests, seen } = await receiver();
+  for (const parts of [[1], [1]]) guests.cancel(OTHER, { epoch: "a", parts });
+  expect(seen).toEqual(["cancel"]);
+  guests.cancel(OTHER, { epoch: "a", parts: [1, 1] });
+  expect(seen).toEqual(["cancel", "cancel"]);
+});
+
+test("the calls of a node that has just joined go on before this node lists it", async () => {
+  const { guests, seen } = await receiver();
+  guests.removeOthers(new Set());
+  expect(seen).toEqual([]);
+  guests.removeOthers(new Set([OTHER]));
+  guests.removeOthers(new Set());
+  expect(seen).toEqual(["end"]);
+});
