@@ -72,6 +72,16 @@ test("tasks that another node refuses get their places in the queue back", async
   expect(queue.map(({ number }) => number)).toEqual([1, 2, 3]);
 });
 
+test("a task that a node without the directory has left waits until that node is back", async () => {
+  const { away } = sender(path => (path === TaskPath.RUN ? ["absent"] : { workers: 1, free: 1, idle: 1 }));
+  const job = jobOf(1);
+  expect(await away.send(OTHER, [job])).toEqual([job]);
+  expect([away.absent.has(OTHER), away.isPossible(OTHER, job)]).toEqual([true, true]);
+  away.absent.postpone(job);
+  expect(await new Promise<Job>(resolve => away.absent.update(new Set([OTHER]), resolve))).toBe(job);
+  expect(away.absent.has(OTHER)).toBe(false);
+});
+
 test("a cancellation that gets lost is sent again", async () => {
   const cancels: unknown[] = [];
   const { away } = sender((path, { parts }) => {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { ObjectLostError, type ObjectRef } from "../../src/index.ts";
+import { ASK_LOAD, TaskPath } from "../../src/server/tasks/task-messages.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import {
   ActorDiedError,
@@ -238,6 +239,28 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(lost).toBeInstanceOf(ObjectLostError);
     expect(lost.message).toMatch(/result of task "fill" was only on node .+, which has ended\. Submit the task again/);
   }, 40_000);
+
+  test("stay on their node without the directory, or wait if they need another one", async () => {
+    const near = pool.store.parse(String(second.store.put(0, { pin: true })));
+    const link = new LinkClient((await second.connection.nodes())[0]!.address, {
+      node: "00000000000000aa",
+      secret: SECRET,
+    });
+    await cluster.directory.kill();
+    for (const { server } of [first, second])
+      await until(async () => (await (await server.fetch("/v1/cluster")).text()).includes('Available":false'));
+    const needy = tasks.pidOf.with({ resources: { gpu: 1 } }).submit();
+    expect(await pool.get(tasks.pidOf.with({ near }).submit())).toBe(await workerOf(first));
+    expect(pool.store.contains(needy)).toBe(false);
+    // A node that still has the directory would get these answers.
+    expect(await link.request("POST", TaskPath.IDLE, ASK_LOAD)).toEqual({ workers: 0, free: 0, idle: 0 });
+    const names = { module: tasks.pidOf.module, version: "", task: "pidOf", args: "", results: [""], needs: [] };
+    const flags = { code: false, each: false, stream: false, options: { idempotent: false, retries: 0 } };
+    const parts = [{ number: 1, ...names, ...flags }];
+    expect(await link.request("POST", TaskPath.RUN, { epoch: "a", parts })).toEqual(["absent"]);
+    await cluster.directory.start();
+    expect(await pool.get(needy)).toBe(await workerOf(second));
+  }, 20_000);
 });
 
 test.skipIf(withoutDirectory)(
@@ -263,7 +286,11 @@ test.skipIf(withoutDirectory)(
     const path = join(own.path, "module.ts");
     await Bun.write(path, 'import "@some/addon";');
     const native = task({ path } as ImportMeta, "native", () => 0, { resources: { gpu: 1 } });
-    expect(pool.get(native.submit())).rejects.toThrow("needs native code, which cannot travel: @some/addon.");
+    expect(pool.get(native.submit())).rejects.toThrow(
+      /^Node .+ needs native code, which cannot travel: @some\/addon\./,
+    );
+    const missing = placed.with({ resources: { tpu: 1 } }).submit("d");
+    expect(pool.get(missing)).rejects.toThrow('needs 1 of "tpu", which no living node has');
   },
   60_000,
 );

@@ -9,6 +9,7 @@ import type { Job } from "../../tasks/host/job.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/messages.ts";
 import { wordsOf } from "../../tasks/ref-words.ts";
+import { AbsentNodes } from "./absent-nodes.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 import {
   checkReplies,
@@ -50,6 +51,7 @@ const FIRST_ACTOR_CALL = 2 ** 40;
 
 /** Gives tasks of this node to others, calls their actors, and takes the results. */
 export class AwayTasks {
+  readonly absent: AbsentNodes;
   readonly #node: NodeService;
   readonly #store: Store;
   readonly #host: TaskHost;
@@ -79,6 +81,7 @@ export class AwayTasks {
     placeAgain: (job: Job) => void,
   ) {
     this.#placeAgain = placeAgain;
+    this.absent = new AbsentNodes(node);
     this.#node = node;
     this.#store = store;
     this.#host = host;
@@ -285,7 +288,8 @@ export class AwayTasks {
     const replies = await this.#ask(node, parts);
     this.#sent(jobs.flatMap(({ number }, i) => (replies[i] === "taken" ? [number] : [])));
     const unknown = jobs.filter((_, i) => replies[i] === "unknown");
-    const left = jobs.filter((_, i) => replies[i] === "refused" || replies[i] === "lacking");
+    const left = jobs.filter((_, i) => replies[i] !== "taken" && replies[i] !== "unknown");
+    if (replies.includes("absent")) this.absent.add(node);
     for (const [i, job] of jobs.entries())
       if (replies[i] === "refused")
         this.#refuse(node, job, "it lacks this version of the code, and has no --allow-code");

@@ -14,7 +14,7 @@ import type { TaskCall } from "../../tasks/task-call.ts";
 import { AwayTasks } from "./away-tasks.ts";
 import { GuestTasks } from "./guest-tasks.ts";
 import type { ModuleTexts } from "./module-texts.ts";
-import { Offers, PAUSE_MS } from "./offers.ts";
+import { NO_LOAD, Offers, PAUSE_MS } from "./offers.ts";
 import {
   ASK_LOAD,
   checkActorCalls,
@@ -57,6 +57,7 @@ export class ClusterTasks implements Placement {
       const living = new Set(node.others);
       this.#guests.removeOthers(living);
       this.#offers.update(living);
+      this.#away.absent.update(living, job => void this.#place(job, node.number));
       // A node that does not answer is asked again.
       this.#away.update(living).catch(() => undefined);
     }, LOOK_MS);
@@ -65,6 +66,7 @@ export class ClusterTasks implements Placement {
   stop(): void {
     this.#isStopped = true;
     this.#offers.stop();
+    this.#guests.stop();
     clearInterval(this.#look);
     this.#texts.clear();
   }
@@ -152,7 +154,10 @@ export class ClusterTasks implements Placement {
     if (path === TaskPath.END_ACTOR)
       return Promise.all(checkNumbers(message).map(number => this.#host.endActor({ number }))).then(() => null);
     if (path === TaskPath.KEEP) return checkTexts(message).some(text => this.#host.keeps(ObjectRef.parse(text)));
-    if (path === TaskPath.IDLE) return message === ASK_LOAD ? this.#offers.ownLoad : this.#offers.ownLoad.idle;
+    if (path === TaskPath.IDLE) {
+      const load = this.#guests.isOpen ? this.#offers.ownLoad : NO_LOAD;
+      return message === ASK_LOAD ? load : load.idle;
+    }
     if (path === TaskPath.BYTES) return checkTexts(message).map(text => this.#bytesOf(this.#store.server.parse(text)));
     if (path === TaskPath.RUN) return this.#guests.run(peer, checkCalls(message));
     if (path === TaskPath.STATES) return this.#guests.states(peer, checkCallNumbers(message));
@@ -181,14 +186,19 @@ export class ClusterTasks implements Placement {
   // Tries the best node first, and others only if this one lacks what the job needs.
   async #place(job: Job, best: string): Promise<void> {
     const { scheduler } = this.#host;
-    const others = scheduler.canRun(job.call) ? [best] : [best, ...this.#inTurn().filter(node => node !== best)];
+    const { absent } = this.#away;
+    const canRun = scheduler.canRun(job.call);
+    const others = canRun ? [best] : [best, ...this.#inTurn().filter(node => node !== best)];
+    const isPossible = (node: string) => this.#node.others.includes(node) && this.#away.isPossible(node, job);
     for (const node of others) {
       if (job.state !== "away" || job.isCancelled) break;
-      if (!this.#node.others.includes(node) || !this.#away.isPossible(node, job)) continue;
+      if (!isPossible(node) || absent.has(node)) continue;
       if (isPlain(job) && job.call.near === undefined) return this.#offers.add(job, node);
       if ((await this.#away.send(node, [job])).length === 0) return;
     }
-    scheduler.keep(job, { refusal: this.#away.refusalOf(job) });
+    if (!canRun && !job.isCancelled && others.some(node => isPossible(node) && absent.has(node)))
+      return absent.postpone(job);
+    scheduler.keep(job, { refusal: canRun ? "" : noNodeFor(job, this.#away.refusalOf(job)) });
     this.onWaiting();
   }
 
@@ -245,4 +255,14 @@ export class ClusterTasks implements Placement {
       return 0;
     }
   }
+}
+
+/** The error of a job that needs more than this node has. `refusals`: why other nodes do not run its module. */
+function noNodeFor({ call: { task, options } }: Job, refusals: string): string {
+  const { cpus = 1, resources = {} } = options;
+  const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);
+  const needs = [...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
+  if (refusals !== "") return `${refusals} Task "${task}" needs ${needs}, which no other living node has.`;
+  const advice = "Look at `plasmid nodes`: a node leaves that list when it ends or loses the directory.";
+  return `Task "${task}" needs ${needs}, which no living node has. ${advice}`;
 }

@@ -69,6 +69,7 @@ export class GuestTasks {
   readonly #arriving = new Map<GuestCall, number>();
   /** The messages about results that other nodes have not answered. */
   #telling = 0;
+  #isStopped = false;
   #toldAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: Report) {
@@ -78,6 +79,16 @@ export class GuestTasks {
     this.#rules = rules;
     this.#texts = texts;
     this.#log = log;
+  }
+
+  /** Whether this node takes tasks. Without the directory it soon counts as dead, and its tasks run again elsewhere. */
+  get isOpen(): boolean {
+    return !this.#isStopped && this.#node.isDirectoryAvailable;
+  }
+
+  /** Takes no further tasks. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   /** The calls that are about to need a worker. */
@@ -97,6 +108,7 @@ export class GuestTasks {
     return parts.map(call => {
       // A message comes again if its answer was lost.
       if (guest.calls.has(call.number)) return "taken";
+      if (!this.isOpen) return "absent";
       const file = this.#fileOf(call);
       if (typeof file === "string") return file;
       return this.#start(peer, guest, call, file.path);

@@ -18,7 +18,8 @@ const PATIENCE_MS = 200;
 const QUICK_MS = 20;
 const MOST_AHEAD = 64;
 
-const NO_LOAD: Load = { workers: 0, free: 0, idle: 0 };
+/** The load of a node that takes no tasks. */
+export const NO_LOAD: Load = { workers: 0, free: 0, idle: 0 };
 
 /** A node, and the jobs whose parameters it has. */
 class Target {
@@ -148,6 +149,8 @@ export class Offers {
 
   // The jobs whose parameters the node has.
   #takeOwn(node: string, target: Target, { workers, free }: Load): Job[] {
+    // They would wait as long as all other workers are busy.
+    if (workers === 0) this.#keep(target.take(Number.POSITIVE_INFINITY));
     const now = performance.now();
     if (free > 0) target.ahead = now - target.filledAt < QUICK_MS ? Math.min(MOST_AHEAD, target.ahead * 2) : 1;
     const isOverdue = now - target.fullSince > PATIENCE_MS;
@@ -191,11 +194,13 @@ export class Offers {
   }
 
   async #loadOf(node: string): Promise<Load> {
+    if (!this.#node.isDirectoryAvailable) return NO_LOAD;
     const load = await this.#node
       .ask(node, TaskPath.IDLE, ASK_LOAD)
       .then(checkLoad)
       .catch(() => NO_LOAD);
-    this.#workers.set(node, load.workers);
+    // Nobody asks again when an absent node is back.
+    if (load.workers > 0 || !this.#workers.has(node)) this.#workers.set(node, load.workers);
     return load;
   }
 }

@@ -31,6 +31,7 @@ export const ASK_LOAD = "load";
 
 /** The workers of a node. */
 export interface Load {
+  /** 0 while it takes no tasks of other nodes. */
   readonly workers: number;
   /** Those that could begin a task now. */
   readonly free: number;
@@ -74,9 +75,9 @@ export interface SentActorCall {
 
 /**
  * The answer to each call. `unknown`: the node lacks this version of the module, and would take a bundle. `refused`: it never runs the module.
- * `lacking`: it has not enough workers or resources.
+ * `lacking`: it has not enough workers or resources. `absent`: it takes no tasks for now, because it has lost the directory or stops.
  */
-export type Reply = "taken" | "unknown" | "refused" | "lacking";
+export type Reply = "taken" | "unknown" | "refused" | "lacking" | "absent";
 
 /** A call that has ended. */
 export interface DoneCall {
@@ -164,7 +165,9 @@ export function checkGate(message: unknown): { gate: string; goesOn: boolean } {
 
 /** @throws ClusterProtocolError */
 export const checkReplies = (message: unknown): Reply[] =>
-  listOf(message, (part): part is Reply => ["taken", "unknown", "refused", "lacking"].includes(part as string));
+  listOf(message, (part): part is Reply =>
+    ["taken", "unknown", "refused", "lacking", "absent"].includes(part as string),
+  );
 
 /** @throws ClusterProtocolError */
 export const checkStates = (message: unknown): CallState[] =>

@@ -131,7 +131,7 @@ export class Scheduler {
     return job;
   }
 
-  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. `refusal`: why another node did not take it. `isFirst`: it came from the queue. */
+  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. `refusal`: the message in that case. `isFirst`: it came from the queue. */
   keep(job: Job, { refusal = "", isFirst = false } = {}): void {
     if (job.state !== "away") return; // It was cancelled.
     if (job.isCancelled) {
@@ -141,8 +141,7 @@ export class Scheduler {
     try {
       this.#resources.check(job.call);
     } catch (error) {
-      const message = [(error as Error).message, refusal].filter(Boolean).join(" ");
-      this.#end(job, { kind: "task", message, pid: 0, cause: error });
+      this.#end(job, { kind: "task", message: refusal || (error as Error).message, pid: 0 });
       return;
     }
     job.state = "queued";
