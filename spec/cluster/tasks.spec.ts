@@ -20,7 +20,7 @@ import { collected } from "../store/fresh.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "../tasks/defined.ts";
-import { echo, place } from "./bundled.ts";
+import { echo, place, relay } from "./bundled.ts";
 import { SECRET, TestCluster, type TestNode, until } from "./cluster.ts";
 
 const MODULES = join(root, "spec");
@@ -281,6 +281,9 @@ test.skipIf(withoutDirectory)(
     const [said, stack] = await pool.get((echo as unknown as Task<[string], string[]>).with({ near }).submit("c"));
     expect(said).toBe("c in a bundle");
     expect(stack).toContain(`(${join(import.meta.dir, "bundled.ts")}:`);
+    // An actor of the bundle submits its tasks, and creates its actors.
+    const relayed = (relay as unknown as Task<[string], string>).with({ near }).submit("e");
+    expect(await pool.get(relayed)).toBe("e in a bundle in a bundle");
     await Bun.write(join(own.path, "node_modules/@some/addon/index.js"), 'require("./binding.node");');
     await Bun.write(join(own.path, "node_modules/@some/addon/binding.node"), "machine code");
     const path = join(own.path, "module.ts");

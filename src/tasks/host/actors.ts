@@ -44,8 +44,13 @@ interface Started {
   readonly token: ObjectRef | undefined;
 }
 
-/** Takes a message of an actor. `owner`: the client that has created it; undefined for a detached one. */
-type ActorListener = (message: FromWorker, child: ActorProcess, owner: number | undefined) => void;
+/** Takes a message of an actor. `owner`: the client that has created it; undefined for a detached one. `file`: its bundle. */
+type ActorListener = (
+  message: FromWorker,
+  child: ActorProcess,
+  owner: number | undefined,
+  file: string | undefined,
+) => void;
 
 /** The needs of other nodes in a cluster. */
 export interface OtherNodes {
@@ -128,7 +133,7 @@ export class Actors {
   #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
     const number = ++this.#numbers;
     const made = this.#store.promise();
-    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator));
+    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
     host.onEnd = this.#release.bind(this, name);
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     // The token in the row holds nothing, so that the end of the proxies shows.
@@ -156,8 +161,11 @@ export class Actors {
   }
 
   // A function that `#start` makes would keep all of its variables, the token among them.
-  #listenerFor(owner: number | undefined): (message: FromWorker, child: ActorProcess) => void {
-    return (message, child) => this.#onMessage(message, child, owner);
+  #listenerFor(
+    owner: number | undefined,
+    file: string | undefined,
+  ): (message: FromWorker, child: ActorProcess) => void {
+    return (message, child) => this.#onMessage(message, child, owner, file);
   }
 
   /** The living actor with a name. */

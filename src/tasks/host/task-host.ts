@@ -121,9 +121,9 @@ export class TaskHost {
       ...(program !== undefined && { program }),
     };
 
-    this.#actors = new Actors(store, settings, (message, child, owner = 0) => {
+    this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
       // The actors of an actor belong to its program. Its tasks do not count for the queue of that program.
-      if (isRequest(message)) this.receive(message, child, "createActor" in message ? owner : 0);
+      if (isRequest(message)) this.receive(message, child, "createActor" in message ? owner : 0, file);
     });
     this.scheduler = new Scheduler(store, settings, limits, this.#history, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
@@ -266,10 +266,10 @@ export class TaskHost {
     await Promise.all([this.#actors.endAll(), this.scheduler.close()]);
   }
 
-  /** Serves a request. `owner`: the number of the program; 0 for workers. */
-  receive(message: FromClient, from: Client, owner: number): void {
+  /** Serves a request. `owner`: the number of the program; 0 for workers. `bundle`: that of the actor that asks. */
+  receive(message: FromClient, from: Client, owner: number, bundle?: string): void {
     if ("submit" in message) {
-      for (const call of message.submit) this.#take(call, owner);
+      for (const call of message.submit) this.#take(call, owner, bundle);
       const otherWorkers = this.#placement?.otherWorkers;
       from.send({ taken: message.submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
       this.#clients.watch();
@@ -284,7 +284,7 @@ export class TaskHost {
       );
       from.send({ taken: 1 });
     } else if ("createActor" in message) {
-      void this.#answer(message.createActor.answer, this.#createFor(message.createActor, owner));
+      void this.#answer(message.createActor.answer, this.#createFor(message.createActor, owner, bundle));
     } else if ("findActor" in message) {
       void this.#answer(message.answer, this.findActor(message.findActor));
     } else {
@@ -292,7 +292,11 @@ export class TaskHost {
     }
   }
 
-  #take({ args, results, options, parent, needs, near, ...named }: SubmitMessage, owner: number): void {
+  #take(
+    { args, results, options, parent, needs, near, ...named }: SubmitMessage,
+    owner: number,
+    bundle?: string,
+  ): void {
     const isTaken = this.#attempt(named.task, results, promised => {
       const bind = (words: RefWords) => this.#store.bind(refOf(words));
       const call = {
@@ -304,7 +308,7 @@ export class TaskHost {
         ...(near !== undefined && { near: bind(near) }),
       };
       // A bundle brings the modules of the tasks that it submits.
-      const file = this.scheduler.jobs.get(parent ?? 0)?.call.file;
+      const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
       if (file === undefined || call.code) this.#rules?.check(call);
       if (!call.code) this.lookForEdit(call.module);
       this.#add(file === undefined || call.code ? call : { ...call, file }, owner, parent);
@@ -342,10 +346,14 @@ export class TaskHost {
     }
   }
 
-  async #createFor({ module, type, rules, args, parent }: ActorRequest, owner: number): Promise<ActorId> {
+  async #createFor(
+    { module, type, rules, args, parent }: ActorRequest,
+    owner: number,
+    bundle?: string,
+  ): Promise<ActorId> {
     const job = this.scheduler.jobs.get(parent ?? 0);
     // A bundle also brings the modules of the actors that it creates.
-    const file = job?.call.file;
+    const file = job?.call.file ?? bundle;
     if (file === undefined) this.#rules?.check({ module, task: type });
     const source = { module, type, ...(file !== undefined && { file }) };
     return await this.createActor(source, rules, this.#store.bind(refOf(args)), job?.owner ?? owner);
