@@ -148,6 +148,17 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   progress(): Progress;
   /**
+   * When and where the server's last 10,000 tasks ran, also those of other programs, in the format of Chrome's trace viewer.
+   *
+   * @throws (rejects) NodeUnavailableError if the server has ended.
+   * @example
+   * ```ts
+   * const connected = await Pool.connect("features").catch(() => undefined);
+   * console.log((await connected?.trace())?.length);
+   * ```
+   */
+  trace(): Promise<TraceEvent[]>;
+  /**
    * Ends the connection, and closes the store. The server cancels the tasks of this program that are not done.
    *
    * @example

@@ -1,6 +1,6 @@
 /** A program that uses the tasks of a server: `client.ts DIRECTORY WORK`. */
 import { Pool } from "../../src/tasks/index.ts";
-import { Counter, Owner, stubborn } from "./defined.ts";
+import { Counter, fill, Owner, stubborn } from "./defined.ts";
 
 if (import.meta.main) {
   const [directory, work] = process.argv.slice(2) as [string, string];
@@ -15,6 +15,12 @@ if (import.meta.main) {
     (await Counter.create()).call.wait();
     console.log("made");
     await pool.close();
+  } else if (work === "result") {
+    const result = fill.submit(100_000, 7);
+    await pool.store.wait([result]);
+    console.log(String(result));
+    await Bun.sleep(60_000);
+    await pool.get(result);
   } else {
     const refs = [1, 2, 3, 4].map(() => stubborn.submit());
     await Bun.sleep(300);

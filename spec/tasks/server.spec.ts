@@ -157,6 +157,18 @@ test("the tasks of a killed program are cancelled", async () => {
   expect(await pool.get(tasks.add.submit(4, 5), { timeoutMs: 20_000 })).toBe(9);
 }, 30_000);
 
+test("a result outlives its killed program while another one has a ref", async () => {
+  const child = startClient("result");
+  const { value } = await child.stdout.getReader().read();
+  const result = pool.store.parse<Float64Array>(new TextDecoder().decode(value).trim());
+  child.kill("SIGKILL");
+  await child.exited;
+  pool.store.server.reap();
+  // The store evicts all that nobody keeps.
+  for (let i = 0; i < 20; i++) pool.store.put(new Uint8Array(4_000_000))[Symbol.dispose]();
+  expect((await pool.get(result)).at(-1)).toBe(7);
+}, 20_000);
+
 test("the `queue` option limits the number of a program's tasks", async () => {
   await using small = await Pool.connect("main", { directory: folder.path, queue: 2 });
   const on = tasks.sleep.with({ pool: small });
@@ -178,6 +190,7 @@ test("the report of a server lists its tasks, workers and actors", async () => {
   await Bun.sleep(20);
   const trace = (await (await server.fetch("/v1/stores/main/tasks/trace")).json()) as TraceEvent[];
   expect(trace.at(-1)).toMatchObject({ name: "sleep" });
+  expect(await pool.trace()).toEqual(expect.arrayContaining(trace));
 });
 
 test("a blocked thread gets the result of a task that it has just submitted", async () => {

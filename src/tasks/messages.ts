@@ -147,6 +147,8 @@ export type FromClient =
   | { readonly createActor: ActorRequest }
   /** The answer is an `ActorId`, or null. */
   | { readonly findActor: string; readonly answer: RefWords }
+  /** The answer is a list of `TraceEvent`s. */
+  | { readonly trace: true; readonly answer: RefWords }
   | { readonly callActor: Omit<CallMessage, "job"> & { readonly actor: ActorAddress } }
   | { readonly endActor: ActorAddress; readonly answer: RefWords };
 

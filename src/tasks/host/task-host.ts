@@ -17,6 +17,7 @@ import type {
 import { refOf } from "../ref-words.ts";
 import { openGate, withoutValues } from "../stream.ts";
 import type { TaskCall } from "../task-call.ts";
+import { traceOf } from "../trace.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import type { WorkerProgram, WorkerSettings } from "./child.ts";
@@ -285,6 +286,8 @@ export class TaskHost {
       from.send({ taken: 1 });
     } else if ("createActor" in message) {
       void this.#answer(message.createActor.answer, this.#createFor(message.createActor, owner, bundle));
+    } else if ("trace" in message) {
+      void this.#answer(message.answer, Promise.resolve(traceOf(this.history)));
     } else if ("findActor" in message) {
       void this.#answer(message.answer, this.findActor(message.findActor));
     } else {

@@ -10,13 +10,14 @@ const MOST_RESULTS = 10_000;
 /** Checks a message from another program. @throws InvalidArgumentError if it is no request */
 export function checkRequest(message: unknown): FromClient {
   if (isFields(message)) {
-    const { submit, cancel, gate, goesOn, createActor, findActor, callActor, endActor, answer } = message;
+    const { submit, cancel, gate, goesOn, createActor, findActor, callActor, endActor, trace, answer } = message;
     if (Array.isArray(submit) && submit.every(isSubmit)) return { submit };
     if (isWords(cancel)) return { cancel };
     if (typeof gate === "string" && typeof goesOn === "boolean") return { gate, goesOn };
     if (isActorRequest(createActor)) return { createActor };
     if (typeof findActor === "string" && isWords(answer)) return { findActor, answer };
     if (isAddress(endActor) && isWords(answer)) return { endActor, answer };
+    if (trace === true && isWords(answer)) return { trace, answer };
     if (isFields(callActor)) {
       const { actor, method, args, result } = callActor;
       if (isAddress(actor) && typeof method === "string" && isWords(args) && isWords(result))

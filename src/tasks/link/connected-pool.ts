@@ -10,6 +10,7 @@ import { TaskQueueFullError } from "../errors.ts";
 import type { ActorAddress, FromClient, ToClient } from "../messages.ts";
 import { type Progress, ProgressBar } from "../progress.ts";
 import type { TaskCall } from "../task-call.ts";
+import type { TraceEvent } from "../trace.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { ServerLink } from "./server-link.ts";
 
@@ -100,6 +101,21 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   progress(): Progress {
     const running = Math.min(this.#runningCount, this.#jobCount);
     return { waiting: this.#jobCount - running, running, done: this.#doneCount, failed: this.#failedCount };
+  }
+
+  /**
+   * When and where the server's last 10,000 tasks ran, also those of other programs, in the format of Chrome's trace viewer.
+   *
+   * @throws (rejects) NodeUnavailableError if the server has ended.
+   * @example
+   * ```ts
+   * const connected = await Pool.connect("features").catch(() => undefined);
+   * console.log((await connected?.trace())?.length);
+   * ```
+   */
+  async trace(): Promise<TraceEvent[]> {
+    if (this.#isClosed || this.#isLost) throw this.#gone();
+    return (await this.ask(answer => this.#sendTo({ trace: true, answer }))) as TraceEvent[];
   }
 
   #countEnds(ended: number, failed: number): void {

@@ -67,7 +67,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     const { args = [], ...rules } = options;
     const parent = currentJob();
     const kept = await this.putForActor(args);
-    return (await this.#ask(answer => {
+    return (await this.ask(answer => {
       const request = { module, type, rules, args: wordsOf(kept), answer, ...(parent !== undefined && { parent }) };
       this.#send({ createActor: request });
       return kept;
@@ -76,7 +76,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   async findActor(name: string): Promise<ActorId | undefined> {
-    return ((await this.#ask(answer => this.#send({ findActor: name, answer }))) as ActorId | null) ?? undefined;
+    return ((await this.ask(answer => this.#send({ findActor: name, answer }))) as ActorId | null) ?? undefined;
   }
 
   /** @internal */
@@ -88,7 +88,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   async endActor(actor: ActorAddress): Promise<void> {
-    await this.#ask(answer => this.#send({ endActor: actor, answer }));
+    await this.ask(answer => this.#send({ endActor: actor, answer }));
   }
 
   /** @internal Takes a message of the host. */
@@ -119,8 +119,8 @@ export class LinkedPool extends PoolClient implements ActorPool {
     if (isFirst) queueMicrotask(() => this.flush());
   }
 
-  // `send` returns what must stay until the answer is there.
-  async #ask(send: (answer: RefWords) => unknown): Promise<unknown> {
+  /** @internal Sends a request, and returns the answer. `send` returns what must stay until then. */
+  protected async ask(send: (answer: RefWords) => unknown): Promise<unknown> {
     const answer = this.store.promise();
     const kept = [send(wordsOf(answer))];
     this.#answers.add(answer);
