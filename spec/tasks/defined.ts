@@ -270,6 +270,7 @@ export const mark = task(import.meta, "mark", (file: string) => {
   appendFileSync(file, "x");
   return 1;
 });
+export const say = task(import.meta, "say", (text: string) => console.log(text));
 /** Reads the values of another task. */
 export const totalOf = task(import.meta, "totalOf", async (numbers: RefStream<number>) => {
   let total = 0;

@@ -169,6 +169,16 @@ test("a result outlives its killed program while another one has a ref", async (
   expect((await pool.get(result)).at(-1)).toBe(7);
 }, 20_000);
 
+test("a program gets the lines of its own tasks, up to a limit", async () => {
+  await using _other = await Pool.connect("main", { directory: folder.path });
+  using log = spyOn(console, "log").mockImplementation(() => undefined);
+  using error = spyOn(console, "error").mockImplementation(() => undefined);
+  for (const text of ["hello", "x".repeat(70_000)]) await pool.get(tasks.say.with({ pool }).submit(text));
+  while (log.mock.calls.length === 0 || error.mock.calls.length === 0) await Bun.sleep(5);
+  expect(log.mock.calls).toEqual([["%s", expect.stringMatching(/^\(say, pid \d+\) hello$/)]]);
+  expect(error.mock.calls).toEqual([["%s", expect.stringContaining("prints too much")]]);
+});
+
 test("the `queue` option limits the number of a program's tasks", async () => {
   await using small = await Pool.connect("main", { directory: folder.path, queue: 2 });
   const on = tasks.sleep.with({ pool: small });

@@ -67,6 +67,8 @@ export interface OpenMessage extends Welcome {
   readonly origin: number;
   /** The host's process. */
   readonly parent: number;
+  /** The programs of the tasks have another output than the host, and get their lines. */
+  readonly forwardsLines?: boolean;
   /** See `OpenOptions`. */
   readonly code: boolean;
 }
@@ -102,6 +104,12 @@ export interface Welcome {
   readonly isNode: boolean;
 }
 
+/** Lines that a task or an actor has written to the console. */
+export interface Printed {
+  readonly printed: string;
+  readonly isError: boolean;
+}
+
 /** A host's messages to a client. */
 export type ToClient =
   /** The host keeps the parameters of so many submitted calls by now. `otherWorkers`: those of the other nodes of a cluster. */
@@ -109,7 +117,8 @@ export type ToClient =
   /** So many tasks of the client have ended, and so many of these have failed. Workers do not get this. */
   | { readonly ended: number; readonly failed?: number }
   /** Workers or other nodes have so many tasks of the client. Workers do not get this. */
-  | { readonly running: number };
+  | { readonly running: number }
+  | Printed;
 
 export type ToWorker =
   | ToClient
@@ -144,6 +153,8 @@ export type FromClient =
   | { readonly cancel: RefWords }
   /** Opens the gate of a generator, which may run on another node. `gate`: the text of its ref. */
   | { readonly gate: string; readonly goesOn: boolean }
+  /** Only processes of the host send this. `job`: the one that has printed. */
+  | (Printed & { readonly job?: number })
   | { readonly createActor: ActorRequest }
   /** The answer is an `ActorId`, or null. */
   | { readonly findActor: string; readonly answer: RefWords }

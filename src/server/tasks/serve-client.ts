@@ -7,6 +7,9 @@ import { JsonLines, jsonLineOf } from "../../tasks/link/json-lines.ts";
 /** Characters of one message. Parameters are in the store, so a message of many calls is short. */
 const MOST_MESSAGE_LENGTH = 1 << 26;
 
+/** A program that reads nothing gets no further lines of its tasks, because they would fill this process's memory. */
+const MOST_UNREAD_BYTES = 1 << 20;
+
 /** Serves the requests of a program, which are the lines of an endless body. Resolves when the connection has closed. */
 export async function serveClient(
   host: TaskHost,
@@ -15,6 +18,7 @@ export async function serveClient(
   ending: AbortSignal,
 ): Promise<void> {
   const send = (message: object) => {
+    if ("printed" in message && response.writableLength > MOST_UNREAD_BYTES) return;
     if (!response.destroyed) response.write(jsonLineOf(message));
   };
   const owner = host.connect({ send });

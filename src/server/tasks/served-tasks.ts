@@ -39,6 +39,7 @@ export class ServedTasks {
       ...(workerMemory !== undefined && { maxMemory: workerMemory }),
       program: findWorkerProgram(modules),
       code: allowCode,
+      forwardsLines: true,
     };
     for (const name of stores.names) this.#hosts.set(name, new TaskHost(stores.get(name), options));
   }

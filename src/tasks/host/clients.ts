@@ -42,6 +42,11 @@ export class Clients {
     this.#rows.delete(owner);
   }
 
+  /** Without effect if the client has ended. */
+  send(owner: number, message: ToClient): void {
+    this.#rows.get(owner)?.client.send(message);
+  }
+
   /** Tells how many tasks run, from now until all jobs are done. */
   watch(): void {
     if (this.#rows.size > 0) this.#timer ??= setTimeout(() => this.#tellRunning(), RUNNING_MS).unref();

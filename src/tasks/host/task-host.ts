@@ -44,6 +44,8 @@ export interface HostOptions extends WorkerLimits {
   readonly program?: WorkerProgram;
   /** Looks at a module, and returns the number of edits so far. After one, new workers replace the others. Default: modules never change. */
   readonly editsWith?: (module: string) => number;
+  /** See `OpenMessage`. Default: false. */
+  readonly forwardsLines?: boolean;
   /** See `Welcome`. Default: false. */
   readonly isNode?: boolean;
   /** Whether parameters and results may hold functions by value. Default: false. */
@@ -111,20 +113,39 @@ export class TaskHost {
   #isClosed = false;
 
   constructor(store: Store, options: HostOptions) {
-    const { workers, directory, rules, program, editsWith, isNode = false, code = false, ...limits } = options;
+    const {
+      workers,
+      directory,
+      rules,
+      program,
+      editsWith,
+      isNode = false,
+      code = false,
+      forwardsLines = false,
+      ...limits
+    } = options;
     this.#store = store;
     this.#rules = rules;
     this.program = program;
     this.#editsWith = editsWith;
     this.welcome = { workers, isNode };
     const settings: WorkerSettings = {
-      open: { store: store.name, directory, origin: this.#origin, parent: process.pid, code, ...this.welcome },
+      open: {
+        store: store.name,
+        directory,
+        origin: this.#origin,
+        parent: process.pid,
+        code,
+        forwardsLines,
+        ...this.welcome,
+      },
       ...(program !== undefined && { program }),
     };
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
-      // The actors of an actor belong to its program. Its tasks do not count for the queue of that program.
-      if (isRequest(message)) this.receive(message, child, "createActor" in message ? owner : 0, file);
+      // The actors and the lines of an actor belong to its program. Its tasks do not count for the queue of that program.
+      if (isRequest(message))
+        this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
     });
     this.scheduler = new Scheduler(store, settings, limits, this.#history, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
@@ -286,6 +307,9 @@ export class TaskHost {
       from.send({ taken: 1 });
     } else if ("createActor" in message) {
       void this.#answer(message.createActor.answer, this.#createFor(message.createActor, owner, bundle));
+    } else if ("printed" in message) {
+      const { job = 0, ...lines } = message;
+      this.#clients.send(this.scheduler.jobs.get(job)?.owner ?? owner, lines);
     } else if ("trace" in message) {
       void this.#answer(message.answer, Promise.resolve(traceOf(this.history)));
     } else if ("findActor" in message) {

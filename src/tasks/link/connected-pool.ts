@@ -83,6 +83,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** @internal */
   override receive(message: ToClient): void {
     super.receive(message);
+    // The console survives an output that nobody reads.
+    if ("printed" in message) console[message.isError ? "error" : "log"]("%s", message.printed.slice(0, -1));
     if ("running" in message) this.#runningCount = message.running;
     if (!("ended" in message)) return;
     this.#countEnds(message.ended, message.failed ?? 0);

@@ -8,6 +8,7 @@ import type { FromWorker, OpenMessage, ToWorker } from "../messages.ts";
 import { OwnState } from "../worker-state.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
+import { forwardLines, type LineListener } from "./forward-lines.ts";
 import { nameLines } from "./name-lines.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
@@ -25,6 +26,7 @@ let store: Store;
 let runner: Runner | undefined;
 let pool: LinkedPool;
 let actor: ActorRunner;
+let forward: LineListener | undefined;
 
 process.on("message", (message: ToWorker) => {
   if ("open" in message) {
@@ -33,6 +35,7 @@ process.on("message", (message: ToWorker) => {
     store = openStore(settings);
     // All tasks of the process share it, so the end of a `using` block must not close it.
     store.close = () => undefined;
+    if (settings.forwardsLines) forward = forwardLines(send);
     pool = new LinkedPool(store, settings, send);
     enterPool(pool);
     reportBlocking(store, send, () => {
@@ -54,7 +57,7 @@ process.on("message", (message: ToWorker) => {
   }
 });
 
-nameLines();
+nameLines((lines, isError) => forward?.(lines, isError));
 collectProxies();
 
 // Without its pool, nobody can use the worker's results.

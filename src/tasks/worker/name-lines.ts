@@ -1,20 +1,21 @@
 import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { taskContext } from "./context.ts";
+import type { LineListener } from "./forward-lines.ts";
 
 /** Makes `console` write the task and the process in front of each line, because all workers write to the same place. */
-export function nameLines(): void {
-  const named = new Console(namedLines(process.stdout), namedLines(process.stderr)) as unknown as Record<
-    string,
-    unknown
-  >;
+export function nameLines(onLines: LineListener): void {
+  const named = new Console(
+    namedLines(process.stdout, onLines),
+    namedLines(process.stderr, onLines),
+  ) as unknown as Record<string, unknown>;
   for (const [name, method] of Object.entries(console)) {
     const own = named[name];
     if (typeof method === "function" && typeof own === "function") Object.assign(console, { [name]: own.bind(named) });
   }
 }
 
-function namedLines(file: NodeJS.WriteStream): Writable {
+function namedLines(file: NodeJS.WriteStream, onLines: LineListener): Writable {
   // As with Bun's own console, nothing happens if nobody reads the lines any more.
   if (file.listenerCount("error") === 0) file.on("error", () => undefined);
   return new Writable({
@@ -23,7 +24,9 @@ function namedLines(file: NodeJS.WriteStream): Writable {
       const context = taskContext();
       const name = context === undefined ? `(pid ${process.pid})` : `(${context.task}, pid ${process.pid})`;
       const lines = String(text).replace(/\n$/, "").split("\n");
-      file.write(`${lines.map(line => `${name} ${line}`).join("\n")}\n`);
+      const named = `${lines.map(line => `${name} ${line}`).join("\n")}\n`;
+      file.write(named);
+      onLines(named, file === process.stderr);
       done();
     },
   });

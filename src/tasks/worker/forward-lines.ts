@@ -1,0 +1,25 @@
+import type { FromWorker } from "../messages.ts";
+import { currentJob } from "./context.ts";
+
+/** The characters that a worker forwards in a period. More would delay the messages about tasks. */
+const MOST_LENGTH = 65_536;
+const PERIOD_MS = 1000;
+
+/** Takes lines that a task has written to the console. */
+export type LineListener = (lines: string, isError: boolean) => void;
+
+/** Sends lines to the host, for the program of their task. */
+export function forwardLines(send: (message: FromWorker) => void): LineListener {
+  let length = 0;
+  let since = Number.NEGATIVE_INFINITY;
+  return (lines, isError) => {
+    const now = performance.now();
+    if (now - since >= PERIOD_MS) [since, length] = [now, 0];
+    if (length > MOST_LENGTH) return;
+    length += lines.length;
+    const notice = `(pid ${process.pid}) prints too much: see the output of the server\n`;
+    const job = currentJob();
+    const printed = length > MOST_LENGTH ? { printed: notice, isError: true } : { printed: lines, isError };
+    send({ ...printed, ...(job !== undefined && { job }) });
+  };
+}
