@@ -15,11 +15,11 @@ const jobOf = (number: number) =>
   ({ number, state: "away", call: { module: "module.ts", task: "task", results: [], options: {} } }) as unknown as Job;
 
 /** A node whose messages `answer` gets, and its tasks on other nodes. */
-function sender(answer: (path: string, message: CallsOf<never>) => unknown) {
+function sender(answer: (path: string, message: CallsOf<never>) => unknown, host = {}) {
   const ask = async (_: string, path: string, message: CallsOf<never>) => answer(path, message);
   const node = { number: "own", others: [OTHER], isDirectoryAvailable: true, explainLosses: ignore, ask } as never;
   const texts = { versionOf: () => "1", bundleOf: async () => "bundle" } as never;
-  return { node, away: new AwayTasks(node, {} as never, {} as never, texts, ignore, ignore) };
+  return { node, away: new AwayTasks(node, {} as never, host as never, texts, ignore, ignore) };
 }
 
 /** A node that has a call of an actor from a node that is not in its list. */
@@ -80,6 +80,16 @@ test("a task that a node without the directory has left waits until that node is
   away.absent.postpone(job);
   expect(await new Promise<Job>(resolve => away.absent.update(new Set([OTHER]), resolve))).toBe(job);
   expect(away.absent.has(OTHER)).toBe(false);
+});
+
+test("a task counts as failed also if the message about its end gets lost", async () => {
+  const ends: boolean[] = [];
+  const scheduler = { finishAway: (_: Job, hasFailed: boolean) => ends.push(hasFailed) };
+  const end = { number: 1, slots: [], hasFailed: true };
+  const { away } = sender(path => [path === TaskPath.RUN ? "taken" : end], { scheduler });
+  await away.send(OTHER, [jobOf(1)]);
+  await away.update(new Set([OTHER]));
+  expect(ends).toEqual([true]);
 });
 
 test("a cancellation that gets lost is sent again", async () => {

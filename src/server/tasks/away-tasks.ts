@@ -194,8 +194,8 @@ export class AwayTasks {
       [...numbers].map(async ([node, parts]) => {
         const states = checkStates(await this.#node.ask(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
         for (const [i, state] of states.entries()) {
-          if (state === "unknown") this.#lose(parts[i]!, `node ${this.#node.nameOf(node)} has started again`);
-          else if (state !== "running") this.#finish(node, parts[i]!, state);
+          if (state === "unknown") this.#lose(parts[i]!, `node ${this.#node.nameOf(node)} was restarted or cut off`);
+          else if (state !== "running") this.#finish(node, parts[i]!, state.slots, state.hasFailed === true);
         }
       }),
     );
@@ -247,7 +247,7 @@ export class AwayTasks {
     }
   }
 
-  #finish(node: string, number: number, slots: readonly number[], hasFailed = false): void {
+  #finish(node: string, number: number, slots: readonly number[], hasFailed: boolean): void {
     const away = this.#away.get(number);
     if (away?.node !== node) return;
     this.#away.delete(number);

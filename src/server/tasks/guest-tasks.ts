@@ -34,8 +34,8 @@ const ARRIVAL_MS = 1000;
 interface GuestCall {
   /** The results, until the other node knows of them. */
   results: readonly ObjectRef[];
-  /** Their slots, when the call has ended. */
-  slots: readonly number[] | undefined;
+  /** Undefined until the call has ended. */
+  end: DoneCall | undefined;
   /** Ends the wait for the parameters. Undefined when the host has the call. */
   arrival: AbortController | undefined;
   /** How often it was cancelled. The second time ends its worker. */
@@ -126,9 +126,9 @@ export class GuestTasks {
     return parts.map(number => {
       const call = guest?.epoch === epoch ? guest.calls.get(number) : undefined;
       if (call === undefined) return "unknown";
-      if (call.slots === undefined) return "running";
+      if (call.end === undefined) return "running";
       this.#told(guest!, [number]);
-      return call.slots;
+      return call.end;
     });
   }
 
@@ -139,7 +139,7 @@ export class GuestTasks {
       const call = guest!.calls.get(number);
       const count = (counts.get(number) ?? 0) + 1;
       counts.set(number, count);
-      if (call === undefined || call.slots !== undefined || count <= call.cancels) continue;
+      if (call === undefined || call.end !== undefined || count <= call.cancels) continue;
       call.cancels = count;
       if (call.arrival !== undefined) call.arrival.abort();
       else this.#host.cancel(call.results[0]!);
@@ -196,7 +196,7 @@ export class GuestTasks {
     };
     if (!this.#host.scheduler.canRun(call)) return "lacking";
     const arrival = new AbortController();
-    const entry: GuestCall = { results, slots: undefined, arrival, cancels: 0 };
+    const entry: GuestCall = { results, end: undefined, arrival, cancels: 0 };
     guest.calls.set(number, entry);
     this.#numbers.set(call, number);
     // By then, the other node has told that its reader needs the first value.
@@ -223,7 +223,7 @@ export class GuestTasks {
   #callActor(peer: string, guest: Guest, { number, actor, method, args, result }: SentActorCall): void {
     const promised = this.#promise(result);
     const arrival = new AbortController();
-    const entry: GuestCall = { results: [promised], slots: undefined, arrival, cancels: 0 };
+    const entry: GuestCall = { results: [promised], end: undefined, arrival, cancels: 0 };
     guest.calls.set(number, entry);
     const given = this.#store.parse(args);
     const arrived = this.#store.wait([given], { signal: arrival.signal });
@@ -278,9 +278,9 @@ export class GuestTasks {
 
   #done(peer: string, guest: Guest, number: number, hasFailed = false): void {
     const call = guest.calls.get(number);
-    if (call === undefined || call.slots !== undefined) return;
-    call.slots = call.results.map(({ slot }) => slot >>> 0);
-    if (guest.done.push({ number, slots: call.slots, ...(hasFailed && { hasFailed }) }) > 1) return;
+    if (call === undefined || call.end !== undefined) return;
+    call.end = { number, slots: call.results.map(({ slot }) => slot >>> 0), ...(hasFailed && { hasFailed }) };
+    if (guest.done.push(call.end) > 1) return;
     this.#telling++;
     setImmediate(() => void this.#tell(peer, guest).finally(() => this.#telling--));
   }

@@ -88,7 +88,7 @@ export interface DoneCall {
 }
 
 /** The state of a call on the node that got it. */
-export type CallState = "running" | "unknown" | readonly number[];
+export type CallState = "running" | "unknown" | DoneCall;
 
 const fail = (what: string): never => {
   throw new ClusterProtocolError(what);
@@ -171,7 +171,7 @@ export const checkReplies = (message: unknown): Reply[] =>
 
 /** @throws ClusterProtocolError */
 export const checkStates = (message: unknown): CallState[] =>
-  listOf(message, (part): part is CallState => part === "running" || part === "unknown" || isNumbers(part));
+  listOf(message, (part): part is CallState => part === "running" || part === "unknown" || isDoneCall(part));
 
 /** A server of an earlier version only tells its idle workers. @throws ClusterProtocolError */
 export function checkLoad(message: unknown): Load {
