@@ -23,6 +23,7 @@ interface Get {
 
 interface Leased {
   readonly ref: ObjectRef;
+  readonly etag: string;
   readonly lease: Lease<unknown>;
 }
 
@@ -37,14 +38,14 @@ export function sendObject(
   const sending = sendShared(get);
   if (sending !== undefined) return sending;
   const leased = leaseOf(store, name);
-  const { ref, lease } = leased;
+  const { ref, etag, lease } = leased;
   const fail = (error: unknown) => {
     lease.finish();
     throw error;
   };
   let body: Body | Promise<Body> | undefined;
   try {
-    if (!answerUnchanged(call, ref, etagOf(ref))) body = bodyOf(lease.value, call.request.headers.accept);
+    if (!answerUnchanged(call, ref, etag)) body = bodyOf(lease.value, call.request.headers.accept);
   } catch (error) {
     fail(error);
   }
@@ -55,10 +56,9 @@ export function sendObject(
 }
 
 /** Sends a new body, and ends its lease. */
-function sendMade(get: Get, { ref, lease }: Leased, body: Body): Promise<void> | undefined {
+function sendMade(get: Get, { ref, etag, lease }: Leased, body: Body): Promise<void> | undefined {
   const { call, store, reserved } = get;
   const { bodies } = call.context;
-  const etag = etagOf(ref);
   let hasViews = false;
   try {
     if (!isLong(call.request, body.bytes, etag)) return sendBody(call, body, etag);
@@ -97,7 +97,7 @@ async function sendLater({ call, store, name }: Get, bytes: number): Promise<voi
 function leaseOf(store: Store, text: string): Leased {
   const ref = lookUp(store, text);
   try {
-    return { ref, lease: store.server.keepingTexts(() => store.lease(ref)) };
+    return { ref, etag: etagOf(ref), lease: store.server.keepingTexts(() => store.lease(ref)) };
   } catch (error) {
     if (lookUp(store, text).equals(ref)) throw error;
     return leaseOf(store, text);
