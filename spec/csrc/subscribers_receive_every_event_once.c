@@ -2,6 +2,7 @@
  * and missed no event knows exactly the sealed objects at the end. No object was reported twice, and none ended without a report. */
 #include <pthread.h>
 #include <sched.h>
+#include <time.h>
 
 #include "segment/client.h"
 #include "segment/lock.h"
@@ -97,7 +98,8 @@ static void *reader(void *seed) {
 	for (bool over = false; !over;) {
 		over = __atomic_load_n(&running, __ATOMIC_SEQ_CST) == 0;
 		read_all(store, (uint32_t)subscription, known);
-		sched_yield();
+		/* The lock is not fair, and a debug build holds it long. Readers without a pause can keep a worker from it for seconds. */
+		nanosleep(&(struct timespec){.tv_nsec = 500000}, NULL);
 		if (!over && known->events > most) {
 			WELL(plasmid_unsubscribe(store, (uint32_t)subscription));
 			memset(known, 0, sizeof *known);
