@@ -7,10 +7,19 @@ import { join, until } from "./join.ts";
 /** The user of a cluster needs exactly these commands and keys. */
 const COMMANDS =
   "+hello +auth +select +ping +eval +evalsha +subscribe +unsubscribe +publish +exists +del +get +set +incr +pexpire +hget +hset +hdel +hexists " +
-  "+smembers +sismember +sadd +srem +rpush +lrange +ltrim";
+  "+pttl +smembers +sismember +sadd +srem +rpush +lrange +ltrim";
 const rules = (cluster: string) => `on >secret ~plasmid:${cluster}:* &plasmid:${cluster}:* ${COMMANDS}`.split(" ");
 
 describe.skipIf(withoutDirectory)("access to the directory", () => {
+  test("an ACL user without PTTL can still publish and look up", async () => {
+    await using server = await startDirectory();
+    const port = await server.startOnPort("--port");
+    await server.command("ACL", "SETUSER", "one", ...rules("one"), "-pttl");
+    await using node = await join(`redis://one:secret@127.0.0.1:${port}`, { cluster: "one" });
+    await node.publish("name", "ref");
+    expect(await node.lookUp("name")).toBe("ref");
+  });
+
   test("an ACL user with the keys of one cluster can use that cluster and no other", async () => {
     await using server = await startDirectory();
     const port = await server.startOnPort("--port");

@@ -58,6 +58,28 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     });
   }
 
+  test("frozen until only some entries expire: the names of the other nodes are neither missed nor free", async () => {
+    await using server = await startDirectory();
+    await using early = await join(server.url);
+    await early.publish("name", "ref");
+    // The entry of the second node lives half a renewal longer.
+    const lifeOf = async () => (await server.command("PTTL", "plasmid:tests:nodes")) as number;
+    await until(async () => (await lifeOf()) < LIFE_MS - 500);
+    const leftMs = await lifeOf();
+    await using late = await join(server.url);
+    server.freeze();
+    await Bun.sleep(leftMs - 1000);
+    const calls = [late.lookUp("name"), late.publish("name", "other")];
+    const outcomes = Promise.all(calls.map(call => call.catch((error: unknown) => error)));
+    await Bun.sleep(1100);
+    server.resume();
+    const [found, published] = await outcomes;
+    if (!(found instanceof DirectoryUnavailableError)) expect(found).toBe("ref");
+    expect(published).toBeInstanceOf(Error);
+    await until(() => late.isAvailable);
+    expect(await late.lookUp("name")).toBe("ref");
+  });
+
   for (const [name, call] of Object.entries(calls)) {
     test(`${name} survives a restart of the directory during the call`, async () => {
       await using server = await startDirectory();

@@ -5,7 +5,11 @@ export const LIFE_MS = 3000;
 /** The time between two renewals. */
 export const RENEWAL_MS = 1000;
 /** After a longer silence, entries may have expired although their nodes live. */
-const SILENCE_MS = LIFE_MS - 1.2 * RENEWAL_MS;
+export const SILENCE_MS = LIFE_MS - 1.2 * RENEWAL_MS;
+/** The time between two attempts to reach the directory. */
+export const RETRY_MS = 200;
+/** After a loss of entries, nobody can publish or miss a name before all nodes had time to restore theirs. */
+export const SETTLE_MS = RENEWAL_MS + 2 * RETRY_MS;
 
 /** Calls for the nodes that come and go. */
 export interface MemberEvents {

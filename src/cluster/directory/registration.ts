@@ -1,14 +1,10 @@
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../errors.ts";
 import { Connection, type DirectoryAddress, REPLY_MS, type Script } from "./connection.ts";
 import type { Entries } from "./entries.ts";
-import { LIFE_MS, type Members, RENEWAL_MS } from "./members.ts";
+import { LIFE_MS, type Members, RENEWAL_MS, RETRY_MS, SETTLE_MS } from "./members.ts";
 import { type ClusterNode, readNode, writeNode } from "./node.ts";
 import { LEAVE, REGISTER, RENEW } from "./scripts.ts";
 
-/** The time between two attempts to reach the directory. */
-const RETRY_MS = 200;
-/** In an empty directory, nobody can publish or miss a name before all nodes had time to restore theirs. */
-const SETTLE_MS = RENEWAL_MS + 2 * RETRY_MS;
 /** The entry of a node that closes expires anyway, so a slow directory does not delay it for long. */
 const LEAVE_MS = 500;
 

@@ -1,4 +1,5 @@
 import { Script } from "./connection.ts";
+import { LIFE_MS, SETTLE_MS, SILENCE_MS } from "./members.ts";
 
 /**
  * The data of the directory, below the prefix of the cluster. Every key expires, unless a living node renews it.
@@ -8,9 +9,12 @@ import { Script } from "./connection.ts";
  * - `lost:ID`: the names that the node has lost to others ("version name")
  * - `version`: the number of changes so far, which is also the version of a name. A change adds a name or takes something away
  * - `origin`: the fence of the node that found the directory empty. It distinguishes these versions from earlier ones
- * - `settling`: exists for a moment after the directory was empty, until all nodes have registered again
+ * - `settling`: exists for a moment after the directory was empty or frozen, until all nodes have registered again
  *
  * The scripts get and return a name as its field, so they treat the names of objects and of actors alike.
+ *
+ * Keys also expire while the directory is frozen. Each renewal prolongs `nodes`, so its remaining life shows a time without any. A user
+ * that may not call PTTL goes without this guard.
  *
  * A command of an earlier start or connection may arrive late. Its fence is an old one then, and it changes nothing.
  */
@@ -19,6 +23,9 @@ local prefix, id, fence = ARGV[1], ARGV[2], ARGV[3]
 local nodes, versions, settling = prefix .. 'nodes', prefix .. 'version', prefix .. 'settling'
 local origin = prefix .. 'origin'
 local own, lost = prefix .. 'node:' .. id, prefix .. 'lost:' .. id
+
+local life_left = tonumber(redis.pcall('PTTL', nodes)) or -1
+if life_left >= 0 and life_left < ${LIFE_MS - SILENCE_MS} then redis.pcall('SET', settling, '1', 'PX', ${SETTLE_MS}) end
 
 local function is_current()
   return redis.call('HGET', own, 'fence') == fence and redis.call('SISMEMBER', nodes, id) == 1
@@ -146,7 +153,7 @@ return version
 
 /**
  * Arguments: life, then name, version and ref of each name that the node had. Another holder keeps the name, because the node counted as
- * dead. Only after the directory was empty does the later version win. Returns the names that others hold, as `lost` has them.
+ * dead. Only while the directory settles does the later version win. Returns the names that others hold, as `lost` has them.
  */
 export const RESTORE = script(`
 if not is_current() then return 'STALE' end
