@@ -31,6 +31,17 @@ describe.skipIf(withoutDirectory).concurrent("a node that was cut off until it c
     expect(await b.store.get(there)).toBe("kept");
   }, 30_000);
 
+  test("serves its objects from the moment of its return, before the others' next renewal", async () => {
+    await using cluster = await TestCluster.start(2);
+    const [a, b] = cluster.nodes as [TestNode, TestNode];
+    const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
+    b.server.child.kill("SIGSTOP");
+    expect((await failureOf(a.store.get(a.store.parse(texts[0]!)))).error).toBeInstanceOf(ObjectLostError);
+    b.server.child.kill("SIGCONT");
+    await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 2);
+    expect(await a.store.get(a.store.parse(texts[1]!))).toBe("after");
+  }, 30_000);
+
   test.skipIf(!hasNamespaces())(
     "keeps working on its side of a split network, and joins again afterwards",
     async () => {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LIFE_MS } from "../../src/cluster/directory/members.ts";
-import { GONE_MS } from "../../src/cluster/node/fetcher.ts";
+import { GONE_MS } from "../../src/cluster/node/network-peers.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../src/errors.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";

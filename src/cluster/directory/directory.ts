@@ -9,7 +9,7 @@ import { Publications } from "./publications.ts";
 import { Registration } from "./registration.ts";
 import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
 
-/** The time between two attempts in a directory that was empty a moment ago. */
+/** The time between two attempts in a directory that has lost entries a moment ago. */
 const SETTLING_MS = 50;
 /** A message about a new name can get lost, so each waiter looks this often. */
 const LOOK_MS = 1000;
@@ -77,6 +77,11 @@ export class Directory {
   /** The living nodes, this one first. Nobody counts as dead while the directory is out of reach. */
   nodes(): ClusterNode[] {
     return [this.#registration.node, ...this.#members.all];
+  }
+
+  /** Whether `nodes` is from that time or later, by the monotonic clock. If not, a new list is asked for. */
+  isListedSince(time: number): boolean {
+    return this.#registration.isListedSince(time);
   }
 
   /** Changes what the others see of this node, within a second. */
@@ -198,7 +203,7 @@ export class Directory {
     await this.close();
   }
 
-  /** Repeats a call until all nodes had time to write again what an empty directory had lost. */
+  /** Repeats a call until all nodes had time to write again what the directory had lost. */
   async #settled(call: () => Promise<unknown>): Promise<unknown> {
     for (;;) {
       const reply = await call();

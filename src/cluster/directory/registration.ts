@@ -22,6 +22,10 @@ export class Registration {
   #registered: PromiseWithResolvers<void> | undefined = Promise.withResolvers<void>();
   /** The last reply of the directory, by the monotonic clock. */
   #answered = performance.now();
+  /** When the last list of nodes was asked for. */
+  #listedAt = Number.NEGATIVE_INFINITY;
+  /** The latest time since which somebody needs a list. */
+  #listDue = Number.NEGATIVE_INFINITY;
   /** The length of the list of lost names at the last reply. */
   #lostNames = 0;
   /** The directory's count of changes at its last reply. A lower count shows that it started again from older data. */
@@ -95,6 +99,14 @@ export class Registration {
     }
   }
 
+  /** Whether the list of nodes is from that time or later. If not, the next renewal comes at once. */
+  isListedSince(time: number): boolean {
+    if (this.#listedAt >= time) return true;
+    this.#listDue = Math.max(this.#listDue, time);
+    if (this.isAvailable) this.#wake();
+    return false;
+  }
+
   /** Writes what has changed. After a failure, the next renewal does it. */
   settle(): Promise<void> {
     this.#settled = this.#settled.then(async () => {
@@ -129,7 +141,7 @@ export class Registration {
       const start = performance.now();
       try {
         await this.#refresh();
-        waitMs = Math.max(0, start + RENEWAL_MS - performance.now());
+        waitMs = this.#listDue > start ? 0 : Math.max(0, start + RENEWAL_MS - performance.now());
       } catch (error) {
         this.#failure = error as Error;
         this.#connection?.close();
@@ -153,6 +165,7 @@ export class Registration {
   }
 
   async #refresh(): Promise<void> {
+    const start = performance.now();
     if (!this.#connection?.isOpen) {
       const connection = await Connection.open(this.#address);
       this.#connection = connection;
@@ -173,6 +186,7 @@ export class Registration {
     await this.#entries.lose(lost);
     const others = records.map(readNode).filter(node => node !== undefined && node.id !== this.#node.id);
     this.#members.update(others as ClusterNode[], this.#answered);
+    this.#listedAt = start;
     void this.settle();
   }
 

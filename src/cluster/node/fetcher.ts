@@ -39,12 +39,6 @@ const BATCH = 256;
 /** Messages to one node that have no answer yet. */
 const MESSAGES = 4;
 
-/**
- * A node that has left the directory for so long does not come back: its objects are lost, and it needs none. So a server has at least 3 s for
- * a restart, and a node's end counts after 5 s at most.
- */
-export const GONE_MS = 1000;
-
 /** How long a node that the directory lists may be silent. */
 const SILENCE_MS = 5000;
 
@@ -456,10 +450,9 @@ export class Fetcher {
   /** Returns if the home may answer later. @throws ObjectLostError, NodeUnavailableError */
   #checkHome(wanted: Wanted): void {
     this.#stop.signal.throwIfAborted();
-    const absence = this.#peers.absence(wanted.home);
-    if (absence !== undefined && absence >= GONE_MS)
-      throw new ObjectLostError("the object's node has ended, and no other node has a copy");
     wanted.silentSince ??= performance.now();
+    if (this.#peers.hasEnded(wanted.home, wanted.silentSince))
+      throw new ObjectLostError("the object's node has ended, and no other node has a copy");
     if (performance.now() - wanted.silentSince >= SILENCE_MS)
       throw wanted.silence ?? new NodeUnavailableError("the object's node does not answer");
   }

@@ -7,6 +7,12 @@ import { LinkClient, type LinkOptions } from "../link/link-client.ts";
 import type { Download, Peers } from "./peers.ts";
 import { streamedDownload } from "./streamed-download.ts";
 
+/**
+ * A node that has left the directory for so long does not come back: its objects are lost, and it needs none. So a server has at least 3 s for
+ * a restart, and a node's end counts after 5 s at most.
+ */
+export const GONE_MS = 1000;
+
 /** The default time for an answer. */
 const ANSWER_MS = 10_000;
 
@@ -56,13 +62,14 @@ export class NetworkPeers implements Peers {
     return this.#find(node) !== undefined;
   }
 
-  absence(node: string): number | undefined {
-    if (this.isAlive(node) || !this.#directory?.isAvailable) return undefined;
+  hasEnded(node: string, since: number): boolean {
+    // The node may have returned after the last renewal.
+    if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
     const now = performance.now();
     // A node that has just joined is not in this node's list yet.
     const left = this.#left.get(node) ?? this.#firstMiss(node, now) + RENEWAL_MS;
     // After a failure of the directory, all nodes may still be about to register.
-    return now - Math.max(left, this.#directory.steadySince + LIFE_MS);
+    return now - Math.max(left, this.#directory.steadySince + LIFE_MS) >= GONE_MS;
   }
 
   /** When the node was first looked for in vain. */

@@ -10,7 +10,7 @@ import { PROTOCOL_VERSION } from "../link/protocol.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { Copies } from "./copies.ts";
 import { ExportedObjects } from "./exported-objects.ts";
-import { Fetcher, type FetcherStats, GONE_MS } from "./fetcher.ts";
+import { Fetcher, type FetcherStats } from "./fetcher.ts";
 import { FreedNotices } from "./freed-notices.ts";
 import { HeldReferences } from "./held-references.ts";
 import { askPresence, type Presence, presenceOf } from "./locations.ts";
@@ -22,7 +22,7 @@ import {
   REF_WORDS,
   refsOf,
 } from "./messages.ts";
-import { NetworkPeers } from "./network-peers.ts";
+import { GONE_MS, NetworkPeers } from "./network-peers.ts";
 import { ObjectReader } from "./object-reader.ts";
 import { PayloadSender } from "./payload-sender.ts";
 import { PublishedNames } from "./published-names.ts";
@@ -384,7 +384,7 @@ export class NodeService {
   // A node without the directory can still ask for objects after it has left. Nobody reports its end then.
   #forgetUnlisted(): void {
     for (const [node, heardAt] of this.#heard)
-      if (performance.now() - heardAt >= GONE_MS && (this.#peers.absence(node) ?? 0) >= GONE_MS) this.#forget(node);
+      if (performance.now() - heardAt >= GONE_MS && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
   }
 
   #forget(node: string): void {

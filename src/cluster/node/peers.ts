@@ -17,8 +17,8 @@ export interface Download {
 export interface Peers {
   /** Whether the directory lists the node. */
   isAlive(node: string): boolean;
-  /** For how many milliseconds the node has been gone; undefined if it lives, or nobody can tell. */
-  absence(node: string): number | undefined;
+  /** Whether the node has left for good, by a list of the directory from `since` or later. False while nobody can tell. */
+  hasEnded(node: string, since: number): boolean;
   /** Sends a message, and returns the answer. @throws NodeUnavailableError */
   send(
     node: string,
