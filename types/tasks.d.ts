@@ -127,6 +127,8 @@ export interface ConnectOptions extends OpenOptions {
   queue?: number;
   /** Draws a progress bar while tasks of this program run, if the standard error is a terminal. Default: false. */
   progress?: boolean;
+  /** Prints the console lines of this program's tasks and actors here, too. Default: true. */
+  logs?: boolean;
 }
 
 /**

@@ -60,6 +60,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       ["tasks/done", { epoch: "a", parts: [] }],
       ["tasks/states", { epoch: "a", parts: [1] }],
       ["tasks/cancel", { epoch: "a", parts: [1] }],
+      ["tasks/ended", { epoch: "a", parts: [1] }],
       ["tasks/find-actor", ["none"]],
       ["tasks/call-actor", { epoch: "a", parts: [] }],
       ["tasks/end-actor", [1]],

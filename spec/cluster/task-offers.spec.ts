@@ -1,7 +1,9 @@
 /** Rare orders of messages about tasks. The test plays the other node and the host, so nothing depends on timing. */
 import { expect, test } from "bun:test";
+import { NodeUnavailableError } from "../../src/errors.ts";
 import { AwayTasks } from "../../src/server/tasks/away-tasks.ts";
 import { GuestTasks } from "../../src/server/tasks/guest-tasks.ts";
+import { Line } from "../../src/server/tasks/line.ts";
 import { Offers } from "../../src/server/tasks/offers.ts";
 import { type CallsOf, type SentCall, TaskPath } from "../../src/server/tasks/task-messages.ts";
 import type { Job } from "../../src/tasks/host/job.ts";
@@ -19,18 +21,23 @@ function sender(answer: (path: string, message: CallsOf<never>) => unknown, host
   const ask = async (_: string, path: string, message: CallsOf<never>) => answer(path, message);
   const node = { number: "own", others: [OTHER], isDirectoryAvailable: true, explainLosses: ignore, ask } as never;
   const texts = { versionOf: () => "1", bundleOf: async () => "bundle" } as never;
-  return { node, away: new AwayTasks(node, {} as never, host as never, texts, ignore, ignore) };
+  return {
+    node,
+    away: new AwayTasks(
+      node,
+      { put: String } as never,
+      { hasEnded: () => false, ...host } as never,
+      texts,
+      ignore,
+      ignore,
+    ),
+  };
 }
 
 /** A node that has a call of an actor from a node that is not in its list. */
 async function receiver() {
   const seen: string[] = [];
-  const host = {
-    connect: () => 1,
-    callActor: () => seen.push("call"),
-    cancel: () => seen.push("cancel"),
-    disconnect: () => seen.push("end"),
-  };
+  const host = { callActor: () => seen.push("call"), cancel: () => seen.push("cancel") };
   const store = {
     promise: () => "result",
     parse: () => "args",
@@ -46,7 +53,7 @@ async function receiver() {
 
 test("a refused task comes back although the bundle of another one gets no answer", async () => {
   const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
-    if (parts.some(({ bundle }) => bundle !== undefined)) throw new Error("the link is cut");
+    if (parts.some(({ bundleRef }) => bundleRef !== undefined)) throw new Error("the link is cut");
     return ["lacking", "unknown"];
   });
   const jobs = [jobOf(1), jobOf(2)];
@@ -92,6 +99,34 @@ test("a task counts as failed also if the message about its end gets lost", asyn
   expect(ends).toEqual([true]);
 });
 
+test("steps keep the order of their places, until one is a second late", async () => {
+  const taken: number[] = [];
+  const line = new Line();
+  const [late, second, third] = [line.join(), line.join(), line.join()];
+  third(() => taken.push(3));
+  second(() => taken.push(2));
+  expect(taken).toEqual([]);
+  await until(() => taken.length === 2);
+  late(() => taken.push(1));
+  expect(taken).toEqual([2, 3, 1]);
+});
+
+test("the end of a program is told after that of its calls, and again if it gets lost", async () => {
+  const ends: unknown[] = [];
+  let state: unknown = "running";
+  const host = { hasEnded: () => true, scheduler: { finishAway: ignore } };
+  const { away } = sender((path, { parts }) => {
+    if (path === TaskPath.ENDED && ends.push(parts) === 1) throw new NodeUnavailableError("the link is cut");
+    return [path === TaskPath.RUN ? "taken" : state];
+  }, host);
+  await away.send(OTHER, [{ ...jobOf(1), owner: 7 }]);
+  await away.update(new Set([OTHER]));
+  expect(ends).toEqual([]);
+  state = { number: 1, slots: [] };
+  for (let i = 0; i < 4; i++) await away.update(new Set([OTHER])).then(() => Bun.sleep(0));
+  expect(ends).toEqual([[7], [7]]);
+});
+
 test("a cancellation that gets lost is sent again", async () => {
   const cancels: unknown[] = [];
   const { away } = sender((path, { parts }) => {
@@ -114,10 +149,11 @@ test("a cancellation that comes twice counts once", async () => {
 });
 
 test("the calls of a node that has just joined go on before this node lists it", async () => {
-  const { guests, seen } = await receiver();
+  const { guests } = await receiver();
+  const state = () => guests.states(OTHER, { epoch: "a", parts: [1] });
   guests.removeOthers(new Set());
-  expect(seen).toEqual([]);
+  expect(state()).toEqual(["running"]);
   guests.removeOthers(new Set([OTHER]));
   guests.removeOthers(new Set());
-  expect(seen).toEqual(["end"]);
+  expect(state()).toEqual(["unknown"]);
 });

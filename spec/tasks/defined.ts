@@ -366,6 +366,14 @@ export const record = task(import.meta, "record", (recorder: ActorProxy<Instance
   for (let i = 0; i < 12; i++) recorder.call.add(i % 3 === 0 ? Uint8Array.of(i) : large.fill(i));
   return recorder.all();
 });
+export const noteWith = task(import.meta, "noteWith", (file: string, text: string, _given: unknown) =>
+  appendFileSync(file, text),
+);
+
+export const makeNamed = task(import.meta, "makeNamed", async (name: string) => {
+  await Counter.create({ name });
+});
+
 /** Returns its process, and ignores its parameter. */
 export const pidWith = task(import.meta, "pidWith", (_given: unknown) => process.pid);
 /** Notes its process in a file, and returns it when so many processes have done so. */

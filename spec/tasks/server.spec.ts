@@ -179,6 +179,15 @@ test("a program gets the lines of its own tasks, up to a limit", async () => {
   expect(error.mock.calls).toEqual([["%s", expect.stringContaining("prints too much")]]);
 });
 
+test("the server lets go of results without a garbage collection", async () => {
+  await using counter = await tasks.Counter.create({ name: "released" });
+  const refs = [tasks.add.submit(1, 2), tasks.fail.submit("no"), counter.call.add(1)];
+  await pool.store.wait(refs);
+  const handles = () => refs.map(ref => pool.store.server.objectInfo(ref)?.handles);
+  for (let i = 0; i < 100 && handles().some(count => count !== 1); i++) await Bun.sleep(10);
+  expect(handles()).toEqual([1, 1, 1]);
+});
+
 test("the `queue` option limits the number of a program's tasks", async () => {
   await using small = await Pool.connect("main", { directory: folder.path, queue: 2 });
   const on = tasks.sleep.with({ pool: small });

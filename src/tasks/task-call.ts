@@ -17,6 +17,8 @@ export interface TaskCall extends NamedTask {
   readonly options: JobOptions;
   /** There are refs or streams among the parameters, so the end of the task may make space in the store. */
   readonly consumes?: boolean;
+  /** Another node has sent the call, and frees its parameters. It needs them for another run if it never hears of the result. */
+  readonly isGuest?: boolean;
   /** The task is a generator. */
   readonly stream?: boolean;
   /**

@@ -60,6 +60,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
     aboutTasks(TaskPath.DONE, "Takes the places of results that another node has made."),
     aboutTasks(TaskPath.STATES, "Tells another node the states of its calls."),
     aboutTasks(TaskPath.CANCEL, "Cancels tasks of another node."),
+    aboutTasks(TaskPath.ENDED, "Takes the programs of another node that have ended."),
     aboutTasks(TaskPath.GATE, "Lets a generator of this node go on, whose reader is on another one."),
     aboutTasks(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
     aboutTasks(TaskPath.CALL_ACTOR, "Calls actors for another node."),

@@ -10,11 +10,12 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/messages.ts";
 import { wordsOf } from "../../tasks/ref-words.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
+import { AwayPrograms } from "./away-programs.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 import {
   checkReplies,
   checkStates,
-  type DoneCall,
+  type DoneCalls,
   type Reply,
   type SentActorCall,
   type SentCall,
@@ -28,6 +29,10 @@ interface Away {
   readonly results: readonly ObjectRef[];
   /** The first cell of a generator's values. It is there before the task is done. */
   readonly firstCell: ObjectRef | undefined;
+  /** The host's number for the program of a task. */
+  readonly program?: number;
+  /** The module for the node, which must stay until it has arrived there. */
+  bundle?: ObjectRef;
   /** The node has the call, or may have it. */
   isSent: boolean;
   /** How often it was cancelled. */
@@ -60,6 +65,7 @@ export class AwayTasks {
   /** This host since its start. */
   readonly #epoch = crypto.randomUUID();
   readonly #away = new Map<number, Away>();
+  readonly #programs: AwayPrograms;
   readonly #placeAgain: (job: Job) => void;
   /** Why nodes do not run a module, by module and node. */
   readonly #refused = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
@@ -82,6 +88,7 @@ export class AwayTasks {
   ) {
     this.#placeAgain = placeAgain;
     this.absent = new AbsentNodes(node);
+    this.#programs = new AwayPrograms(node, this.#epoch);
     this.#node = node;
     this.#store = store;
     this.#host = host;
@@ -132,8 +139,8 @@ export class AwayTasks {
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     this.#calls.set(key, { number, ended });
     const finish = () => {
-      // The parameters must stay until the actor has them.
-      void args;
+      // The parameters had to stay until the actor had them.
+      for (const ref of [args, result]) this.#host.release(ref);
       this.#calls.delete(key);
       resolve();
     };
@@ -175,21 +182,26 @@ export class AwayTasks {
   }
 
   /** The results of some calls are on the node that ran them, and are fetched when somebody reads them. */
-  finish(node: string, epoch: string, calls: readonly DoneCall[]): void {
+  finish(node: string, { epoch, parts, lines }: DoneCalls): void {
     if (epoch !== this.#epoch) return;
-    for (const { number, slots, hasFailed } of calls) this.#finish(node, number, slots, hasFailed === true);
+    for (const { program, printed, isError } of lines) this.#host.print(program, { printed, isError });
+    for (const { number, slots, hasFailed } of parts) this.#finish(node, number, slots, hasFailed === true);
   }
 
   /** Looks for calls whose node has left, has started again, or could not tell their end. */
   async update(living: ReadonlySet<string>): Promise<void> {
     const numbers = new Map<string, number[]>();
-    for (const [number, { node, isSent }] of this.#away) {
+    // The end of a program must not overtake its calls.
+    const busy = new Set<number | undefined>();
+    for (const [number, { node, program, isSent }] of this.#away) {
+      busy.add(program);
       if (!isSent) continue;
       if (!living.has(node)) this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
       else if (numbers.has(node)) numbers.get(node)!.push(number);
       else numbers.set(node, [number]);
       this.#sendCancel(number);
     }
+    this.#programs.update(living, program => !busy.has(program) && this.#host.hasEnded(program));
     await Promise.all(
       [...numbers].map(async ([node, parts]) => {
         const states = checkStates(await this.#node.ask(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
@@ -202,9 +214,11 @@ export class AwayTasks {
   }
 
   #add(node: string, job: Job): void {
-    const { number, call } = job;
+    const { number, call, owner: program } = job;
+    this.#programs.add(node, program);
     this.#away.set(number, {
       node,
+      program,
       task: call.task,
       results: call.results,
       firstCell: call.stream ? call.results[1] : undefined,
@@ -313,10 +327,16 @@ export class AwayTasks {
     if (jobs.length === 0) return [];
     const parts: SentCall[] = [];
     const [bundled, staying]: [Job[], Job[]] = [[], []];
+    const stored = new Map<string, ObjectRef>();
     for (const job of jobs) {
       const call = this.#sentCall(job);
       try {
-        parts.push({ ...call, bundle: await this.#texts.bundleOf(call.module, call.version) });
+        const text = await this.#texts.bundleOf(call.module, call.version);
+        const bundle = stored.get(text) ?? this.#store.put(text);
+        stored.set(text, bundle);
+        const away = this.#away.get(job.number);
+        if (away !== undefined) away.bundle = bundle;
+        parts.push({ ...call, bundleRef: String(bundle) });
         bundled.push(job);
       } catch (error) {
         this.#log("a module cannot be sent to another node", error);
@@ -351,11 +371,12 @@ export class AwayTasks {
     this.#unsent.delete(node);
   }
 
-  #sentCall({ number, call }: Job): SentCall {
+  #sentCall({ number, call, owner }: Job): SentCall {
     const { module, task, code = false, each = false, stream = false, args, results, needs = [], options } = call;
     const text = (ref: ObjectRef) => String(ref);
     return {
       number,
+      program: owner,
       module,
       version: code ? "" : this.#texts.versionOf(module),
       task,

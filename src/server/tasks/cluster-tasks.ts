@@ -13,6 +13,8 @@ import { openGate } from "../../tasks/stream.ts";
 import type { TaskCall } from "../../tasks/task-call.ts";
 import { AwayTasks } from "./away-tasks.ts";
 import { GuestTasks } from "./guest-tasks.ts";
+import { Line } from "./line.ts";
+import { bestNodeFor, bytesHere, decidingRefs } from "./locality.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 import { NO_LOAD, Offers, PAUSE_MS } from "./offers.ts";
 import {
@@ -40,6 +42,8 @@ export class ClusterTasks implements Placement {
   readonly #guests: GuestTasks;
   readonly #look: Timer;
   readonly #offers: Offers;
+  /** The jobs that wait for their places, by program. Another node may have to answer first. */
+  readonly #lines = new Map<number, Line>();
   /** Counts the jobs that this node cannot run, so that the others take turns. */
   #turn = 0;
   #isStopped = false;
@@ -158,17 +162,18 @@ export class ClusterTasks implements Placement {
       const load = this.#guests.isOpen ? this.#offers.ownLoad : NO_LOAD;
       return message === ASK_LOAD ? load : load.idle;
     }
-    if (path === TaskPath.BYTES) return checkTexts(message).map(text => this.#bytesOf(this.#store.server.parse(text)));
+    if (path === TaskPath.BYTES)
+      return checkTexts(message).map(text => bytesHere(this.#store, this.#store.server.parse(text)));
     if (path === TaskPath.RUN) return this.#guests.run(peer, checkCalls(message));
     if (path === TaskPath.STATES) return this.#guests.states(peer, checkCallNumbers(message));
     if (path === TaskPath.CANCEL) this.#guests.cancel(peer, checkCallNumbers(message));
+    if (path === TaskPath.ENDED) this.#guests.endPrograms(peer, checkCallNumbers(message));
     if (path === TaskPath.GATE) {
       const { gate, goesOn } = checkGate(message);
       openGate(this.#store, ObjectRef.parse(gate), goesOn);
     }
     if (path === TaskPath.DONE) {
-      const { epoch, parts } = checkDone(message);
-      this.#away.finish(peer, epoch, parts);
+      this.#away.finish(peer, checkDone(message));
       this.#offers.onDone(peer);
     }
     return null;
@@ -178,9 +183,21 @@ export class ClusterTasks implements Placement {
     const { scheduler } = this.#host;
     // Later calls with its results wait for the job, so it must be known before its place is.
     const job = scheduler.addAway(call, owner, parent);
-    void this.#placeOf(call)
-      .catch(() => this.#node.number)
-      .then(node => this.#place(job, node));
+    const ends = decidingRefs(call)
+      .filter(ref => this.#isOpen(ref))
+      .map(ref => this.#away.callEnded(ref) ?? scheduler.ended(ref));
+    if (ends.length === 0) void this.#placeInTurn(job, owner);
+    else void Promise.all(ends).then(() => this.#placeInTurn(job, owner));
+  }
+
+  isPlacing(owner: number): boolean {
+    return this.#lines.has(owner);
+  }
+
+  async #placeInTurn(job: Job, owner: number): Promise<void> {
+    const inTurn = this.#lineOf(owner).join();
+    const best = await bestNodeFor(job.call, this.#store, this.#node).catch(() => this.#node.number);
+    inTurn(() => void this.#place(job, best));
   }
 
   // Tries the best node first, and others only if this one lacks what the job needs.
@@ -212,48 +229,15 @@ export class ClusterTasks implements Placement {
     this.#offers.onWaiting();
   }
 
-  // The node that has most bytes of the parameters.
-  async #placeOf({ needs = [], near }: TaskCall): Promise<string> {
-    const own = this.#node.number;
-    const refs = near === undefined ? needs : [near];
-    await this.#settled(refs);
-    const bytes = new Map<string, number>([[own, 0]]);
-    const elsewhere = new Map<string, ObjectRef[]>();
-    for (const ref of refs) {
-      const node = this.#store.originOf(ref)?.node ?? own;
-      const here = this.#bytesOf(ref);
-      if (node === own || here > 0) bytes.set(own, bytes.get(own)! + here);
-      else elsewhere.set(node, [...(elsewhere.get(node) ?? []), ref]);
-    }
-    if (near !== undefined) return [...elsewhere.keys()][0] ?? own;
-    await Promise.all(
-      [...elsewhere].map(async ([node, there]) => {
-        const sizes = (await this.#node.ask(node, TaskPath.BYTES, there.map(String))) as number[];
-        bytes.set(
-          node,
-          sizes.reduce((sum, size) => sum + size, 0),
-        );
-      }),
-    );
-    return [...bytes].reduce((most, next) => (next[1] > most[1] ? next : most))[0];
-  }
-
   // Nobody knows where a result will be before its task has ended.
-  async #settled(refs: readonly ObjectRef[]): Promise<void> {
-    const { node } = this.#store;
-    const isOpen = (ref: ObjectRef) =>
-      this.#store.originOf(ref)?.node === this.#node.number && node.isPromised(wordsOf(ref));
-    const open = refs.filter(isOpen);
-    await Promise.all(open.map(ref => this.#away.callEnded(ref) ?? this.#host.scheduler.ended(ref)));
+  #isOpen(ref: ObjectRef): boolean {
+    return this.#store.originOf(ref)?.node === this.#node.number && this.#store.node.isPromised(wordsOf(ref));
   }
 
-  #bytesOf(ref: ObjectRef): number {
-    try {
-      const info = this.#store.server.objectInfo(ref);
-      return info?.state === "sealed" || info?.state === "spilled" ? info.bytes : 0;
-    } catch {
-      return 0;
-    }
+  #lineOf(owner: number): Line {
+    const line = this.#lines.get(owner) ?? new Line(() => this.#lines.delete(owner));
+    this.#lines.set(owner, line);
+    return line;
   }
 }
 

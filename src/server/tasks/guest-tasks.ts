@@ -1,6 +1,8 @@
 import { LIFE_MS } from "../../cluster/directory/members.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import type { Report } from "../../cluster/node/report.ts";
+import { NodeUnavailableError, ObjectLostError } from "../../errors.ts";
+import { Code } from "../../native/code.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledCall, type Failure, failureOf } from "../../tasks/failure.ts";
@@ -12,9 +14,19 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { wordsOf } from "../../tasks/ref-words.ts";
 import { withoutValues } from "../../tasks/stream.ts";
 import type { TaskCall } from "../../tasks/task-call.ts";
-import { type ModuleTexts, packageFolderOf } from "./module-texts.ts";
-import type { CallState, CallsOf, DoneCall, Reply, SentActorCall, SentCall } from "./task-messages.ts";
-import { TaskPath } from "./task-messages.ts";
+import { Line } from "./line.ts";
+import { type BundleFile, type ModuleTexts, packageFolderOf } from "./module-texts.ts";
+import type {
+  CallState,
+  CallsOf,
+  DoneCall,
+  DoneCalls,
+  Reply,
+  SentActorCall,
+  SentCall,
+  SentLines,
+} from "./task-messages.ts";
+import { checkTexts, TaskPath } from "./task-messages.ts";
 
 /** For so long this node keeps results after the other one knows of them. By then it has told that it needs them. */
 const KEEP_MS = 3000;
@@ -34,6 +46,8 @@ const ARRIVAL_MS = 1000;
 interface GuestCall {
   /** The results, until the other node knows of them. */
   results: readonly ObjectRef[];
+  /** It is no call of an actor, so its node may send it again. */
+  readonly isTask: boolean;
   /** Undefined until the call has ended. */
   end: DoneCall | undefined;
   /** Ends the wait for the parameters. Undefined when the host has the call. */
@@ -42,13 +56,21 @@ interface GuestCall {
   cancels: number;
 }
 
+/** A program of another node. */
+interface GuestProgram {
+  /** The host's number for it. */
+  readonly owner: number;
+  /** Its tasks whose lists of parameters are on their way. */
+  readonly line: Line;
+}
+
 /** Another node, since its last start. */
 interface Guest {
   readonly epoch: string;
-  /** The host's number for the node. */
-  readonly owner: number;
+  readonly programs: Map<number, GuestProgram>;
   readonly calls: Map<number, GuestCall>;
-  done: DoneCall[];
+  /** The next message for the node. */
+  news: { readonly parts: DoneCall[]; readonly lines: SentLines[] } | undefined;
   /** Settles when the actor of the last call has got it. */
   lastCall: Promise<void>;
   /** Until then it may be missing in this node's list, because it has just joined. */
@@ -111,7 +133,7 @@ export class GuestTasks {
       if (!this.isOpen) return "absent";
       const file = this.#fileOf(call);
       if (typeof file === "string") return file;
-      return this.#start(peer, guest, call, file.path);
+      return this.#start(peer, guest, call, file);
     });
   }
 
@@ -146,6 +168,16 @@ export class GuestTasks {
     }
   }
 
+  /** Ends the tasks and named actors of programs of another node. */
+  endPrograms(peer: string, { epoch, parts }: CallsOf<number>): void {
+    const guest = this.#guests.get(peer);
+    for (const number of guest?.epoch === epoch ? parts : []) {
+      const program = guest!.programs.get(number);
+      guest!.programs.delete(number);
+      if (program !== undefined) this.#host.disconnect(program.owner);
+    }
+  }
+
   /** Resolves when other nodes had the time to ask for the last results, or at `end`. This node may stop then. */
   async settled(end: number): Promise<void> {
     const isDue = () => this.#telling === 0 && performance.now() - this.#toldAt > FETCH_MS;
@@ -160,70 +192,98 @@ export class GuestTasks {
     }
   }
 
-  // The file to import, if it is not the module itself.
-  #fileOf({ module, version, task, code, bundle }: SentCall): Reply | { path?: string } {
+  // The bundle to import; undefined for the module itself.
+  #fileOf({ module, version, task, code, bundleRef }: SentCall): Reply | BundleFile | undefined {
     try {
       this.#rules.check({ module, task, code });
-      if (code) return {};
+      if (code) return undefined;
       if (this.#texts.versionOf(module) === version) {
         this.#host.lookForEdit(module);
-        return {};
+        return undefined;
       }
     } catch {
       // A bundle may do.
     }
     if (code || !this.#rules.allowsCode) return "refused";
     const known = this.#texts.fileOf(module, version);
-    if (known !== undefined) return { path: known };
-    if (bundle === undefined) return "unknown";
-    const folder = packageFolderOf(workerProgramFile(this.#host.program));
-    return { path: this.#texts.keep(module, version, bundle, folder) };
+    if (known !== undefined || bundleRef === undefined) return known ?? "unknown";
+    const fetch = async () => checkTexts([await this.#store.get(this.#store.parse(bundleRef))])[0]!;
+    return this.#texts.keep(module, version, fetch, packageFolderOf(workerProgramFile(this.#host.program)));
   }
 
-  #start(peer: string, guest: Guest, sent: SentCall, file: string | undefined): Reply {
+  #start(peer: string, guest: Guest, sent: SentCall, bundle: BundleFile | undefined): Reply {
     const { number, module, task, code, each, stream, options } = sent;
+    const flags = { ...(code && { code }), ...(each && { each }), ...(bundle !== undefined && { file: bundle.path }) };
+    if (!this.#host.scheduler.canRun({ task, options })) return "lacking";
     const results = sent.results.map(text => this.#promise(text));
-    const [args, ...needs] = [sent.args, ...sent.needs].map(text => this.#store.parse(text)) as [ObjectRef];
-    const flags = { ...(code && { code }), ...(each && { each }), ...(file !== undefined && { file }) };
+    const args = this.#store.parse(sent.args);
+    const needs = sent.needs.map(text => this.#store.parse(text));
     const call: TaskCall = {
       module,
       task,
       ...flags,
+      isGuest: true,
       ...(needs.length > 0 && { consumes: true }),
       args,
       results: stream ? withoutValues(this.#store, results) : results,
       options,
     };
-    if (!this.#host.scheduler.canRun(call)) return "lacking";
     const arrival = new AbortController();
-    const entry: GuestCall = { results, end: undefined, arrival, cancels: 0 };
+    const entry: GuestCall = { results, isTask: true, end: undefined, arrival, cancels: 0 };
     guest.calls.set(number, entry);
     this.#numbers.set(call, number);
     // By then, the other node has told that its reader needs the first value.
     if (stream) setTimeout(() => (entry.results = call.results), KEEP_MS).unref();
-    const begin = async () => {
-      // The parameters arrive before the task takes a worker. A failed one fails the task.
-      this.#arriving.set(entry, performance.now());
-      try {
-        await this.#store.wait([args, ...needs], { signal: arrival.signal });
-      } finally {
-        this.#arriving.delete(entry);
-      }
-      arrival.signal.throwIfAborted();
-      entry.arrival = undefined;
-      this.#host.scheduler.add(call, guest.owner);
-    };
-    begin().catch(error => {
+    const { owner, line } = this.#programOf(peer, guest, sent.program ?? 0);
+    this.#arriving.set(entry, performance.now());
+    const fail = (error: unknown) => {
+      this.#arriving.delete(entry);
+      if (isCutOff(error)) return this.#giveUp(guest, number);
       giveFailure(this.#store, results, failureOfArrival(task, arrival, error));
       this.#done(peer, guest, number, true);
-    });
+    };
+    const begin = () => {
+      try {
+        arrival.signal.throwIfAborted();
+        this.#arriving.delete(entry);
+        entry.arrival = undefined;
+        this.#host.scheduler.add(call, owner);
+      } catch (error) {
+        fail(error);
+      }
+    };
+    // The parameters arrive before the task takes a worker. Others pass it only while it waits for the objects of its refs.
+    const missing = needs.filter(ref => !this.#store.contains(ref));
+    const objects = missing.length === 0 ? undefined : this.#store.wait(missing, { signal: arrival.signal });
+    objects?.catch(() => undefined);
+    const inTurn = line.join();
+    Promise.all([this.#awaitList(args, arrival.signal), bundle?.arrived]).then(
+      () => inTurn(objects === undefined ? begin : () => void objects.then(begin, fail)),
+      error => inTurn(() => fail(error)),
+    );
     return "taken";
+  }
+
+  async #awaitList(args: ObjectRef, signal: AbortSignal): Promise<void> {
+    await this.#store.wait([args], { signal });
+    if (this.#store.contains(args)) return;
+    const reason = await this.#store.get(args, { signal }).catch((error: unknown) => error);
+    // The worker reports other reasons.
+    if (isCutOff(reason)) throw reason;
+  }
+
+  // Its node hears that the task is unknown here, and decides about another run. A failure here would hide the result of that one.
+  #giveUp(guest: Guest, number: number): void {
+    const results = guest.calls.get(number)?.results ?? [];
+    guest.calls.delete(number);
+    const { node } = this.#store;
+    for (const words of results.map(wordsOf)) if (node.isPromised(words)) node.fail(words, Code.LOST);
   }
 
   #callActor(peer: string, guest: Guest, { number, actor, method, args, result }: SentActorCall): void {
     const promised = this.#promise(result);
     const arrival = new AbortController();
-    const entry: GuestCall = { results: [promised], end: undefined, arrival, cancels: 0 };
+    const entry: GuestCall = { results: [promised], isTask: false, end: undefined, arrival, cancels: 0 };
     guest.calls.set(number, entry);
     const given = this.#store.parse(args);
     const arrived = this.#store.wait([given], { signal: arrival.signal });
@@ -233,7 +293,7 @@ export class GuestTasks {
       await arrived;
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
-      this.#host.callActor({ number: actor }, method, given, promised);
+      this.#host.callActor({ number: actor }, method, given, this.#store.promise(wordsOf(promised)));
     };
     guest.lastCall = guest.lastCall
       .then(call)
@@ -256,41 +316,69 @@ export class GuestTasks {
     const known = this.#guests.get(peer);
     if (known?.epoch === epoch) return known;
     if (known !== undefined) this.#remove(peer);
-    const owner = this.#host.connect({ send: () => undefined, onEnd: job => this.#ended(peer, job) });
     const newUntil = this.#node.others.includes(peer) ? 0 : performance.now() + LIFE_MS;
-    const guest = { epoch, owner, calls: new Map(), done: [], lastCall: Promise.resolve(), newUntil };
+    const guest = {
+      epoch,
+      programs: new Map(),
+      calls: new Map(),
+      news: undefined,
+      lastCall: Promise.resolve(),
+      newUntil,
+    };
     this.#guests.set(peer, guest);
     return guest;
   }
 
-  #remove(peer: string): void {
-    const { owner, calls } = this.#guests.get(peer)!;
-    for (const { arrival } of calls.values()) arrival?.abort();
-    this.#guests.delete(peer);
-    this.#host.disconnect(owner);
+  #programOf(peer: string, guest: Guest, number: number): GuestProgram {
+    const known = guest.programs.get(number);
+    if (known !== undefined) return known;
+    const owner = this.#host.connect({
+      send: message => "printed" in message && this.#newsFor(peer, guest).lines.push({ ...message, program: number }),
+      onEnd: job => this.#ended(peer, guest, job),
+    });
+    const program = { owner, line: new Line() };
+    guest.programs.set(number, program);
+    return program;
   }
 
-  #ended(peer: string, { call, hasFailed }: Job): void {
-    const guest = this.#guests.get(peer);
+  #remove(peer: string): void {
+    const guest = this.#guests.get(peer)!;
+    this.#guests.delete(peer);
+    for (const [number, { arrival, isTask, end }] of guest.calls) {
+      if (isTask && end === undefined) this.#giveUp(guest, number);
+      arrival?.abort();
+    }
+    for (const { owner } of guest.programs.values()) this.#host.disconnect(owner);
+  }
+
+  #ended(peer: string, guest: Guest, { call, hasFailed }: Job): void {
     const number = this.#numbers.get(call);
-    if (guest !== undefined && number !== undefined) this.#done(peer, guest, number, hasFailed);
+    this.#host.release(call.args);
+    if (number !== undefined) this.#done(peer, guest, number, hasFailed);
   }
 
   #done(peer: string, guest: Guest, number: number, hasFailed = false): void {
     const call = guest.calls.get(number);
     if (call === undefined || call.end !== undefined) return;
     call.end = { number, slots: call.results.map(({ slot }) => slot >>> 0), ...(hasFailed && { hasFailed }) };
-    if (guest.done.push(call.end) > 1) return;
+    this.#newsFor(peer, guest).parts.push(call.end);
+  }
+
+  // News of the same turn share a message, so lines never arrive after the result of their task.
+  #newsFor(peer: string, guest: Guest): NonNullable<Guest["news"]> {
+    if (guest.news !== undefined) return guest.news;
+    guest.news = { parts: [], lines: [] };
     this.#telling++;
     setImmediate(() => void this.#tell(peer, guest).finally(() => this.#telling--));
+    return guest.news;
   }
 
   // A node that does not get this asks for the states of its calls.
   async #tell(peer: string, guest: Guest): Promise<void> {
-    const parts = guest.done;
-    guest.done = [];
+    const { parts, lines } = guest.news!;
+    guest.news = undefined;
     try {
-      await this.#node.ask(peer, TaskPath.DONE, { epoch: guest.epoch, parts } satisfies CallsOf<DoneCall>);
+      await this.#node.ask(peer, TaskPath.DONE, { epoch: guest.epoch, parts, lines } satisfies DoneCalls);
       this.#told(
         guest,
         parts.map(({ number }) => number),
@@ -313,11 +401,17 @@ export class GuestTasks {
     const left = numbers.filter(number => {
       const call = guest.calls.get(number);
       const isKept = leftMs > 0 && call?.results.some(ref => !this.#node.isNeeded(ref));
-      if (call !== undefined && !isKept) call.results = [];
-      return isKept;
+      if (call === undefined || isKept) return isKept;
+      for (const result of call.results) this.#host.release(result);
+      call.results = [];
+      return false;
     });
     if (left.length > 0) setTimeout(() => this.#release(guest, left, leftMs - LOOK_MS), LOOK_MS).unref();
   }
+}
+
+function isCutOff(error: unknown): boolean {
+  return error instanceof ObjectLostError || error instanceof NodeUnavailableError;
 }
 
 function failureOfArrival(task: string, { signal }: AbortController, error: unknown): Failure {

@@ -38,12 +38,18 @@ function withFullSources(bundle: string): string {
   return `${bundle.slice(0, at)}${Buffer.from(JSON.stringify(map)).toString("base64")}\n`;
 }
 
+/** The bundle of another node, which workers can import when it has arrived. */
+export interface BundleFile {
+  readonly path: string;
+  readonly arrived: Promise<void>;
+}
+
 /** The versions of modules, and bundles for nodes that do not have them. */
 export class ModuleTexts {
   readonly #versions = new Map<string, { readonly version: string; readonly at: number }>();
   readonly #bundles = new Map<string, Promise<string>>();
   /** The bundles of other nodes as files, by module and version. */
-  readonly #files = new Map<string, string>();
+  readonly #files = new Map<string, BundleFile>();
   /** The last hash of each file that a version has included. */
   readonly #hashes = new Map<string, number | bigint>();
   #edits = 0;
@@ -85,21 +91,24 @@ export class ModuleTexts {
   }
 
   /** The file with the bundle that another node has sent. */
-  fileOf(module: string, version: string): string | undefined {
+  fileOf(module: string, version: string): BundleFile | undefined {
     return this.#files.get(`${version} ${module}`);
   }
 
   /** Writes a bundle to a file that workers can import. `packageFolder`: the package that they use. */
-  keep(module: string, version: string, bundle: string, packageFolder: string): string {
+  keep(module: string, version: string, fetch: () => Promise<string>, packageFolder: string): BundleFile {
     if (this.#folder === undefined) {
       removeLeftFolders();
       this.#folder = mkdtempSync(join(tmpdir(), `plasmid-modules-${process.pid}-`));
       mkdirSync(join(this.#folder, "node_modules"));
       symlinkSync(packageFolder, join(this.#folder, "node_modules", PACKAGE));
     }
-    const file = join(this.#folder, `${Bun.hash(bundle).toString(16)}.js`);
-    writeFileSync(file, bundle, { mode: 0o600 });
-    this.#files.set(`${version} ${module}`, file);
+    const key = `${version} ${module}`;
+    const path = join(this.#folder, `${Bun.SHA256.hash(key, "hex")}.js`);
+    const file = { path, arrived: fetch().then(bundle => writeFileSync(path, bundle, { mode: 0o600 })) };
+    this.#files.set(key, file);
+    // The next call brings it again.
+    file.arrived.catch(() => this.#files.delete(key));
     return file;
   }
 

@@ -40,6 +40,7 @@ export class ServedTasks {
       program: findWorkerProgram(modules),
       code: allowCode,
       forwardsLines: true,
+      ownsResults: true,
     };
     for (const name of stores.names) this.#hosts.set(name, new TaskHost(stores.get(name), options));
   }

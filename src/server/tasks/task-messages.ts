@@ -2,6 +2,7 @@
 import { ClusterProtocolError } from "../../cluster/node/protocol-error.ts";
 import type { JobOptions } from "../../tasks/job-options.ts";
 import { isJobOptions } from "../../tasks/link/check-request.ts";
+import type { Printed } from "../../tasks/messages.ts";
 
 /** The paths of the messages. */
 export const TaskPath = {
@@ -11,12 +12,14 @@ export const TaskPath = {
   BYTES: "/v1/cluster/tasks/bytes",
   /** Gives calls to the node. */
   RUN: "/v1/cluster/tasks/run",
-  /** Tells the places of results that the sender has made for the node. */
+  /** Tells the places of results that the sender has made for the node, and the lines that its tasks have printed. */
   DONE: "/v1/cluster/tasks/done",
   /** Asks for the states of calls, in case a message got lost or the node has started again. */
   STATES: "/v1/cluster/tasks/states",
   /** Names a call once for each time that it was cancelled so far, so that the message can come again. */
   CANCEL: "/v1/cluster/tasks/cancel",
+  /** Names programs of the sender that have ended. */
+  ENDED: "/v1/cluster/tasks/ended",
   /** Opens the gate of a generator on the node. */
   GATE: "/v1/cluster/tasks/gate",
   /** Finds a named actor of the node. */
@@ -60,8 +63,10 @@ export interface SentCall {
   readonly results: readonly string[];
   readonly needs: readonly string[];
   readonly options: JobOptions;
-  /** The text of the module with all that it imports. Sent after the answer "unknown". */
-  readonly bundle?: string;
+  /** The sender's number for the program that has submitted it. Default: 0, which is that of all actors. */
+  readonly program?: number;
+  /** The ref of the module's text with all that it imports. Sent after the answer "unknown". */
+  readonly bundleRef?: string;
 }
 
 /** A call of an actor on the node that gets it. */
@@ -87,6 +92,16 @@ export interface DoneCall {
   readonly hasFailed?: boolean;
 }
 
+/** Lines for a program of the node that gets them. */
+export interface SentLines extends Printed {
+  readonly program: number;
+}
+
+/** The news about the calls of another node. */
+export interface DoneCalls extends CallsOf<DoneCall> {
+  readonly lines: readonly SentLines[];
+}
+
 /** The state of a call on the node that got it. */
 export type CallState = "running" | "unknown" | DoneCall;
 
@@ -100,8 +115,21 @@ const isNumber = (value: unknown): value is number => Number.isSafeInteger(value
 const isNumbers = (value: unknown): value is number[] => Array.isArray(value) && value.every(isNumber);
 
 function isSentCall(value: unknown): value is SentCall {
-  const { number, module, version, task, code, each, stream, args, results, needs, options, bundle } =
-    value as SentCall;
+  const {
+    number,
+    module,
+    version,
+    task,
+    code,
+    each,
+    stream,
+    args,
+    results,
+    needs,
+    options,
+    program = 0,
+    bundleRef,
+  } = value as SentCall;
   return (
     isNumber(number) &&
     [module, version, task, args].every(isText) &&
@@ -112,7 +140,8 @@ function isSentCall(value: unknown): value is SentCall {
     results.length > 0 &&
     isTexts(needs) &&
     isJobOptions(options) &&
-    (bundle === undefined || isText(bundle))
+    isNumber(program) &&
+    (bundleRef === undefined || isText(bundleRef))
   );
 }
 
@@ -124,6 +153,11 @@ function isActorCall(value: unknown): value is SentActorCall {
 function isDoneCall(value: unknown): value is DoneCall {
   const { number, slots } = value as DoneCall;
   return isNumber(number) && isNumbers(slots);
+}
+
+function isSentLines(value: unknown): value is SentLines {
+  const { program, printed, isError } = value as SentLines;
+  return isNumber(program) && isText(printed) && typeof isError === "boolean";
 }
 
 /** A list in which every part passes the test. @throws ClusterProtocolError */
@@ -149,7 +183,9 @@ export const checkActorCalls = (message: unknown): CallsOf<SentActorCall> => cal
 export const checkCallNumbers = (message: unknown): CallsOf<number> => callsOf(message, isNumber);
 
 /** @throws ClusterProtocolError */
-export const checkDone = (message: unknown): CallsOf<DoneCall> => callsOf(message, isDoneCall);
+export function checkDone(message: unknown): DoneCalls {
+  return { ...callsOf(message, isDoneCall), lines: listOf((message as DoneCalls).lines ?? [], isSentLines) };
+}
 
 /** @throws ClusterProtocolError */
 export const checkNumbers = (message: unknown): number[] => listOf(message, isNumber);

@@ -41,6 +41,8 @@ export class ActorHost {
   readonly #unsent: Call[] = [];
   /** Called when its process has died for the last time. */
   onEnd: () => void = () => undefined;
+  /** Called when a call has its result. */
+  onResult: (result: ObjectRef) => void = () => undefined;
   #child: ActorProcess;
   #numbers = 0;
   #restarts: number;
@@ -152,7 +154,9 @@ export class ActorHost {
   #finish(number: number): void {
     const call = this.#calls.get(number);
     this.#calls.delete(number);
-    if (call !== undefined) freeParameters(this.#store, call.args);
+    if (call === undefined) return;
+    freeParameters(this.#store, call.args);
+    this.onResult(call.result);
   }
 
   // The actor begins its calls in order. So those behind the first ones without a result have not begun.

@@ -90,6 +90,8 @@ export class Actors {
   #timer: Timer | undefined;
   /** Undefined if there are none. */
   others: OtherNodes | undefined;
+  /** Called when a call has its result. */
+  onResult: (result: ObjectRef) => void = () => undefined;
 
   constructor(store: Store, workers: WorkerSettings, onMessage: ActorListener) {
     this.#store = store;
@@ -135,6 +137,7 @@ export class Actors {
     const made = this.#store.promise();
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
     host.onEnd = this.#release.bind(this, name);
+    host.onResult = this.onResult;
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     // The token in the row holds nothing, so that the end of the proxies shows.
     const held = token && refOf(wordsOf(token));

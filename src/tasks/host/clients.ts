@@ -38,6 +38,10 @@ export class Clients {
     return this.#owners;
   }
 
+  has(owner: number): boolean {
+    return this.#rows.has(owner);
+  }
+
   delete(owner: number): void {
     this.#rows.delete(owner);
   }

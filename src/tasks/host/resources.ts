@@ -26,7 +26,7 @@ export class Resources {
   }
 
   /** @throws InvalidArgumentError if a call needs more than there is in all */
-  check({ task, options: { cpus = 1, resources = {} } }: TaskCall): void {
+  check({ task, options: { cpus = 1, resources = {} } }: Pick<TaskCall, "task" | "options">): void {
     if (cpus > this.#workers) {
       const what = `task "${task}" needs ${cpus} workers, and the pool has ${this.#workers}`;
       throw new InvalidArgumentError(what, {}, "open the pool with more workers");

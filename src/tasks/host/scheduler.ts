@@ -114,7 +114,7 @@ export class Scheduler {
   }
 
   /** Whether there are enough workers and resources for a call, when all are free. */
-  canRun(call: TaskCall): boolean {
+  canRun(call: Pick<TaskCall, "task" | "options">): boolean {
     try {
       this.#resources.check(call);
       return true;
@@ -489,7 +489,7 @@ export class Scheduler {
   #remove(job: Job): void {
     job.state = "done";
     this.#byResult.set(job.call.results[0]!, null);
-    freeParameters(this.#store, job.call.args);
+    if (!job.call.isGuest) freeParameters(this.#store, job.call.args);
     if (this.#jobs.delete(job.number) && job.parent === undefined) this.#ownCount--;
     this.#jobs.get(job.parent ?? 0)?.children?.delete(job);
     this.#events.onEnd(job);

@@ -10,6 +10,7 @@ import type {
   ActorRules,
   ActorSource,
   FromClient,
+  Printed,
   RefWords,
   SubmitMessage,
   Welcome,
@@ -46,6 +47,8 @@ export interface HostOptions extends WorkerLimits {
   readonly editsWith?: (module: string) => number;
   /** See `OpenMessage`. Default: false. */
   readonly forwardsLines?: boolean;
+  /** All clients are other processes, so no program uses the host's refs. Default: false. */
+  readonly ownsResults?: boolean;
   /** See `Welcome`. Default: false. */
   readonly isNode?: boolean;
   /** Whether parameters and results may hold functions by value. Default: false. */
@@ -77,6 +80,8 @@ export interface HostReport {
 export interface Placement extends OtherNodes {
   /** Takes a call, and gives it to the scheduler sooner or later. */
   place(call: TaskCall, owner: number, parent: number | undefined): void;
+  /** Whether calls of a program wait for their places. Later ones must not overtake them. */
+  isPlacing(owner: number): boolean;
   /** Jobs may wait that other nodes could run. */
   onWaiting(): void;
   /** Opens the gate of a generator on another node. */
@@ -109,6 +114,8 @@ export class TaskHost {
   readonly #history = new TaskHistory();
   readonly #clients = new Clients(() => this.scheduler.jobs);
   readonly #origin = Date.now();
+  /** The results that are to be released at the end of this turn; undefined if they belong to a program of this process. */
+  readonly #released: ObjectRef[] | undefined;
   #onEnd: () => void = () => undefined;
   #isClosed = false;
 
@@ -122,6 +129,7 @@ export class TaskHost {
       isNode = false,
       code = false,
       forwardsLines = false,
+      ownsResults = false,
       ...limits
     } = options;
     this.#store = store;
@@ -147,6 +155,8 @@ export class TaskHost {
       if (isRequest(message))
         this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
     });
+    this.#released = ownsResults ? [] : undefined;
+    this.#actors.onResult = result => this.release(result);
     this.scheduler = new Scheduler(store, settings, limits, this.#history, {
       onRequest: (message, worker) => this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
@@ -231,6 +241,23 @@ export class TaskHost {
     void this.#actors.endAllOf(owner);
   }
 
+  /** Whether the program with this number has ended. */
+  hasEnded(owner: number): boolean {
+    return owner !== 0 && !this.#clients.has(owner);
+  }
+
+  /** Lets go of the result of a call that has ended. An idle server would keep it, and the actors in it, until a garbage collection. */
+  release(result: ObjectRef): void {
+    // A failure is made later in this turn.
+    if (this.#released?.push(result) === 1)
+      queueMicrotask(() => this.#store.closed || this.#store.server.release(this.#released!.splice(0)));
+  }
+
+  /** Gives lines of its tasks or actors to a program. */
+  print(owner: number, lines: Printed): void {
+    this.#clients.send(owner, lines);
+  }
+
   submit(call: TaskCall, owner: number): void {
     this.scheduler.add(call, owner);
   }
@@ -309,7 +336,7 @@ export class TaskHost {
       void this.#answer(message.createActor.answer, this.#createFor(message.createActor, owner, bundle));
     } else if ("printed" in message) {
       const { job = 0, ...lines } = message;
-      this.#clients.send(this.scheduler.jobs.get(job)?.owner ?? owner, lines);
+      this.print(this.scheduler.jobs.get(job)?.owner ?? owner, lines);
     } else if ("trace" in message) {
       void this.#answer(message.answer, Promise.resolve(traceOf(this.history)));
     } else if ("findActor" in message) {
@@ -365,7 +392,7 @@ export class TaskHost {
       return;
     }
     const isPlaced = call.needs !== undefined || call.near !== undefined || !this.scheduler.canRun(call);
-    if (placement !== undefined && isPlaced) {
+    if (placement !== undefined && (isPlaced || placement.isPlacing(owner))) {
       placement.place(call, owner, parent);
     } else {
       this.scheduler.add(call, owner, parent);
@@ -427,12 +454,13 @@ export class TaskHost {
     else if (!this.#isClosed) await fulfilWhenFits(this.#store, answer, value).catch(() => undefined);
     // This process has no proxy of the actor, which must not live until a garbage collection here.
     const token = (value as Partial<ActorId> | null)?.token;
-    if (token !== undefined && !this.#store.closed) this.#store.server.release([token]);
+    if (!this.#store.closed) this.#store.server.release(token === undefined ? [answer] : [answer, token]);
   }
 
   #ended(job: Job): void {
     this.#onEnd();
     this.#clients.ended(job);
+    if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }
 }
 

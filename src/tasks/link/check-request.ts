@@ -43,8 +43,9 @@ function isSubmit(value: unknown): value is SubmitMessage {
   if (!isFields(value)) return false;
   const { module, task, code, each, stream, consumes, file, args, results, options, needs, near, parent } = value;
   return (
-    // Only the server decides about this one.
+    // Only the server decides about these.
     file === undefined &&
+    value.isGuest === undefined &&
     typeof module === "string" &&
     typeof task === "string" &&
     [code, each, stream, consumes].every(flag => flag === undefined || typeof flag === "boolean") &&

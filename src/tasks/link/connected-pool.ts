@@ -26,6 +26,8 @@ export interface ConnectOptions extends OpenOptions {
   queue?: number;
   /** Draws a progress bar while tasks of this program run, if the standard error is a terminal. Default: false. */
   progress?: boolean;
+  /** Prints the console lines of this program's tasks and actors here, too. Default: true. */
+  logs?: boolean;
 }
 
 /**
@@ -38,6 +40,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #limit: number;
   readonly #leave: () => void;
   readonly #bar: ProgressBar | undefined;
+  readonly #logs: boolean;
   #jobCount = 0;
   #runningCount = 0;
   #doneCount = 0;
@@ -45,10 +48,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #isClosed = false;
   #isLost = false;
 
-  private constructor(store: Store, link: ServerLink, limit: number, hasBar: boolean) {
+  private constructor(store: Store, link: ServerLink, limit: number, hasBar: boolean, logs: boolean) {
     super(store, link.welcome, message => this.#sendTo(message));
     this.#link = link;
     this.#limit = limit;
+    this.#logs = logs;
     if (hasBar && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     // The server takes the calls while this thread is blocked.
     beforeBlocking(store, () => this.flush());
@@ -57,7 +61,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal See `Pool.connect`. */
   static async open(name: string, options: ConnectOptions): Promise<ConnectedPool> {
-    const { socket, queue = 100_000, progress = false, ...opening } = options;
+    const { socket, queue = 100_000, progress = false, logs = true, ...opening } = options;
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     let pool: ConnectedPool | undefined;
     const link = await ServerLink.open(
@@ -67,7 +71,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       () => pool?.lost(),
     );
     try {
-      pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress);
+      pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress, logs);
     } catch (error) {
       link.close();
       throw error;
@@ -84,7 +88,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   override receive(message: ToClient): void {
     super.receive(message);
     // The console survives an output that nobody reads.
-    if ("printed" in message) console[message.isError ? "error" : "log"]("%s", message.printed.slice(0, -1));
+    if ("printed" in message && this.#logs)
+      console[message.isError ? "error" : "log"]("%s", message.printed.slice(0, -1));
     if ("running" in message) this.#runningCount = message.running;
     if (!("ended" in message)) return;
     this.#countEnds(message.ended, message.failed ?? 0);

@@ -1,0 +1,111 @@
+/** A program sees the same on a cluster as on one machine: the order of its tasks, their lines, and the end of its actors. */
+import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import type { ObjectRef } from "../../src/index.ts";
+import type { HostReport } from "../../src/tasks/host/task-host.ts";
+import { type ConnectedPool, Pool } from "../../src/tasks/index.ts";
+import { withoutDirectory } from "../support/directory.ts";
+import { temporaryFolder } from "../support/program.ts";
+import * as tasks from "../tasks/defined.ts";
+import { TestCluster, type TestNode, until } from "./cluster.ts";
+
+const OPTIONS = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
+
+async function reportOf(node: TestNode): Promise<HostReport> {
+  return (await (await node.server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
+}
+
+describe.skipIf(withoutDirectory)("a program of a cluster", () => {
+  let cluster: TestCluster;
+  let [home, other] = [] as unknown as [TestNode, TestNode];
+  let pool: ConnectedPool;
+  const connect = (options = {}) => Pool.connect("main", { directory: home.folder.path, ...options });
+  const elsewhere = <T>(value: T) => pool.store.parse<T>(String(other.store.put(value, { pin: true })));
+  beforeAll(async () => {
+    cluster = await TestCluster.start(1, [...OPTIONS, "--resources", "home=1"]);
+    [home] = cluster.nodes as [TestNode];
+    other = await cluster.add([...OPTIONS, "--resources", "other=1"]);
+    for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === 2);
+    pool = await connect();
+  }, 60_000);
+  afterAll(async () => {
+    await pool?.close();
+    await cluster?.[Symbol.asyncDispose]();
+  });
+
+  /** The numbers of the tasks in the order in which they have begun. They all need the one resource of a node. */
+  async function orderOf(resource: string, parameterOf: (i: number) => unknown): Promise<number[]> {
+    using folder = temporaryFolder("order");
+    const file = join(folder.path, "order");
+    const noting = tasks.noteWith.with({ pool, resources: { [resource]: 1 } });
+    const parameters = Array.from({ length: 20 }, (_, i) => parameterOf(i));
+    await pool.store.get(parameters.map((parameter, i) => noting.submit(file, `${i}\n`, parameter)));
+    return readFileSync(file, "utf8").trim().split("\n").map(Number);
+  }
+  const IN_ORDER = Array.from({ length: 20 }, (_, i) => i);
+
+  test("keeps the order of tasks with and without refs", async () => {
+    expect(await orderOf("home", i => (i % 3 === 0 ? pool.store.put(i) : i))).toEqual(IN_ORDER);
+  });
+
+  test("keeps that order on another node, although long lists of parameters arrive later", async () => {
+    expect(await orderOf("other", i => (i % 5 === 0 ? new Uint8Array(100_000) : i))).toEqual(IN_ORDER);
+  });
+
+  test("lets tasks pass one whose parameter is not made yet", async () => {
+    const never = pool.store.promise() as ObjectRef<number>;
+    for (const near of [pool.store.put(0), elsewhere(0)]) {
+      const add = tasks.add.with({ pool, near });
+      const waiting = add.submit(never, 1);
+      expect(await pool.get(add.submit(1, 2))).toBe(3);
+      pool.cancel(waiting);
+    }
+  });
+
+  test("runs a task at home if its own parameters are larger than those elsewhere", async () => {
+    const [pid] = await pool.get(
+      tasks.where.with({ pool }).submit(elsewhere(new Float64Array(1000)), new Float64Array(100_000)),
+    );
+    expect(pid).toBe((await reportOf(home)).workers[0]!.pid);
+  });
+
+  test("gets the lines of its own tasks from another node, unless it wants none", async () => {
+    await using quiet = await connect({ logs: false });
+    using log = spyOn(console, "log").mockImplementation(() => undefined);
+    const near = elsewhere(0);
+    await quiet.get(tasks.say.with({ pool: quiet, near }).submit("unheard"));
+    await pool.get(tasks.say.with({ pool, near }).submit("hello"));
+    await until(() => log.mock.calls.length > 0);
+    const { pid } = (await reportOf(other)).workers[0]!;
+    expect(log.mock.calls).toEqual([["%s", `(say, pid ${pid}) hello`]]);
+  });
+
+  test("ends the named actors that its tasks have made on another node", async () => {
+    const near = elsewhere(0);
+    const names = async () => (await reportOf(other)).actors.map(({ name }) => name);
+    const ending = await connect();
+    await pool.get(tasks.makeNamed.with({ pool, near }).submit("staying"));
+    await ending.get(tasks.makeNamed.with({ pool: ending, near }).submit("ending"));
+    await ending.close();
+    await until(async () => !(await names()).includes("ending"));
+    expect(await names()).toEqual(["staying"]);
+  });
+
+  test("runs a task again that the other node has cancelled while this one counted as dead", async () => {
+    const result = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(3000);
+    const queued = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(3000);
+    const last = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(1);
+    await until(async () => (await reportOf(other)).tasks.length === 3);
+    home.server.child.kill("SIGSTOP");
+    try {
+      await until(async () => (await other.connection.nodes()).length === 1);
+      await until(async () => (await reportOf(other)).tasks.length === 0);
+    } finally {
+      home.server.child.kill("SIGCONT");
+    }
+    expect(await pool.store.get([result, queued, last])).toEqual([3000, 3000, 1]);
+    expect(await other.store.get(other.store.parse(String(last)))).toBe(1);
+  }, 40_000);
+});
