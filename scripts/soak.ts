@@ -10,7 +10,7 @@
  * - tasks whose workers, programs and server are killed
  *
  * Then it measures the memory of a million tasks, kills a server 200 times, opens 10,000 connections to one, and lets processes die after each
- * instruction. `verify` runs shorter tests of the same kinds.
+ * instruction. It checks all mutants of the model, and the tests that compile the core again. `verify` runs shorter tests of the same kinds.
  */
 import { dirname, join } from "node:path";
 import { run } from "./command.ts";
@@ -71,6 +71,8 @@ await runOrExit([process.execPath, "test", "./spec/server/killed.spec.ts", "./sp
   PLASMID_SERVER_KILLS: "200",
   PLASMID_SERVER_CONNECTIONS: "10000",
 });
-await runOrExit(["ctest", "--preset", "release", "--tests-regex", "^death_at_every_instruction"], {});
+await runOrExit(["ctest", "--preset", "release", "--tests-regex", "^death_at_every_instruction|^lock_free"], {});
+const sampled = ["./spec/model/store.spec.ts", "./spec/native/compile.spec.ts", "./spec/perf/cli/commands.spec.ts"];
+await runOrExit([process.execPath, "test", ...sampled], { PLASMID_TEST_LONG: "1" });
 await buildCore("debug");
 await runOrExit(["ctest", "--preset", "debug"], {});

@@ -4,7 +4,7 @@ import { withoutDirectory } from "../support/directory.ts";
 import { Soak } from "./soak.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
-const SECONDS = Number(process.env.PLASMID_CLUSTER_SOAK_SECONDS ?? (process.env.PLASMID_TEST_QUICK ? 8 : 20));
+const SECONDS = Number(process.env.PLASMID_CLUSTER_SOAK_SECONDS ?? (process.env.PLASMID_TEST_QUICK ? 8 : 30));
 /** A failure prints its seed. The order of events also depends on the machine. */
 const SEED = Number(process.env.PLASMID_CLUSTER_SOAK_SEED ?? Date.now() % 1_000_000);
 

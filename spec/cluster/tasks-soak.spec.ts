@@ -9,7 +9,7 @@ import * as tasks from "../tasks/defined.ts";
 import { TestCluster, type TestNode } from "./cluster.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
-const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 6);
+const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 10);
 /** A failure prints its seed. The order of events also depends on the machine. */
 const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? Date.now() % 1_000_000);
 /** Every result arrives sooner than this, even though nodes die. */

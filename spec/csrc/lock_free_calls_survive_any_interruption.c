@@ -228,17 +228,18 @@ int main(int count, char **arguments) {
 	if (!may_step())
 		return 0;
 	stay_on_one_core();
+	uint32_t stride = getenv("PLASMID_TEST_QUICK") != NULL ? 3 : 1;
 	for (size_t i = 0; i < sizeof PAIRS / sizeof PAIRS[0]; i++) {
 		if (count > 1 && strcmp(arguments[1], PAIRS[i].what) != 0)
 			continue;
-		uint32_t points = 0;
+		uint32_t points = (uint32_t)i % stride;
 		call = PAIRS[i].call;
 		pinned = PAIRS[i].cached ? 0 : PLASMID_ITEM_PIN;
 		was_right = PAIRS[i].was_right;
 		meanwhile = PAIRS[i].meanwhile;
 		while (interrupt_at(points))
-			points++;
-		printf("%-24s interrupted at %u instructions\n", PAIRS[i].what, points);
+			points += stride;
+		printf("%-24s interrupted within %u instructions\n", PAIRS[i].what, points);
 		fflush(stdout);
 	}
 	return 0;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 const model = join(import.meta.dir, "store.pml");
@@ -53,7 +54,7 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
 
   test("the model has 12 mutants", () => expect(mutants.length).toBe(12));
 
-  for (const { name, number, planted } of mutants) {
+  for (const { name, number, planted } of mutants.filter((_, i) => isLong || i % 4 === 3)) {
     test(`the model fails if ${planted} (${name})`, async () => {
       const { errors, said } = await check(number, "-O0", ["SAME_COPY", "BROKEN_PROMISE"].includes(name));
       expect(errors).toBe(1);

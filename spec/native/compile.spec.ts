@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
-import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 /** Copies the package without a built core, as a git dependency has it. */
@@ -41,7 +42,11 @@ test("the first use of a package without a core compiles the core, even in two p
   expect(without.stdout).toContain("ERR_PLASMID_PLATFORM");
   expect(without.stdout).toContain("apt-get install gcc libc6-dev");
 
-  const both = await Promise.all([run(), run()]);
+  // The optimizer takes most of the time.
+  const hasty = join(folder.path, "cc");
+  writeFileSync(hasty, '#!/bin/sh\nexec cc "$@" -O0\n', { mode: 0o700 });
+  const compiler = { CC: isLong ? "cc" : hasty };
+  const both = await Promise.all([run(compiler), run(compiler)]);
   for (const { stdout, lines } of both) {
     expect(stdout).toBe("[1,2]");
     expect(lines).toEqual([expect.stringMatching(/^plasmid: compiled its core for linux-/)]);

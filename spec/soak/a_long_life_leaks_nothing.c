@@ -1,4 +1,4 @@
-/* For PLASMID_SOAK_SECONDS (30), processes make random calls on two stores, of which one is full and spills. Every few hundred milliseconds, one
+/* For PLASMID_SOAK_SECONDS (10), processes make random calls on two stores, of which one is full and spills. Every few hundred milliseconds, one
  * of them is killed, or stopped for a while. One process lives through all of it. Afterwards, every byte is usable, the checker finds no fault,
  * and no file, descriptor or mapping is left. */
 #include <signal.h>
@@ -107,7 +107,7 @@ static void end(pid_t pid) {
 
 static uint32_t seconds(void) {
 	const char *given = getenv("PLASMID_SOAK_SECONDS");
-	return given == NULL ? 30 : (uint32_t)strtoul(given, NULL, 10);
+	return given == NULL ? 10 : (uint32_t)strtoul(given, NULL, 10);
 }
 
 /* Kills and stops until the time is over. Returns how many were killed. */

@@ -10,7 +10,7 @@ import { type Random, randomFrom } from "../support/random.ts";
 import { heldCount } from "./kept.ts";
 
 /** The seconds that each test lasts. `verify:soak` sets 300. */
-const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 6);
+const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 10);
 /** A failure prints its seed. The order of events also depends on the machine. */
 const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? Date.now() % 1_000_000);
 /** Within this time, the store notices dead processes, and the actors of dead programs end. */

@@ -7,6 +7,7 @@ import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { testRoot } from "../../../scripts/leftovers.ts";
 import { root } from "../../../scripts/paths.ts";
+import { isLong } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 const kept = temporaryFolder("perf");
@@ -327,7 +328,8 @@ describe("bun perf bisect and gate", () => {
   }, 240_000);
 });
 
-describe("bun perf self-test", () => {
+// It builds the core again.
+describe.if(isLong)("bun perf self-test", () => {
   test("injects two regressions, fails if it does not find them, and continues where it stopped", async () => {
     const partsOf = async (...more: string[]) => {
       const { out, code } = await perf("self-test", "--runs", "1", "--json", ...more, ...TINY);
