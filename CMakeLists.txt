@@ -88,7 +88,8 @@ target_link_libraries(test_fault_handler_allocates_nothing PRIVATE ${CMAKE_DL_LI
 target_link_options(test_fuzz_segments PRIVATE -Wl,--wrap=pm_random)
 
 # It counts the steps of each critical section.
-target_link_options(test_many_refs_leave_the_lock_free PRIVATE -Wl,--wrap=pm_handle_add -Wl,--wrap=pm_handle_drop -Wl,--wrap=pm_lock_release)
+target_link_options(test_many_refs_leave_the_lock_free PRIVATE -Wl,--wrap=pm_handle_add -Wl,--wrap=pm_handle_drop -Wl,--wrap=pm_lock_release
+                    -Wl,--wrap=sched_yield)
 
 # It converts stores that the first release wrote, and dies at each call that changes a file.
 foreach(name death_while_converting_is_recovered pages_may_be_large)

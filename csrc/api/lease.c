@@ -221,6 +221,7 @@ static int32_t retain_some(plasmid_store *store, ref_walk *walk) {
 static int32_t yield_lock(pm_client *client, uint32_t slot, bool *locked) {
 	pm_unlock(client);
 	PM_FAILPOINT("lease:retaining");
+	pm_lock_give_turn(client);
 	int32_t r = pm_relock(client);
 	*locked = r == 0;
 	uint32_t state = pm_state_of(pm_entry_at(client, slot));

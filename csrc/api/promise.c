@@ -108,8 +108,11 @@ PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, 
 		rows[i].token = 0;
 		rows[i].status = UNTRIED;
 	}
-	for (uint32_t i = 0; i < count && r == 0; i += ROWS_PER_SECTION)
+	for (uint32_t i = 0; i < count && r == 0; i += ROWS_PER_SECTION) {
+		if (i > 0)
+			pm_lock_give_turn(store->client);
 		r = promise_some(store, rows + i, count - i < ROWS_PER_SECTION ? count - i : ROWS_PER_SECTION);
+	}
 	for (uint32_t i = 0; i < count; i++) {
 		if (rows[i].status == UNTRIED)
 			rows[i].status = r;
@@ -251,6 +254,8 @@ PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows,
 	int32_t count = 0, some;
 	do {
 		uint32_t left = limit - (uint32_t)count;
+		if (count > 0)
+			pm_lock_give_turn(store->client);
 		some = take_requests(store, rows + count, left < ROWS_PER_SECTION ? left : ROWS_PER_SECTION);
 		if (some < 0)
 			return count > 0 ? count : some;
@@ -354,6 +359,8 @@ PLASMID_API int32_t plasmid_remotes(plasmid_store *store, uint32_t cursor, plasm
 		if (r < 0)
 			return r;
 		count += (uint32_t)r;
+		if (*next != 0)
+			pm_lock_give_turn(store->client);
 	} while (*next != 0 && count < limit);
 	return (int32_t)count;
 }

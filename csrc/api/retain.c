@@ -15,6 +15,8 @@
 #include "object/token.h"
 #include "segment/waiters.h"
 
+#define CHILDREN_PER_SECTION 1024
+
 PLASMID_API int32_t plasmid_retain(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                    uint32_t d) {
 	pm_client *client = store->client;
@@ -196,9 +198,11 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 		if (r != 0)
 			return r;
 		some = (int32_t)pm_drain_released(client, PM_DRAIN_MANY);
-		some += pm_release_children(client, 1024);
+		some += pm_release_children(client, CHILDREN_PER_SECTION);
 		done += some;
 		pm_exit_call(store);
+		if (some >= CHILDREN_PER_SECTION)
+			pm_lock_give_turn(client);
 	} while (some > 0);
 	return done;
 }

@@ -59,6 +59,8 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 	pm_superblock *super = client->super;
 	pm_client_record *dead = &client->records[record];
 	for (uint32_t from = 1; from != 0;) {
+		if (from > 1)
+			pm_lock_give_turn(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
@@ -100,6 +102,8 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 
 int32_t pm_end_own_pins(pm_client *client) {
 	for (uint32_t from = 1; client->owns_pins;) {
+		if (from > 1)
+			pm_lock_give_turn(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;

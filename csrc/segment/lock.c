@@ -9,6 +9,7 @@
 #include "platform/clock.h"
 #include "platform/futex.h"
 #include "platform/process.h"
+#include "platform/thread.h"
 #include "segment/capacity.h"
 #include "segment/waiters.h"
 
@@ -21,6 +22,9 @@
 #define PAUSES_PER_CHECK 3
 #define CHECKS_PER_CLOCK 8 /* the clock takes as long as a check */
 #define SPIN_NS 20000u
+
+/* So long a woken thread has for its turn. It may be stopped, or dead. */
+#define TURN_NS 300000u
 
 #ifdef PLASMID_DEBUG_CHECK
 __thread const void *pm_unwind_frame;
@@ -218,6 +222,19 @@ int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns) {
 	if (r == 0)
 		PM_FAILPOINT("lock:taken");
 	return r;
+}
+
+void pm_lock_give_turn(pm_client *client) {
+	pm_superblock *super = client->super;
+	if (pm_load_relaxed(&super->waking) == 0)
+		return;
+	uint64_t from = pm_monotonic_ns();
+	while (pm_load_relaxed(&super->lock) == 0 && pm_load_relaxed(&super->waking) != 0) {
+		/* Without the mark, the next release wakes another thread, and nobody waits for this one again. */
+		if (pm_monotonic_ns() - from > TURN_NS)
+			pm_store(&super->waking, 0);
+		pm_thread_yield();
+	}
 }
 
 int32_t pm_relock(pm_client *client) {

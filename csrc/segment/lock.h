@@ -68,9 +68,14 @@ static inline __attribute__((always_inline)) void pm_unlock(pm_client *client) {
 	pm_lock_release(client);
 }
 
+/* Between two sections of long work: waits a moment for the thread that the release has woken. That takes longer to run than the caller takes to
+ * come back, so it would always find the lock taken. */
+void pm_lock_give_turn(pm_client *client);
+
 /* Lets other threads take the lock. Returns as pm_relock: after an error, the caller does not hold it. */
 static inline __attribute__((always_inline)) int32_t pm_lock_yield(pm_client *client) {
 	pm_unlock(client);
+	pm_lock_give_turn(client);
 	return pm_relock(client);
 }
 

@@ -122,6 +122,8 @@ static void finish(pm_client *client, const batch *in) {
 static int32_t list_live(pm_client *client, const batch *in, mover *movers) {
 	uint32_t used, slot = 1, count = 0;
 	do {
+		if (slot > 1)
+			pm_lock_give_turn(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;

@@ -62,6 +62,8 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 	uint32_t count = 0, used;
 	uint32_t slot = 1;
 	do {
+		if (slot > 1)
+			pm_lock_give_turn(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;

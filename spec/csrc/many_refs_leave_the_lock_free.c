@@ -1,5 +1,6 @@
 /* A value with a million refs is read, released and closed in short critical sections. A step is a change of the handles or the retention of one
- * object. The linker lets this test count the steps between two releases of the lock (--wrap, see CMakeLists.txt). */
+ * object. The linker lets this test count the steps between two releases of the lock (--wrap, see CMakeLists.txt).
+ * After each long section, the test acts as a woken thread, for which the caller must wait. */
 #include <pthread.h>
 
 #include "object/holder_bits.h"
@@ -11,9 +12,13 @@
 #define PUT_AT_ONCE 1000u
 #define MOST_STEPS 20000u  /* at 50 ns each, if none of them is in a cache: 1 ms */
 #define MOST_PROMISES 256u /* each searches the tombstones, which takes 4 us */
+#define MANY_STEPS 100u
 #define PROMISES 100000u
 
 static uint32_t steps, most, sections;
+static __thread uint32_t wakes, turns;
+static __thread uint32_t *waking;
+static __thread bool is_stopped; /* the woken thread never comes */
 static const char *name;
 static __thread plasmid_ref to_free; /* freed by another thread after the next section of this one, if it has a slot */
 
@@ -49,6 +54,11 @@ void __wrap_pm_lock_release(pm_client *client) {
 		__atomic_store_n(&most, taken, __ATOMIC_RELAXED);
 	__atomic_add_fetch(&sections, 1, __ATOMIC_RELAXED);
 	__real_pm_lock_release(client);
+	if (taken >= MANY_STEPS) {
+		waking = &client->super->waking;
+		__atomic_store_n(waking, 1, __ATOMIC_SEQ_CST);
+		wakes++;
+	}
 	if (to_free.slot == 0 || taken < PUT_AT_ONCE)
 		return;
 	pthread_t thread;
@@ -56,8 +66,19 @@ void __wrap_pm_lock_release(pm_client *client) {
 	to_free.slot = 0;
 }
 
+int __wrap_sched_yield(void);
+int __wrap_sched_yield(void) {
+	if (waking != NULL && !is_stopped)
+		__atomic_store_n(waking, 0, __ATOMIC_SEQ_CST);
+	turns += waking != NULL;
+	waking = NULL;
+	return 0;
+}
+
 /* Begins to count. The notifier thread may have the lock at the same time. */
 static void reset_steps(void) {
+	wakes = turns = 0;
+	waking = NULL;
 	__atomic_store_n(&most, 0, __ATOMIC_RELAXED);
 	__atomic_store_n(&sections, 0, __ATOMIC_RELAXED);
 }
@@ -65,9 +86,11 @@ static void reset_steps(void) {
 /* Checks the steps of all sections since the last call, in which `count` refs were retained or released. */
 static void check_steps(const char *what, uint32_t count) {
 	uint32_t all = __atomic_load_n(&sections, __ATOMIC_RELAXED), longest = __atomic_load_n(&most, __ATOMIC_RELAXED);
-	printf("%s: %u sections, at most %u steps in one\n", what, all, longest);
+	printf("%s: %u sections, at most %u steps in one, %u turns after %u wakes\n", what, all, longest, turns, wakes);
 	CHECK(longest > 0 && longest <= MOST_STEPS);
 	CHECK(all > count / MOST_STEPS);
+	/* The last section needs no turn, and the notifier thread may take some. */
+	CHECK(turns >= wakes / 2);
 	reset_steps();
 }
 
@@ -160,7 +183,9 @@ int main(void) {
 	WELL(plasmid_drain(store));
 	check_steps("release", count);
 
+	is_stopped = true;
 	contexts = get(store, list.ref, count, &handles);
+	is_stopped = false;
 	reset_steps();
 	WELL(plasmid_close(store));
 	check_steps("close", count);
