@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
+import { Budget } from "../../src/server/budget.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -33,6 +34,32 @@ test("50 stalled clients use little memory, and a freed object is still sent com
   for (const { socket } of clients.splice(2)) socket.destroy();
   for (const client of clients) expect(await readRest(client, 7)).toEqual({ bytes: LARGE, wrong: 0 });
 }, 120_000);
+
+test("long bodies that are decoded wait for each other, and short ones do not", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  const begin = (name: string, length: number, part: string) => {
+    const socket = connect(join(server.directory, "serve.sock"));
+    const head = `Host: localhost\r\nContent-Type: text/plain\r\nContent-Length: ${length}`;
+    socket.write(`PUT /v1/stores/main/objects/${name}?pin HTTP/1.1\r\n${head}\r\n\r\n${part}`);
+    return socket;
+  };
+  using take = spyOn(Budget.prototype, "take");
+  const text = "x".repeat(100_000);
+  const sockets = [1, 2, 3, 4].map(i => begin(`unfinished${i}`, 64 * MIB, text));
+  try {
+    while (take.mock.calls.length < 4) await Bun.sleep(5);
+    sockets.push(begin("long", text.length, text));
+    while (take.mock.calls.length < 5) await Bun.sleep(5);
+    sockets.push(begin("short", 1, "x"));
+    expect(await store.get("short")).toBe("x");
+    expect(store.contains("long")).toBe(false);
+    sockets[0]!.destroy();
+    expect(await store.get("long")).toBe(text);
+  } finally {
+    for (const socket of sockets) socket.destroy();
+  }
+});
 
 test("a client that stops reading a long listing can be cut off", async () => {
   await using server = await TestServer.start();

@@ -3,6 +3,8 @@ import type { Body } from "./http/forms.ts";
 
 /** The bytes that all running responses may have outside of the stores. */
 const MOST_COPIED = 128 * 2 ** 20;
+/** The bytes of all long request bodies that are read whole. */
+const MOST_READ = 256 * 2 ** 20;
 /** So many bodies fit, whatever their size. */
 const LEAST_BODIES = 4;
 
@@ -28,10 +30,12 @@ export class SharedBody {
   }
 }
 
-/** The long bodies of running responses. Stalled clients would otherwise keep a copy each, without a limit. */
+/** The long bodies of running requests and responses. Stalled clients would otherwise keep a copy each, without a limit. */
 export class Bodies {
   /** Counts the bytes that are copies. */
   readonly copies = new Budget(MOST_COPIED, MOST_COPIED / LEAST_BODIES);
+  /** Counts the bytes of requests. */
+  readonly reads = new Budget(MOST_READ, MOST_READ / LEAST_BODIES);
   readonly #shared = new Map<string, SharedBody>();
 
   get isEmpty(): boolean {

@@ -115,8 +115,16 @@ export async function eachPart(
   }
 }
 
-/** Reads a whole body that must be decoded. @throws HttpError beyond the limit */
-export async function readBody(request: IncomingMessage, limit: number, stalls: StallWatch): Promise<Uint8Array> {
+/** A body up to this size takes no more memory than the buffers of its connection. */
+const SHORT_BYTES = 64 * 1024;
+
+/** Reads a whole body that must be decoded. The rest of a long one waits for `beforeRest`. @throws HttpError beyond the limit */
+export async function readBody(
+  request: IncomingMessage,
+  limit: number,
+  stalls: StallWatch,
+  beforeRest?: () => Promise<void>,
+): Promise<Uint8Array> {
   const check = (bytes: number) => {
     if (bytes <= limit) return;
     throw new HttpError(
@@ -132,6 +140,7 @@ export async function readBody(request: IncomingMessage, limit: number, stalls: 
     bytes += part.length;
     check(bytes);
     parts.push(part);
+    return bytes > SHORT_BYTES && bytes - part.length <= SHORT_BYTES ? beforeRest?.() : undefined;
   });
   return Buffer.concat(parts);
 }

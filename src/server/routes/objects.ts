@@ -168,6 +168,7 @@ const PUT = {
     412: "If-None-Match is *, and the name is taken",
     413: "the body is too large",
     415: "there is no value for its media type, or it is compressed",
+    503: "other long bodies take all memory for them",
     507: "the store is full",
   },
   handle: write,

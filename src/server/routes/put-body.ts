@@ -3,13 +3,18 @@ import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
+import type { Release } from "../budget.ts";
 import type { ServerContext } from "../context.ts";
 import { checkArrayBytes, copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
 import { ARROW, asBodyOf, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
+import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
 import { allocateAround } from "./allocate-around.ts";
-import { endOf } from "./end-of.ts";
+import { endOf, goneOf } from "./end-of.ts";
 import { putNpy } from "./put-npy.ts";
+
+/** So long a long body waits for the end of others. */
+const TURN_MS = 30_000;
 
 type PutCall = Call<ServerContext>;
 
@@ -24,9 +29,25 @@ export function putBody(call: PutCall, store: Store, options: PutOptions): Promi
   return putWhole(call, store, options);
 }
 
-async function putWhole({ request, context }: PutCall, store: Store, options: PutOptions): Promise<ObjectRef> {
-  const body = await readBody(request, context.settings.maxBody, context.stalls);
-  return await store.putAsync(parseBody(request, body), options);
+async function putWhole(call: PutCall, store: Store, options: PutOptions): Promise<ObjectRef> {
+  const { request, context } = call;
+  const { maxBody } = context.settings;
+  let release: Release | undefined;
+  try {
+    const body = await readBody(request, maxBody, context.stalls, async () => {
+      release = await shareOf(call, lengthOf(request) ?? maxBody);
+    });
+    return await store.putAsync(parseBody(request, body), options);
+  } finally {
+    release?.();
+  }
+}
+
+function shareOf(call: PutCall, bytes: number): Promise<Release> {
+  const signal = AbortSignal.any([goneOf(call), AbortSignal.timeout(TURN_MS)]);
+  return call.context.bodies.reads.take(bytes, signal).catch(() => {
+    throw new HttpError(503, "ERR_PLASMID_BUSY", "other long bodies take all memory for them: send it again later");
+  });
 }
 
 async function putOctets(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
