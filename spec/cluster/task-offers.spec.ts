@@ -25,7 +25,7 @@ function sender(answer: (path: string, message: CallsOf<never>) => unknown, host
     node,
     away: new AwayTasks(
       node,
-      { put: String } as never,
+      { putAsync: async () => ({}) } as never,
       { hasEnded: () => false, ...host } as never,
       texts,
       ignore,

@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import type { ObjectRef } from "../../src/index.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
-import { type ConnectedPool, Pool } from "../../src/tasks/index.ts";
+import { type ConnectedPool, Pool, WorkerDiedError } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "../tasks/defined.ts";
-import { TestCluster, type TestNode, until } from "./cluster.ts";
+import { failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
 
 const OPTIONS = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
 
@@ -92,6 +92,20 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     await until(async () => !(await names()).includes("ending"));
     expect(await names()).toEqual(["staying"]);
   });
+
+  test("ends its failed tasks and its named actors on a node that returns after it counted as dead", async () => {
+    const ending = await connect();
+    const on = { pool: ending, resources: { other: 1 } };
+    await ending.get(tasks.makeNamed.with(on).submit("forgotten"));
+    const failed = tasks.stubborn.with(on).submit();
+    await until(async () => (await reportOf(other)).running === 1);
+    other.server.child.kill("SIGSTOP");
+    const { error } = await failureOf(ending.get(failed)).finally(() => other.server.child.kill("SIGCONT"));
+    expect(error).toBeInstanceOf(WorkerDiedError);
+    await until(async () => (await reportOf(other)).tasks.length === 0);
+    await ending.close();
+    await until(async () => (await reportOf(other)).actors.every(({ name }) => name !== "forgotten"));
+  }, 40_000);
 
   test("runs a task again that the other node has cancelled while this one counted as dead", async () => {
     const result = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(3000);

@@ -5,6 +5,8 @@ import { LIFE_MS, type Members, RENEWAL_MS, RETRY_MS, SETTLE_MS } from "./member
 import { type ClusterNode, readNode, writeNode } from "./node.ts";
 import { LEAVE, REGISTER, RENEW } from "./scripts.ts";
 
+/** The least time between two renewals, however many callers need a new list. */
+const FRESH_MS = 20;
 /** The entry of a node that closes expires anyway, so a slow directory does not delay it for long. */
 const LEAVE_MS = 500;
 
@@ -24,8 +26,6 @@ export class Registration {
   #answered = performance.now();
   /** When the last list of nodes was asked for. */
   #listedAt = Number.NEGATIVE_INFINITY;
-  /** The latest time since which somebody needs a list. */
-  #listDue = Number.NEGATIVE_INFINITY;
   /** The length of the list of lost names at the last reply. */
   #lostNames = 0;
   /** The directory's count of changes at its last reply. A lower count shows that it started again from older data. */
@@ -99,11 +99,10 @@ export class Registration {
     }
   }
 
-  /** Whether the list of nodes is from that time or later. If not, the next renewal comes at once. */
+  /** Whether the list of nodes is from that time or later. If not, the next renewal comes early. */
   isListedSince(time: number): boolean {
     if (this.#listedAt >= time) return true;
-    this.#listDue = Math.max(this.#listDue, time);
-    if (this.isAvailable) this.#wake();
+    if (this.isAvailable && performance.now() - this.#listedAt > FRESH_MS) this.#wake();
     return false;
   }
 
@@ -141,7 +140,7 @@ export class Registration {
       const start = performance.now();
       try {
         await this.#refresh();
-        waitMs = this.#listDue > start ? 0 : Math.max(0, start + RENEWAL_MS - performance.now());
+        waitMs = Math.max(0, start + RENEWAL_MS - performance.now());
       } catch (error) {
         this.#failure = error as Error;
         this.#connection?.close();

@@ -10,8 +10,10 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/messages.ts";
 import { wordsOf } from "../../tasks/ref-words.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
-import { AwayPrograms } from "./away-programs.ts";
+import { DueNotices } from "./due-notices.ts";
+import { PLACE_MS } from "./line.ts";
 import type { ModuleTexts } from "./module-texts.ts";
+import { StoredBundles } from "./stored-bundles.ts";
 import {
   checkReplies,
   checkStates,
@@ -65,7 +67,17 @@ export class AwayTasks {
   /** This host since its start. */
   readonly #epoch = crypto.randomUUID();
   readonly #away = new Map<number, Away>();
-  readonly #programs: AwayPrograms;
+  /** The programs whose tasks other nodes have got. Those nodes end the named actors of a program when they hear of its end. */
+  readonly #programs = new DueNotices((node, parts) =>
+    this.#node.ask(node, TaskPath.ENDED, { epoch: this.#epoch, parts }),
+  );
+  /** The tasks that have failed with their node, which may still run them. The second cancellation ends a worker. */
+  readonly #orphans = new DueNotices((node, parts) =>
+    this.#node.ask(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
+  );
+  readonly #bundles: StoredBundles;
+  /** Resolves when a node has answered the calls that it gets again with their bundles. Later ones must not overtake them. */
+  readonly #resending = new Map<string, Promise<unknown>>();
   readonly #placeAgain: (job: Job) => void;
   /** Why nodes do not run a module, by module and node. */
   readonly #refused = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
@@ -88,7 +100,7 @@ export class AwayTasks {
   ) {
     this.#placeAgain = placeAgain;
     this.absent = new AbsentNodes(node);
-    this.#programs = new AwayPrograms(node, this.#epoch);
+    this.#bundles = new StoredBundles(store, texts);
     this.#node = node;
     this.#store = store;
     this.#host = host;
@@ -126,9 +138,10 @@ export class AwayTasks {
   /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */
   async send(node: string, jobs: readonly Job[]): Promise<Job[]> {
     for (const job of jobs) this.#add(node, job);
+    while (this.#resending.has(node)) await this.#resending.get(node);
     const parts = jobs.map(job => this.#sentCall(job));
     const { unknown, left } = await this.#offer(node, jobs, parts);
-    const back = new Set([...left, ...(await this.#sendBundles(node, unknown))]);
+    const back = new Set([...left, ...(await this.#resend(node, unknown))]);
     return jobs.filter(job => back.has(job));
   }
 
@@ -202,6 +215,7 @@ export class AwayTasks {
       this.#sendCancel(number);
     }
     this.#programs.update(living, program => !busy.has(program) && this.#host.hasEnded(program));
+    this.#orphans.update(living);
     await Promise.all(
       [...numbers].map(async ([node, parts]) => {
         const states = checkStates(await this.#node.ask(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
@@ -229,6 +243,7 @@ export class AwayTasks {
       lose: why => {
         const message = `${why} while it ran task "${call.task}"`;
         if (this.#host.scheduler.takeBackAway(job, { kind: "died", message, pid: 0 })) this.#placeAgain(job);
+        else this.#orphans.add(node, number);
       },
     });
     job.cancelAway = () => this.#cancel(number);
@@ -322,18 +337,25 @@ export class AwayTasks {
     }
   }
 
+  async #resend(node: string, jobs: readonly Job[]): Promise<Job[]> {
+    if (jobs.length === 0) return [];
+    const sending = this.#sendBundles(node, jobs);
+    const all = Promise.allSettled([this.#resending.get(node), sending]);
+    const passed: Promise<unknown> = Promise.race([all, Bun.sleep(PLACE_MS)]).then(
+      () => this.#resending.get(node) === passed && this.#resending.delete(node),
+    );
+    this.#resending.set(node, passed);
+    return await sending;
+  }
+
   // A module that cannot travel runs at home.
   async #sendBundles(node: string, jobs: readonly Job[]): Promise<Job[]> {
-    if (jobs.length === 0) return [];
     const parts: SentCall[] = [];
     const [bundled, staying]: [Job[], Job[]] = [[], []];
-    const stored = new Map<string, ObjectRef>();
     for (const job of jobs) {
       const call = this.#sentCall(job);
       try {
-        const text = await this.#texts.bundleOf(call.module, call.version);
-        const bundle = stored.get(text) ?? this.#store.put(text);
-        stored.set(text, bundle);
+        const bundle = await this.#bundles.refOf(call.module, call.version);
         const away = this.#away.get(job.number);
         if (away !== undefined) away.bundle = bundle;
         parts.push({ ...call, bundleRef: String(bundle) });

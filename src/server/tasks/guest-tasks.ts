@@ -236,8 +236,14 @@ export class GuestTasks {
     if (stream) setTimeout(() => (entry.results = call.results), KEEP_MS).unref();
     const { owner, line } = this.#programOf(peer, guest, sent.program ?? 0);
     this.#arriving.set(entry, performance.now());
-    const fail = (error: unknown) => {
+    const arrived = () => {
       this.#arriving.delete(entry);
+      // The list keeps their objects.
+      for (const ref of needs) this.#host.release(ref);
+    };
+    const fail = (error: unknown) => {
+      arrived();
+      this.#host.release(args);
       if (isCutOff(error)) return this.#giveUp(guest, number);
       giveFailure(this.#store, results, failureOfArrival(task, arrival, error));
       this.#done(peer, guest, number, true);
@@ -245,7 +251,7 @@ export class GuestTasks {
     const begin = () => {
       try {
         arrival.signal.throwIfAborted();
-        this.#arriving.delete(entry);
+        arrived();
         entry.arrival = undefined;
         this.#host.scheduler.add(call, owner);
       } catch (error) {

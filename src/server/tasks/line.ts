@@ -1,5 +1,5 @@
 /** A step keeps its place for so long. Its answer or its parameters may need the steps behind it, or never come. */
-const PLACE_MS = 1000;
+export const PLACE_MS = 1000;
 
 interface Place {
   readonly until: number;

@@ -1,0 +1,35 @@
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { ModuleTexts } from "./module-texts.ts";
+
+/** So long a bundle waits for space in the store, as a result does. */
+const SPACE_MS = 30_000;
+
+/** The bundles of modules as objects, for other nodes. All calls of a module share one, which lives as long as they keep its ref. */
+export class StoredBundles {
+  readonly #store: Store;
+  readonly #texts: ModuleTexts;
+  readonly #bundles = new Map<string, Promise<ObjectRef> | WeakRef<ObjectRef>>();
+
+  constructor(store: Store, texts: ModuleTexts) {
+    this.#store = store;
+    this.#texts = texts;
+  }
+
+  /** @throws (rejects) if the module cannot be bundled, or the store stays full */
+  refOf(module: string, version: string): Promise<ObjectRef> {
+    const key = `${version} ${module}`;
+    const known = this.#bundles.get(key);
+    const found = known instanceof WeakRef ? known.deref() : known;
+    if (found !== undefined) return Promise.resolve(found);
+    const made = this.#texts
+      .bundleOf(module, version)
+      .then(text => this.#store.putAsync(text, { timeoutMs: SPACE_MS }));
+    this.#bundles.set(key, made);
+    made.then(
+      ref => this.#bundles.set(key, new WeakRef(ref)),
+      () => this.#bundles.delete(key),
+    );
+    return made;
+  }
+}
