@@ -64,6 +64,21 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     }
   });
 
+  test("gives no worker a task before its parameters have arrived from another node", async () => {
+    const far = elsewhere(5);
+    await pool.get(tasks.add.with({ pool }).submit(0, 0));
+    other.server.child.kill("SIGSTOP");
+    const sum = tasks.add.with({ pool, near: pool.store.put(0) }).submit(far, 1);
+    try {
+      await pool.get(tasks.add.with({ pool }).submit(0, 0));
+      const { tasks: open } = await reportOf(home);
+      expect(open.filter(({ state }) => state === "queued")).toHaveLength(1);
+    } finally {
+      other.server.child.kill("SIGCONT");
+    }
+    expect(await pool.get(sum)).toBe(6);
+  });
+
   test("runs a task at home if its own parameters are larger than those elsewhere", async () => {
     const [pid] = await pool.get(
       tasks.where.with({ pool }).submit(elsewhere(new Float64Array(1000)), new Float64Array(100_000)),

@@ -113,10 +113,12 @@ export class GuestTasks {
     this.#isStopped = true;
   }
 
-  /** The calls that are about to need a worker. */
+  /** The calls that are about to need a worker, also those of this node. */
   get arriving(): number {
     const now = performance.now();
-    return this.#arriving.values().reduce((count, since) => count + Number(now - since < ARRIVAL_MS), 0);
+    return this.#arriving
+      .values()
+      .reduce((count, since) => count + Number(now - since < ARRIVAL_MS), this.#host.scheduler.heldWithin(ARRIVAL_MS));
   }
 
   /** Whether another node has sent this job. */

@@ -47,7 +47,7 @@ export class Scheduler {
   /** The callers of `ended`, by their jobs. */
   readonly #awaited = new Map<Job, (() => void)[]>();
   /** The jobs that enter the queue when their parameters are there. */
-  readonly #held = new Map<Job, AbortController>();
+  readonly #held = new Map<Job, { readonly controller: AbortController; readonly since: number }>();
   #ownCount = 0;
   #numbers = 0;
   #isClosed = false;
@@ -150,17 +150,18 @@ export class Scheduler {
     this.#assignSoon();
   }
 
-  // A job keeps its named resources while it waits in a worker. The tasks that make its parameters may need them first.
+  // A job keeps its named resources while it waits in a worker. The tasks that make its parameters may need them first. A worker
+  // that waits for objects of another node would count as idle, and get the jobs that idle nodes could run.
   #enqueue(job: Job): void {
     const { needs, options } = job.call;
-    const open = options.resources && needs && futureRefs(this.#store, needs);
+    const open = needs && (options.resources || this.#isNode) ? futureRefs(this.#store, needs) : undefined;
     if (open === undefined || open.length === 0) this.#queue.add(job);
     else void this.#enqueueAfter(job, open);
   }
 
   async #enqueueAfter(job: Job, open: readonly ObjectRef[]): Promise<void> {
     const controller = new AbortController();
-    this.#held.set(job, controller);
+    this.#held.set(job, { controller, since: performance.now() });
     // The worker reports why a parameter cannot be read.
     await this.#store.wait(open, { signal: controller.signal }).catch(() => undefined);
     if (!this.#held.delete(job)) return;
@@ -183,6 +184,12 @@ export class Scheduler {
   idleFor(ms: number): number {
     if (this.waitingCount > 0 || this.#resources.idleWorkersAreClaimed) return 0;
     return [...this.workers].filter(({ isIdle, silentMs }) => isIdle && silentMs >= ms).length;
+  }
+
+  /** How many jobs have been waiting for their parameters for less than so long. */
+  heldWithin(ms: number): number {
+    const from = performance.now() - ms;
+    return this.#held.values().reduce((count, { since }) => count + Number(since > from), 0);
   }
 
   /** Gives jobs to workers now. Returns whether the one with this result still waits for a worker. */
@@ -339,7 +346,7 @@ export class Scheduler {
 
   #dequeue(job: Job): void {
     job.state = "cancelled";
-    this.#held.get(job)?.abort();
+    this.#held.get(job)?.controller.abort();
     if (!this.#held.delete(job)) this.#queue.remove(job);
   }
 
