@@ -165,7 +165,7 @@ export class Refs {
     const { core, at, words } = this.#segment;
     const code = core.plasmid_find(at, this.writeName(name));
     if (code === Code.NOT_FOUND) return undefined;
-    this.#segment.check(code, JSON.stringify(name));
+    if (code < 0) throw this.#segment.failure(code, JSON.stringify(name));
     return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, this.#home);
   }
 
@@ -179,7 +179,8 @@ export class Refs {
     const code = core.plasmid_retain(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
     // The object was freed, or the name rebound, since the lookup.
     if (code === Code.FREED || code === Code.LOST) return this.find(name);
-    return this.adopt(this.#segment.check(code, JSON.stringify(name)));
+    if (code < 0) throw this.#segment.failure(code, JSON.stringify(name));
+    return this.adopt(code);
   }
 
   /** See `Store.contains`. */
@@ -189,7 +190,7 @@ export class Refs {
     const { slot, a, b, c, d } = this.bindIfThere(target);
     const code = this.#segment.core.plasmid_state(this.#segment.at, slot, a, b, c, d);
     if (code === Code.NOT_SEALED || code === Code.FREED || code === Code.LOST) return false;
-    this.#segment.check(code, targetText(target));
+    if (code < 0) throw this.#segment.failure(code, targetText(target));
     return true;
   }
 
@@ -205,7 +206,7 @@ export class Refs {
     )
       code = Code.NOT_SEALED;
     if (code === Code.NOT_FOUND || code === Code.FREED || code === Code.LOST) return false;
-    this.#segment.check(code, targetText(target));
+    if (code < 0) throw this.#segment.failure(code, targetText(target));
     return true;
   }
 

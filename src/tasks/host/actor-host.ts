@@ -12,6 +12,9 @@ import { InlineActor } from "./inline-actor.ts";
 /** The calls of an actor have so long to end by themselves. */
 const GRACE_MS = 1000;
 
+/** So many calls leave before the end of their turn, so that the actor works while its caller makes the next ones. */
+const MOST_UNSENT = 256;
+
 /** How an actor is made, as its host keeps it. */
 export interface ActorSettings extends ActorSource {
   /** The list of the constructor's parameters. */
@@ -92,7 +95,9 @@ export class ActorHost {
     }
     this.#calls.set(call.number, call);
     // Calls of the same turn share a message.
-    if (this.#unsent.push(call) === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
+    const count = this.#unsent.push(call);
+    if (count === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
+    else if (count === MOST_UNSENT && this.#child instanceof Child) this.#send(this.#unsent.splice(0));
   }
 
   /** Cancels the call with this result. Only the actor knows whether it has begun. Returns false if it has no such call. */

@@ -9,8 +9,17 @@ export class Cancellation {
     return this.#controller.signal;
   }
 
+  get isAborted(): boolean {
+    return this.#isAborted;
+  }
+
   abort(): void {
     this.#isAborted = true;
     this.#controller?.abort();
   }
+}
+
+/** Whether a call is cancelled. It makes no signal for that. */
+export function isAborted(cancellation: { readonly signal: AbortSignal }): boolean {
+  return cancellation instanceof Cancellation ? cancellation.isAborted : cancellation.signal.aborted;
 }

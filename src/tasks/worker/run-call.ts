@@ -4,6 +4,7 @@ import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { awaitParameters, resolveParameters } from "../parameters.ts";
 import { retriesOf } from "../task.ts";
+import { isAborted } from "./cancellation.ts";
 import { contextOf, type JobContext, runInContext } from "./context.ts";
 import { giveResults } from "./results.ts";
 import { functionOf, type TaskFunction } from "./sent-functions.ts";
@@ -49,7 +50,7 @@ export async function runCall(
     if (returned === undefined) return "cancelled";
   } catch (error) {
     // The error is mostly that of the signal.
-    if (cancellation.signal.aborted) return "cancelled";
+    if (isAborted(cancellation)) return "cancelled";
     let reason = error;
     try {
       if (mayRetry && !each && options.retryOn?.(error) === true) return "retry";
@@ -79,10 +80,10 @@ async function callFunction(
   const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
   if (code) onSent(found);
   const { run } = found;
-  let given: never[] = [];
+  let given = list as never[];
   if (each) await awaitParameters(store, list, cancellation.signal);
-  else given = await resolveParameters(store, list, cancellation);
-  if (cancellation.signal.aborted || mayBegin?.() === false) return undefined;
+  else if (list.some(one => one instanceof ObjectRef)) given = await resolveParameters(store, list, cancellation);
+  if (isAborted(cancellation) || mayBegin?.() === false) return undefined;
   const work = () => (each ? runEach(store, found, list, cancellation.signal) : run(...given));
   return { value: await runInContext(context, work) };
 }
