@@ -60,6 +60,26 @@ test("a refused task comes back although the bundle of another one gets no answe
   expect(await away.send(OTHER, jobs)).toEqual([jobs[0]!]);
 });
 
+test("tasks that wait for several messages with bundles keep their order", async () => {
+  const answers: ((replies: string[]) => void)[] = [];
+  const sent: number[] = [];
+  const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
+    sent.push(parts[0]!.number);
+    return new Promise(resolve => answers.push(resolve));
+  });
+  const answer = (i: number, reply: string) => Bun.sleep(0).then(() => answers[i]!([reply]));
+  const send = (number: number) => Bun.sleep(0).then(() => void away.send(OTHER, [jobOf(number)]));
+  await Promise.all([send(1), send(2)]);
+  await answer(0, "unknown");
+  await send(3);
+  await answer(1, "unknown");
+  await send(4);
+  await answer(2, "taken");
+  await answer(3, "taken");
+  await until(() => sent.length === 6);
+  expect(sent).toEqual([1, 2, 1, 2, 3, 4]);
+});
+
 test("tasks that another node refuses get their places in the queue back", async () => {
   const { node, away } = sender(path =>
     path === TaskPath.IDLE ? { workers: 2, free: 2, idle: 2 } : ["refused", "refused"],

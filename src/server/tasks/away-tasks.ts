@@ -76,8 +76,8 @@ export class AwayTasks {
     this.#node.ask(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
   );
   readonly #bundles: StoredBundles;
-  /** Resolves when a node has answered the calls that it gets again with their bundles. Later ones must not overtake them. */
-  readonly #resending = new Map<string, Promise<unknown>>();
+  /** The messages with bundles that a node has not answered. Later calls must not overtake them, and keep their order by sharing one promise. */
+  readonly #resending = new Map<string, { count: number; readonly end: PromiseWithResolvers<void> }>();
   readonly #placeAgain: (job: Job) => void;
   /** Why nodes do not run a module, by module and node. */
   readonly #refused = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
@@ -138,7 +138,7 @@ export class AwayTasks {
   /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */
   async send(node: string, jobs: readonly Job[]): Promise<Job[]> {
     for (const job of jobs) this.#add(node, job);
-    while (this.#resending.has(node)) await this.#resending.get(node);
+    if (this.#resending.has(node)) await this.#resending.get(node)!.end.promise;
     const parts = jobs.map(job => this.#sentCall(job));
     const { unknown, left } = await this.#offer(node, jobs, parts);
     const back = new Set([...left, ...(await this.#resend(node, unknown))]);
@@ -340,11 +340,14 @@ export class AwayTasks {
   async #resend(node: string, jobs: readonly Job[]): Promise<Job[]> {
     if (jobs.length === 0) return [];
     const sending = this.#sendBundles(node, jobs);
-    const all = Promise.allSettled([this.#resending.get(node), sending]);
-    const passed: Promise<unknown> = Promise.race([all, Bun.sleep(PLACE_MS)]).then(
-      () => this.#resending.get(node) === passed && this.#resending.delete(node),
-    );
-    this.#resending.set(node, passed);
+    const open = this.#resending.get(node) ?? { count: 0, end: Promise.withResolvers<void>() };
+    this.#resending.set(node, open);
+    open.count++;
+    void Promise.race([Promise.allSettled([sending]), Bun.sleep(PLACE_MS)]).then(() => {
+      if (--open.count > 0) return;
+      this.#resending.delete(node);
+      open.end.resolve();
+    });
     return await sending;
   }
 
