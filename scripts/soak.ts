@@ -10,12 +10,13 @@
  * - tasks whose workers, programs and server are killed
  *
  * Then it measures the memory of a million tasks, kills a server 200 times, opens 10,000 connections to one, and lets processes die after each
- * instruction. It checks all mutants of the model, and the tests that compile the core again. `verify` runs shorter tests of the same kinds.
+ * instruction. It runs the whole of the specs of which `verify` has a sample. `verify` runs shorter tests of the same kinds.
  */
 import { dirname, join } from "node:path";
 import { run } from "./command.ts";
 import { builtLibrary, root } from "./paths.ts";
 import { buildCore, setUpOrExit } from "./setup.ts";
+import { checkedLibrary, specCommand, specsBelow } from "./suite.ts";
 
 const seconds = process.argv[2] ?? "300";
 if (!/^[1-9]\d*$/.test(seconds)) {
@@ -72,7 +73,15 @@ await runOrExit([process.execPath, "test", "./spec/server/killed.spec.ts", "./sp
   PLASMID_SERVER_CONNECTIONS: "10000",
 });
 await runOrExit(["ctest", "--preset", "release", "--tests-regex", "^death_at_every_instruction|^lock_free"], {});
-const sampled = ["./spec/model/store.spec.ts", "./spec/native/compile.spec.ts", "./spec/perf/cli/commands.spec.ts"];
-await runOrExit([process.execPath, "test", ...sampled], { PLASMID_TEST_LONG: "1" });
+const sampled = [
+  "spec/model/store.spec.ts",
+  "spec/native/compile.spec.ts",
+  "spec/prebuild.spec.ts",
+  "spec/perf/cli/commands.spec.ts",
+  "spec/perf/dashboard/browser.spec.ts",
+  "spec/server/page.spec.ts",
+];
+for (const spec of sampled) await runOrExit(specCommand(spec), { PLASMID_TEST_LONG: "1" });
 await buildCore("debug");
 await runOrExit(["ctest", "--preset", "debug"], {});
+for (const spec of specsBelow("spec/store")) await runOrExit(specCommand(spec), checkedLibrary);

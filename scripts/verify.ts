@@ -9,6 +9,9 @@ import { buildCore, setUp } from "./setup.ts";
 import { lintSteps, reportSteps } from "./steps.ts";
 import { checkedLibrary, quick, runCoreTests, runSpecs, specsBelow } from "./suite.ts";
 
+/** These specs spend their time in garbage collections and new processes. Only `verify:soak` repeats them with the checked library. */
+const MOSTLY_ENGINE = /\/(awaited|collected|guard|in-process|native-readers|private-views|views)\.spec/;
+
 async function core(report: Report): Promise<void> {
   for (const preset of presets) {
     const built = await report.step(`core: build, ${preset}`, async () => {
@@ -36,7 +39,8 @@ async function verify(report: Report): Promise<void> {
   await lintSteps(report);
   await core(report);
   await report.step("specs, release library", () => runSpecs(specsBelow("spec")));
-  await report.step("specs, checked library", () => runSpecs(specsBelow("spec/store"), checkedLibrary));
+  const checked = specsBelow("spec/store").filter(spec => !MOSTLY_ENGINE.test(spec));
+  await report.step("specs, checked library", () => runSpecs(checked, checkedLibrary));
   await otherPlatforms(report);
 }
 

@@ -5,6 +5,7 @@ import { buildMemoryCore } from "../scripts/memory-core.ts";
 import { root } from "../scripts/paths.ts";
 import { CORES, type CoreName, prebuild, TARGETS } from "../scripts/prebuild.ts";
 import { findZig } from "../scripts/zig.ts";
+import { isLong } from "./support/long.ts";
 import { temporaryFolder } from "./support/program.ts";
 
 const zig = await findZig();
@@ -39,8 +40,8 @@ test("a build for this machine does not also build the cores of all targets", as
   expect([stdout.toString(), exitCode]).toEqual(["built\n", 0]);
 });
 
-test.skipIf(typeof zig !== "string")(
-  "two builds of the core in different folders are equal and need no newer glibc than Bun",
+test.if(isLong && typeof zig === "string")(
+  "two builds of the core in different folders are equal",
   async () => {
     using one = temporaryFolder("prebuild");
     using two = temporaryFolder("prebuild-elsewhere");
@@ -49,7 +50,6 @@ test.skipIf(typeof zig !== "string")(
       buildIn(join(two.path, "deeper"), "linux-x64"),
     ]);
     expect(readFileSync(first).equals(readFileSync(second))).toBe(true);
-    expect(newestSymbol(first)).toBe("2.17");
   },
   240_000,
 );
@@ -96,6 +96,8 @@ test.skipIf(typeof zig !== "string")(
     symlinkSync(join(root, "node_modules"), join(checkout, "node_modules"));
     for (const core of Object.keys(CORES) as CoreName[])
       await prebuild(zig as string, core, join(checkout, "prebuilds", core, "libplasmid.so"));
+    // The core needs no newer glibc than Bun.
+    expect(newestSymbol(join(checkout, "prebuilds", "linux-x64", "libplasmid.so"))).toBe("2.17");
 
     await buildMemoryCore(zig as string, join(checkout, "prebuilds", "memory", "plasmid.wasm"));
 

@@ -9,6 +9,7 @@ import type { HeapMap } from "../../src/store/admin/heap-map.ts";
 import { type ConnectedPool, Pool } from "../../src/tasks/index.ts";
 import { SECRET, TestNode } from "../cluster/cluster.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../support/directory.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { Counter, fail, sleep } from "../tasks/defined.ts";
 import { TestServer } from "./client.ts";
@@ -459,7 +460,8 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     ["dark", { colorScheme: "dark" }],
     ["phone", { colorScheme: "light", viewport: { width: 390, height: 800 }, hasTouch: true }],
   ];
-  for (const [look, options] of looks) {
+  // The phone has the light colours, too.
+  for (const [look, options] of isLong || SHOTS !== undefined ? looks : looks.slice(1)) {
     test(`has no serious accessibility fault in any view (${look})`, async () => {
       await using opened = await open(options, READ);
       const { page, faults } = opened;
