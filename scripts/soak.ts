@@ -82,6 +82,8 @@ const sampled = [
   "spec/server/page.spec.ts",
 ];
 for (const spec of sampled) await runOrExit(specCommand(spec), { PLASMID_TEST_LONG: "1" });
-await buildCore("debug");
-await runOrExit(["ctest", "--preset", "debug"], {});
+for (const preset of ["debug", "tsan"] as const) {
+  await buildCore(preset);
+  await runOrExit(["ctest", "--preset", preset], {});
+}
 for (const spec of specsBelow("spec/store")) await runOrExit(specCommand(spec), checkedLibrary);

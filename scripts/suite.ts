@@ -29,6 +29,11 @@ export function coreTests(): string[] {
   return [...new Bun.Glob("spec/csrc/*.c").scanSync(root)].sort();
 }
 
+/** The C tests that start threads of their own, or the node of `node.h`. */
+export function threadedCoreTests(): string[] {
+  return coreTests().filter(file => /pthread_create|"node\.h"/.test(readFileSync(join(root, file), "utf8")));
+}
+
 /** The build target of a C test, which is also the name of its program. */
 export function coreTestTarget(file: string): string {
   return `test_${basename(file, ".c")}`;

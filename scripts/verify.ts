@@ -7,7 +7,7 @@ import { platformSteps } from "./platforms/steps.ts";
 import { done, type Report } from "./report.ts";
 import { buildCore, setUp } from "./setup.ts";
 import { lintSteps, reportSteps } from "./steps.ts";
-import { checkedLibrary, quick, runCoreTests, runSpecs, specsBelow } from "./suite.ts";
+import { checkedLibrary, quick, runCoreTests, runSpecs, specsBelow, threadedCoreTests } from "./suite.ts";
 
 /** These specs spend their time in garbage collections and new processes. Only `verify:soak` repeats them with the checked library. */
 const MOSTLY_ENGINE = /\/(awaited|collected|guard|in-process|native-readers|private-views|views)\.spec/;
@@ -18,8 +18,9 @@ async function core(report: Report): Promise<void> {
       await buildCore(preset);
       return done;
     });
-    // `verify:soak` has all deaths, after each instruction and at each failpoint.
-    if (built) await report.step(`core: tests, ${preset}`, () => runCoreTests(preset, undefined, quick));
+    // `verify:soak` has all deaths, after each instruction and at each failpoint, and all tests under the thread sanitizer.
+    const files = preset === "tsan" ? threadedCoreTests() : undefined;
+    if (built) await report.step(`core: tests, ${preset}`, () => runCoreTests(preset, files, quick));
   }
 }
 

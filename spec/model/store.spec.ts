@@ -38,13 +38,18 @@ async function check(mutant: string, optimise: string, promises = false): Promis
 }
 
 describe.skipIf(spin === null)("two processes, one of which may be killed at any step", () => {
-  test("never drop a kept object, read another object or wait for ever", async () => {
-    const { errors, states, said } = await check("0", "-O2");
-    expect(said).toContain("elapsed time");
-    expect(errors).toBe(0);
-    expect(states).toBeGreaterThan(1e6);
-    console.log(`${states} states`);
-  }, 300_000);
+  // It takes a minute. Run it after each change of the model: PLASMID_TEST_LONG=1.
+  test.if(isLong)(
+    "never drop a kept object, read another object or wait for ever",
+    async () => {
+      const { errors, states, said } = await check("0", "-O2");
+      expect(said).toContain("elapsed time");
+      expect(errors).toBe(0);
+      expect(states).toBeGreaterThan(1e6);
+      console.log(`${states} states`);
+    },
+    300_000,
+  );
 
   test("lose no promised object and read no bytes of a dropped copy", async () => {
     const { errors, states } = await check("0", "-O2", true);
