@@ -10,7 +10,7 @@
  * - tasks whose workers, programs and server are killed
  *
  * Then it measures the memory of a million tasks, kills a server 200 times, opens 10,000 connections to one, and lets processes die after each
- * instruction. It runs the whole of the specs of which `verify` has a sample. `verify` runs shorter tests of the same kinds.
+ * instruction. It runs the whole of the specs of which `verify` has a sample.
  */
 import { dirname, join } from "node:path";
 import { run } from "./command.ts";

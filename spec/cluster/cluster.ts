@@ -1,6 +1,7 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
+import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { DirectoryServer } from "../support/directory.ts";
 import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";
@@ -147,6 +148,11 @@ export class TestCluster implements AsyncDisposable {
     this.nodes.push(node);
     return node;
   }
+}
+
+/** The tasks, workers and actors of a node. */
+export async function reportOf(node: TestNode): Promise<HostReport> {
+  return (await (await node.server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
 }
 
 /** Waits until a condition holds, and returns the milliseconds that it took. @throws after 10 s */

@@ -4,18 +4,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import type { ObjectRef } from "../../src/index.ts";
-import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { type ConnectedPool, Pool, WorkerDiedError } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "../tasks/defined.ts";
-import { failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { failureOf, reportOf, TestCluster, type TestNode, until } from "./cluster.ts";
 
 const OPTIONS = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
-
-async function reportOf(node: TestNode): Promise<HostReport> {
-  return (await (await node.server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
-}
 
 describe.skipIf(withoutDirectory)("a program of a cluster", () => {
   let cluster: TestCluster;

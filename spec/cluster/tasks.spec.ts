@@ -5,7 +5,6 @@ import { root } from "../../scripts/paths.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { ASK_LOAD, TaskPath } from "../../src/server/tasks/task-messages.ts";
-import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import {
   ActorDiedError,
   type ConnectedPool,
@@ -21,14 +20,10 @@ import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "../tasks/defined.ts";
 import { echo, place, relay } from "./bundled.ts";
-import { SECRET, TestCluster, type TestNode, until } from "./cluster.ts";
+import { reportOf, SECRET, TestCluster, type TestNode, until } from "./cluster.ts";
 
 const MODULES = join(root, "spec");
 const OPTIONS = ["--capacity", "64MiB", "--workers", "1"];
-
-async function reportOf(node: TestNode): Promise<HostReport> {
-  return (await (await node.server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
-}
 
 async function workerOf(node: TestNode): Promise<number> {
   return (await reportOf(node)).workers[0]!.pid;

@@ -8,7 +8,7 @@ const PERIOD_MS = 1000;
 /** Takes lines that a task has written to the console. */
 export type LineListener = (lines: string, isError: boolean) => void;
 
-/** Sends lines to the host, for the program of their task. */
+/** Sends lines to the host, which passes them to the program of their task. */
 export function forwardLines(send: (message: FromWorker) => void): LineListener {
   let length = 0;
   let since = Number.NEGATIVE_INFINITY;
