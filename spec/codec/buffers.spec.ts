@@ -204,13 +204,49 @@ describe("views and their buffers", () => {
     expect(doubles.buffer).toBe(bytes.buffer);
   });
 
-  test("a getter that returns another view on its second read causes an EncodeError", () => {
-    const buffer = new ArrayBuffer(64);
+  test("a getter runs once, although a later view shows more of the buffer than the first", () => {
+    const buffer = new Uint8Array(64).map((_, i) => i).buffer;
     let calls = 0;
     const value = [new Uint8Array(buffer, 16, 4), new Uint8Array(buffer, 24, 4), 0];
     Object.defineProperty(value, 2, { get: () => new Uint8Array(buffer, calls++ * 40, 4), enumerable: true });
+    expectSame(ROUND(value), [
+      new Uint8Array(buffer, 16, 4),
+      new Uint8Array(buffer, 24, 4),
+      new Uint8Array(buffer, 0, 4),
+    ]);
+    expect(calls).toBe(1);
+  });
+
+  test("a getter that detaches the buffer of earlier views causes an EncodeError", () => {
+    const buffer = new ArrayBuffer(64);
+    const value = [new Uint8Array(buffer, 16, 4), new Uint8Array(buffer, 24, 4), 0];
+    Object.defineProperty(value, 2, { get: () => buffer.transfer().byteLength, enumerable: true });
     expect(() => encode(value)).toThrow(EncodeError);
-    expect(calls).toBe(2);
+  });
+
+  test("views that widen their buffer leave the containers and large buffers around them intact", () => {
+    const shared = new Uint8Array(80_000).map((_, i) => i % 251).buffer;
+    const { value } = fc.letrec<{ value: unknown }>(tie => ({
+      value: fc.oneof(
+        { maxDepth: 4 },
+        fc
+          .tuple(fc.nat(40_000), fc.constantFrom(0, 5, 600, 20_000))
+          .map(([at, size]) => new Uint8Array(shared, at, size)),
+        fc.constantFrom(3, 600, 20_000).map(size => new Uint8Array(size).fill(size % 251)),
+        fc.constantFrom(3, 600, 20_000).map(size => new Uint8Array(size).fill(size % 251).buffer),
+        fc.array(tie("value"), { maxLength: 4 }).map(members => new Set(members)),
+        fc.tuple(fc.string(), tie("value"), tie("value")).map(([key, a, b]) => new Map([[key, [a, b]]])),
+      ),
+    }));
+    fc.assert(
+      fc.property(fc.array(value, { minLength: 2, maxLength: 5 }), values => {
+        const buffers: Uint8Array[] = [];
+        const message = encode(values, { buffers });
+        expect(ROUND(values)).toEqual(values);
+        expect(decode(message, { buffers: buffers.map(buffer => buffer.slice()) })).toEqual(values);
+      }),
+      { numRuns: 300 },
+    );
   });
 
   test("decode reads a message from a Buffer or from shared memory", () => {

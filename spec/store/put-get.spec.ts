@@ -181,6 +181,10 @@ describe("every way to put reads a value only once", () => {
   const parts: Record<string, (inner: ObjectRef) => unknown> = {
     "a small value": () => 1,
     "a typed array of 32 KiB": () => new Uint8Array(32_768).fill(1),
+    "two halves of one buffer": () => {
+      const whole = new Uint8Array(80_000).fill(1);
+      return [whole.subarray(0, 40_000), whole.subarray(40_000)];
+    },
     "a ref": inner => inner,
     "more than 64 KiB in the message": () => "long ".repeat(20_000),
     "buffers, refs and a long message": inner => [new Float64Array(5000), inner, "long ".repeat(20_000), inner],

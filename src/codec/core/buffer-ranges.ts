@@ -52,8 +52,8 @@ export class BufferRanges {
     return this.starts.length > 1;
   }
 
-  /** Where `[start, end)` of the buffer begins in the copy; -1 if a part of it is left out. */
-  placeOf(start: number, end: number): number {
+  /** Where the start of a view is in the copy. */
+  placeOf(start: number): number {
     let low = 0;
     let high = this.starts.length;
     while (high - low > 1) {
@@ -61,7 +61,7 @@ export class BufferRanges {
       if (this.starts[middle]! <= start) low = middle;
       else high = middle;
     }
-    return start >= this.starts[low]! && end <= this.ends[low]! ? this.places[low]! + start - this.starts[low]! : -1;
+    return this.places[low]! + start - this.starts[low]!;
   }
 
   /** The bytes of each. */

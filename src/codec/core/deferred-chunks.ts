@@ -3,7 +3,7 @@ import { copyBytes } from "./copy-bytes.ts";
 import { EncodeError } from "./errors.ts";
 
 /** Bytes that belong at the offset `at` of the output. */
-interface Gap {
+export interface Gap {
   readonly at: number;
   readonly bytes: Uint8Array;
   readonly size: number;
@@ -20,14 +20,25 @@ export class DeferredChunks {
   private total = 0;
 
   /** Leaves out bytes that belong at `at`, behind all that were left out before. */
-  add(at: number, bytes: Uint8Array): void {
-    this.deferredChunks.push({ at, bytes, size: bytes.length, before: this.total });
-    this.total += bytes.length;
+  add(at: number, bytes: Uint8Array, size = bytes.length): void {
+    this.deferredChunks.push({ at, bytes, size, before: this.total });
+    this.total += size;
     if (this.total > MAX_MESSAGE_BYTES) failSize();
   }
 
   /** How many bytes are left out behind `start`. */
   since(start: number): number {
+    const first = this.firstBehind(start);
+    return first === this.deferredChunks.length ? 0 : this.total - this.deferredChunks[first]!.before;
+  }
+
+  /** Removes the parts behind `start`, and returns them. */
+  takeSince(start: number): Gap[] {
+    this.total -= this.since(start);
+    return this.deferredChunks.splice(this.firstBehind(start));
+  }
+
+  private firstBehind(start: number): number {
     const { deferredChunks } = this;
     let low = 0;
     for (let high = deferredChunks.length; low < high; ) {
@@ -35,7 +46,7 @@ export class DeferredChunks {
       if (deferredChunks[middle]!.at > start) high = middle;
       else low = middle + 1;
     }
-    return low === deferredChunks.length ? 0 : this.total - deferredChunks[low]!.before;
+    return low;
   }
 
   /** Whether nothing is left out. */
@@ -84,6 +95,6 @@ function failSize(): never {
   throw new EncodeError("the message would pass 4 GiB; give `buffers`, so that large buffers stay out of it", "$");
 }
 
-function failResized(): never {
+export function failResized(): never {
   throw new EncodeError("a getter changed the size of a buffer that was met before; encode a snapshot of it", "$");
 }

@@ -26,7 +26,6 @@ import { FULL } from "./output.ts";
 import { prototypeReason, UnsupportedValue } from "./unsupported-reasons.ts";
 import { explainRevoked, explainUnsupported, isAboutHidden, isAboutRemoved } from "./unsupported-value.ts";
 import { UrlLinks } from "./url-links.ts";
-import { ChangedWhileEncoding } from "./used-ranges.ts";
 
 const INITIAL_BYTES = 4096;
 /** An encoder does not keep more than this between messages. The garbage collector may take larger memory. */
@@ -229,19 +228,16 @@ export class Encoder extends BackReferenceWriter {
     this.openTables();
     try {
       let end = this.write(value, 0, 0);
-      if (this.usedRanges.unsettled || this.urls?.unsettled === true) {
-        this.usedRanges.settle(this.bufferThreshold);
+      if (this.urls?.unsettled === true) {
         this.forgetObjects();
         this.openTables();
         this.ownGaps.clear();
         end = this.write(value, 0, 0);
       }
+      if (this.usedRanges.unsettled) end = this.rewriteViews(this.ownGaps, end);
       this.headBytes = 0;
       return this.refersBack ? this.wrapGraph(end) : end;
     } catch (error) {
-      if (error instanceof ChangedWhileEncoding) {
-        throw new EncodeError("a getter gave another view the second time it was asked; encode a snapshot of it", "$");
-      }
       throw (error instanceof TypeError ? explainRevoked(this, value, error) : null) ?? error;
     } finally {
       this.active = false;

@@ -2,6 +2,7 @@ import * as c from "./constants.ts";
 import { copyBytes } from "./copy-bytes.ts";
 import type { DeferredChunks } from "./deferred-chunks.ts";
 import { EncodeError } from "./errors.ts";
+import { Rewrites } from "./rewrites.ts";
 import { utf8Length, utf8Write } from "./text.ts";
 import { hasTextsBeyond } from "./text-bytes.ts";
 
@@ -35,6 +36,8 @@ export class Output {
   capacity: number;
   /** The value that is being written. */
   root: unknown = undefined;
+  /** @internal */
+  readonly rewrites = new Rewrites();
   protected areTextsCounted = false;
   /** Whether the bytes are the caller's, which cannot grow. */
   protected fixed = false;
@@ -352,10 +355,13 @@ export class Output {
 
   /** Fills in the size of the extension that was opened at `start` and ends at `p`. */
   closeExt(start: number, p: number): void {
-    this.view.setUint32(
-      start + 1,
-      p - start - 6 + (this.deferredChunks === null ? 0 : this.deferredChunks.since(start)),
-    );
+    this.view.setUint32(start + 1, this.sizeOf(start, p) - 6);
+    if (start < this.rewrites.lastStart) this.rewrites.enclose(start);
+  }
+
+  /** @internal The size in the message of all from `start` to the current position `p`. */
+  sizeOf(start: number, p: number): number {
+    return p - start + (this.deferredChunks === null ? 0 : this.deferredChunks.since(start));
   }
 
   /** An extension whose payload is one index: a back reference, a reference, a buffer out of band. */

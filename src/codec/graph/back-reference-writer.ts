@@ -1,6 +1,7 @@
 import { isAnyBuffer, lengthOfEither } from "../core/buffer-fields.ts";
 import type { BufferList } from "../core/buffer-list.ts";
 import * as c from "../core/constants.ts";
+import type { DeferredChunks } from "../core/deferred-chunks.ts";
 import { Output } from "../core/output.ts";
 import { UsedRanges } from "../core/used-ranges.ts";
 import { Memo } from "./memo.ts";
@@ -47,6 +48,8 @@ export abstract class BackReferenceWriter extends Output {
   // Those of the call that is under way: after one inside of it, `buffers` and `references` are that one's.
   private ownBuffers = this.buffers;
   private ownReferences = this.references;
+  /** How many buffers were handed out before the first tentative view. */
+  private finalBuffers = 0;
 
   /** Starts with empty tables. */
   protected openTables(): void {
@@ -61,13 +64,33 @@ export abstract class BackReferenceWriter extends Output {
     this.buffers = this.ownBuffers;
     this.references = this.ownReferences;
     this.forgetObjects();
-    this.usedRanges.clear();
   }
 
-  /** Forgets all objects, but keeps the extents. */
   protected forgetObjects(): void {
     this.memo.clear();
     this.referenceMemo.clear();
+    this.usedRanges.clear();
+    this.rewrites.clear();
+  }
+
+  /** Writes the views of the message again, now that all are known. Returns its new end. */
+  protected rewriteViews(deferred: DeferredChunks, end: number): number {
+    this.usedRanges.settle(this.bufferThreshold);
+    // Later buffers are handed out again, so that the list keeps the order of the message.
+    this.ownBuffers.length = this.finalBuffers;
+    return this.rewrites.apply(this, deferred, end);
+  }
+
+  /**
+   * Writes a view with `write`, which is called again if later views show more of its buffer.
+   *
+   * @internal
+   */
+  writeTentatively(write: (p: number) => number, p: number): number {
+    if (this.rewrites.lastStart < 0) this.finalBuffers = this.ownBuffers.length;
+    const end = write(p);
+    this.rewrites.add(p, end, write);
+    return end;
   }
 
   /** @internal */
@@ -106,7 +129,7 @@ export abstract class BackReferenceWriter extends Output {
 
   /** An ArrayBuffer of which views wrote only a part is wanted whole. */
   protected bufferAgain(value: ArrayBuffer): void {
-    if (this.usedRanges.isPart(value)) this.usedRanges.again(value, 0, lengthOfEither(value));
+    this.usedRanges.again(value, 0, lengthOfEither(value));
   }
 
   /** The place of a reference in the table. */

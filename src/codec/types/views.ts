@@ -8,7 +8,6 @@ import {
   maxLengthOfBuffer,
 } from "../core/buffer-fields.ts";
 import { BufferPart } from "../core/buffer-part.ts";
-import type { BufferRanges } from "../core/buffer-ranges.ts";
 import * as c from "../core/constants.ts";
 import type { Decoder } from "../core/decoder.ts";
 import type { Encoder } from "../core/encoder.ts";
@@ -28,6 +27,15 @@ import {
   viewName,
 } from "../core/typed-array.ts";
 import { hasNothingOfItsOwn, isOrdinaryTypedArray } from "./ordinary.ts";
+import {
+  closeShortView,
+  writeBuffer,
+  writeInline,
+  writeOutOfBand,
+  writePart,
+  writeShortView,
+  writeViewAgain,
+} from "./view-forms.ts";
 
 const uint8Slice = Uint8Array.prototype.slice as (
   this: Uint8Array,
@@ -49,14 +57,14 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
 
   write(encoder: Encoder, value: ArrayBuffer, p: number): number {
     if (isDetached(value)) encoder.refuse(value);
-    const usedRanges = encoder.usedRanges;
-    usedRanges.first(value, 0, lengthOfBuffer(value));
+    const { usedRanges } = encoder;
+    usedRanges.any = true;
     const isBare = isBareBuffer(value);
     if (!isBare) usedRanges.withExtras.add(value);
     if (isResizable(value)) return writeResizable(encoder, value, p);
-    const { start, end } = usedRanges;
+    const bytes = lengthOfBuffer(value);
     // One that was given to a decoder is the giver's: nothing is added to it.
-    return writeBuffer(encoder, value, start, end, isBare && encoder.takesOut(value, start, end), p);
+    return writeBuffer(encoder, new Uint8Array(value, 0, bytes), isBare && encoder.takesOut(value, 0, bytes), p);
   },
 };
 
@@ -98,31 +106,14 @@ export const view: Leaf<ArrayBufferView> = {
     if (isArrayBuffer(buffer) ? isResizable(buffer) : !encoder.copiesShared) return writeOnWhole(encoder, value, p);
     const kind = viewKind(value);
     const start = value.byteOffset;
-    const length = bytes / ELEMENT_BYTES[kind]!;
     const end = start + bytes;
-
-    const usedRanges = encoder.usedRanges;
+    const { usedRanges } = encoder;
     const number = encoder.memo.add(buffer);
-    if (number >= 0) {
-      usedRanges.again(buffer, start, end);
-      const q = writeShortView(encoder, kind, usedRanges.place, length, p);
-      return closeShortView(encoder, p, encoder.writeBackReference(number, q));
-    }
-    usedRanges.first(buffer, start, end);
-    if (usedRanges.ranges !== null) return writeApart(encoder, kind, usedRanges.place, length, usedRanges.ranges, p);
-    const from = usedRanges.start;
-    const to = usedRanges.end;
-    if (encoder.takesOut(buffer, from, to)) {
-      const q = writeShortView(encoder, kind, start - from, length, p);
-      return closeShortView(encoder, p, writeBuffer(encoder, buffer, from, to, true, q));
-    }
-    if (from !== start || to !== end) {
-      const q = writeViewFields(encoder, kind, start - from, length, encoder.writeOpenExtHeader(c.EXT_VIEW, 0, p));
-      const close = writeBuffer(encoder, buffer, from, to, false, q);
-      encoder.closeExt(p, close);
-      return close;
-    }
-    return writeInline(encoder, kind, value instanceof Uint8Array ? value : new Uint8Array(buffer, start, bytes), p);
+    const extent = number < 0 ? usedRanges.first(buffer, start, end) : usedRanges.again(buffer, start, end);
+    if (extent !== undefined) return writePart(encoder, { buffer, kind, start, end, number }, extent, p);
+    if (number >= 0) return writeViewAgain(encoder, kind, start, bytes, number, p);
+    if (encoder.takesOut(buffer, 0, bytes)) return writeOutOfBand(encoder, kind, new Uint8Array(buffer, 0, bytes), p);
+    return writeInline(encoder, kind, value instanceof Uint8Array ? value : new Uint8Array(buffer, 0, bytes), p);
   },
 };
 
@@ -142,16 +133,16 @@ export const loneView: Leaf<LoneView> = {
     encoder.memo.add({});
     const own = new Uint8Array(buffer, byteOffset, byteLength);
     if (!encoder.takesOut(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
-    const q = writeShortView(encoder, kind, 0, byteLength / ELEMENT_BYTES[kind]!, p);
-    return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(own), q));
+    return writeOutOfBand(encoder, kind, own, p);
   },
 };
 
 /** A view that shows all of its buffer, both of them numbered already. */
 export function writeWholeView(encoder: Encoder, kind: number, buffer: ArrayBuffer, bytes: number, p: number): number {
-  if (!encoder.takesOut(buffer, 0, bytes)) return writeInline(encoder, kind, new Uint8Array(buffer, 0, bytes), p);
-  const q = writeShortView(encoder, kind, 0, bytes / ELEMENT_BYTES[kind]!, p);
-  return closeShortView(encoder, p, writeBuffer(encoder, buffer, 0, bytes, true, q));
+  const own = new Uint8Array(buffer, 0, bytes);
+  return encoder.takesOut(buffer, 0, bytes)
+    ? writeOutOfBand(encoder, kind, own, p)
+    : writeInline(encoder, kind, own, p);
 }
 
 /**
@@ -162,14 +153,6 @@ export function writeWholeView(encoder: Encoder, kind: number, buffer: ArrayBuff
 export function wholeViewMessage(encoder: Encoder, kind: number, length: number): Uint8Array {
   const q = writeShortView(encoder, kind, 0, length, 0);
   return encoder.bytes.subarray(0, closeShortView(encoder, 0, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, 0, q)));
-}
-
-/** A view and the bytes it shows. */
-function writeInline(encoder: Encoder, kind: number, own: Uint8Array, p: number): number {
-  const bytes = own.length;
-  if (kind === KIND_UINT8) return encoder.writeBytes(own, encoder.writeBinHeader(bytes, p));
-  const q = encoder.writeByte(kind, encoder.writeExtHeader(c.EXT_INLINE_VIEW, bytes + 1, p));
-  return encoder.writeBytes(own, q);
 }
 
 /** Whether a view has no properties but its elements, nor a lock on it. */
@@ -224,10 +207,9 @@ function writeShared(encoder: Encoder, value: SharedArrayBuffer, p: number): num
 
 /** A SharedArrayBuffer that becomes an ArrayBuffer. */
 function writeCopy(encoder: Encoder, buffer: ArrayBuffer, p: number): number {
-  const { usedRanges } = encoder;
-  usedRanges.first(buffer, 0, lengthOfEither(buffer));
-  const { start, end } = usedRanges;
-  return writeBuffer(encoder, buffer, start, end, encoder.takesOut(buffer, start, end), p);
+  encoder.usedRanges.any = true;
+  const bytes = lengthOfEither(buffer);
+  return writeBuffer(encoder, new Uint8Array(buffer, 0, bytes), encoder.takesOut(buffer, 0, bytes), p);
 }
 
 /** A view on a buffer of which all is wanted: one that can grow, or that is shared. */
@@ -243,67 +225,13 @@ function writeOnWhole(encoder: Encoder, value: ArrayBufferView, p: number): numb
   if (number >= 0) {
     q = encoder.writeBackReference(number, q);
   } else if (isArrayBuffer(buffer)) {
-    encoder.usedRanges.first(buffer, 0, lengthOfBuffer(buffer));
+    encoder.usedRanges.any = true;
     q = writeResizable(encoder, buffer, q);
   } else {
     q = writeShared(encoder, buffer, q);
   }
   encoder.closeExt(p, q);
   return q;
-}
-
-/** `[start, end)` of a buffer: out of band, or a copy. */
-function writeBuffer(
-  encoder: Encoder,
-  buffer: ArrayBuffer,
-  start: number,
-  end: number,
-  outOfBand: boolean,
-  p: number,
-): number {
-  const bytes = new Uint8Array(buffer, start, end - start);
-  if (outOfBand) return encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(bytes), p);
-  return encoder.writeBytes(bytes, encoder.writeExtHeader(c.EXT_BUFFER, bytes.length, p));
-}
-
-/** A view on a buffer of which other views show other parts, far away: the bytes between them are left out. */
-function writeApart(
-  encoder: Encoder,
-  kind: number,
-  byteOffset: number,
-  length: number,
-  ranges: BufferRanges,
-  p: number,
-): number {
-  if (ranges.bytes >= encoder.bufferThreshold) {
-    const copy = ranges.copy();
-    if (encoder.takesOut(copy.buffer as ArrayBuffer, 0, copy.length)) {
-      const q = writeShortView(encoder, kind, byteOffset, length, p);
-      return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(copy), q));
-    }
-  }
-  let q = writeViewFields(encoder, kind, byteOffset, length, encoder.writeOpenExtHeader(c.EXT_VIEW, 0, p));
-  q = encoder.writeExtHeader(c.EXT_BUFFER, ranges.bytes, q);
-  for (const part of ranges.parts()) q = encoder.writeBytes(part, q);
-  encoder.closeExt(p, q);
-  return q;
-}
-
-/** A view whose buffer is named, not contained, fits the shortest header: its size goes into one byte. */
-function writeShortView(encoder: Encoder, kind: number, byteOffset: number, length: number, p: number): number {
-  encoder.need(p, 3);
-  encoder.bytes[p] = c.EXT8;
-  encoder.bytes[p + 2] = c.EXT_VIEW;
-  return writeViewFields(encoder, kind, byteOffset, length, p + 3);
-}
-
-function closeShortView(encoder: Encoder, start: number, p: number): number {
-  encoder.bytes[start + 1] = p - start - 3;
-  return p;
-}
-
-function writeViewFields(encoder: Encoder, kind: number, byteOffset: number, length: number, p: number): number {
-  return encoder.writeUint(length, encoder.writeUint(byteOffset, encoder.writeByte(kind, p)));
 }
 
 function readResizable(decoder: Decoder, size: number): ArrayBuffer {

@@ -1,0 +1,138 @@
+// The forms in which a message has a view: with its bytes, with a buffer out of band, or on a buffer that came before.
+
+import { isArrayBuffer, isDetached } from "../core/buffer-fields.ts";
+import type { BufferRanges } from "../core/buffer-ranges.ts";
+import * as c from "../core/constants.ts";
+import { failResized } from "../core/deferred-chunks.ts";
+import type { Encoder } from "../core/encoder.ts";
+import { ELEMENT_BYTES, KIND_UINT8 } from "../core/typed-array.ts";
+import type { Extent } from "../core/used-ranges.ts";
+
+/** A view of the bytes `[start, end)` of a buffer. */
+interface Part {
+  readonly buffer: ArrayBuffer;
+  readonly kind: number;
+  readonly start: number;
+  readonly end: number;
+  /** The number of the buffer, or -1 if this view is the first. */
+  readonly number: number;
+}
+
+/** A view and the bytes it shows. */
+export function writeInline(encoder: Encoder, kind: number, own: Uint8Array, p: number): number {
+  const bytes = own.length;
+  if (kind === KIND_UINT8) return encoder.writeBytes(own, encoder.writeBinHeader(bytes, p));
+  const q = encoder.writeByte(kind, encoder.writeExtHeader(c.EXT_INLINE_VIEW, bytes + 1, p));
+  return encoder.writeBytes(own, q);
+}
+
+/** A view of all of these bytes, which are handed out. */
+export function writeOutOfBand(encoder: Encoder, kind: number, own: Uint8Array, p: number): number {
+  const { length } = own;
+  return writeIndexed(encoder, at => writeHandedOut(encoder, kind, 0, length, own, at), p);
+}
+
+/** A buffer: out of band, or a copy. */
+export function writeBuffer(encoder: Encoder, bytes: Uint8Array, outOfBand: boolean, p: number): number {
+  if (!outOfBand) return encoder.writeBytes(bytes, encoder.writeExtHeader(c.EXT_BUFFER, bytes.length, p));
+  return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(bytes), at), p);
+}
+
+/** Writes a piece with the index of a buffer out of band. That index is tentative behind a tentative view. */
+function writeIndexed(encoder: Encoder, write: (p: number) => number, p: number): number {
+  return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeTentatively(write, p);
+}
+
+/** A view on a buffer that is in the message already. */
+export function writeViewAgain(
+  encoder: Encoder,
+  kind: number,
+  at: number,
+  bytes: number,
+  number: number,
+  p: number,
+): number {
+  const q = writeShortView(encoder, kind, at, bytes / ELEMENT_BYTES[kind]!, p);
+  return closeShortView(encoder, p, encoder.writeBackReference(number, q));
+}
+
+/** A view on a buffer of which the message has only `extent`. */
+export function writePart(encoder: Encoder, part: Part, extent: Extent, p: number): number {
+  return encoder.writeTentatively(at => writeInExtent(encoder, part, extent, at), p);
+}
+
+function writeInExtent(encoder: Encoder, part: Part, extent: Extent, p: number): number {
+  const { buffer, kind, start, end, number } = part;
+  const { ranges } = extent;
+  const at = ranges === null ? start - extent.start : ranges.placeOf(start);
+  const bytes = end - start;
+  if (number >= 0) return writeViewAgain(encoder, kind, at, bytes, number, p);
+  if (isArrayBuffer(buffer) && isDetached(buffer)) failResized();
+  if (ranges !== null) return writeApart(encoder, kind, at, bytes, ranges, p);
+  const all = new Uint8Array(buffer, extent.start, extent.end - extent.start);
+  if (encoder.takesOut(buffer, extent.start, extent.end)) return writeHandedOut(encoder, kind, at, bytes, all, p);
+  if (all.length === bytes) return writeInline(encoder, kind, all, p);
+  return writeWithBuffer(encoder, kind, at, bytes, all.length, [all], p);
+}
+
+/** A view on a buffer of which other views show other parts, far away: the bytes between them are left out. */
+function writeApart(
+  encoder: Encoder,
+  kind: number,
+  at: number,
+  bytes: number,
+  ranges: BufferRanges,
+  p: number,
+): number {
+  if (ranges.bytes >= encoder.bufferThreshold) {
+    const copy = ranges.copy();
+    if (encoder.takesOut(copy.buffer as ArrayBuffer, 0, copy.length))
+      return writeHandedOut(encoder, kind, at, bytes, copy, p);
+  }
+  return writeWithBuffer(encoder, kind, at, bytes, ranges.bytes, ranges.parts(), p);
+}
+
+function writeHandedOut(encoder: Encoder, kind: number, at: number, bytes: number, all: Uint8Array, p: number): number {
+  const q = writeShortView(encoder, kind, at, bytes / ELEMENT_BYTES[kind]!, p);
+  return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(all), q));
+}
+
+/** A view that contains its buffer: `size` bytes, which consist of `parts`. */
+function writeWithBuffer(
+  encoder: Encoder,
+  kind: number,
+  at: number,
+  bytes: number,
+  size: number,
+  parts: Iterable<Uint8Array>,
+  p: number,
+): number {
+  let q = writeViewFields(
+    encoder,
+    kind,
+    at,
+    bytes / ELEMENT_BYTES[kind]!,
+    encoder.writeOpenExtHeader(c.EXT_VIEW, 0, p),
+  );
+  q = encoder.writeExtHeader(c.EXT_BUFFER, size, q);
+  for (const part of parts) q = encoder.writeBytes(part, q);
+  encoder.closeExt(p, q);
+  return q;
+}
+
+/** A view whose buffer is named, not contained, fits the shortest header: its size goes into one byte. */
+export function writeShortView(encoder: Encoder, kind: number, byteOffset: number, length: number, p: number): number {
+  encoder.need(p, 3);
+  encoder.bytes[p] = c.EXT8;
+  encoder.bytes[p + 2] = c.EXT_VIEW;
+  return writeViewFields(encoder, kind, byteOffset, length, p + 3);
+}
+
+export function closeShortView(encoder: Encoder, start: number, p: number): number {
+  encoder.bytes[start + 1] = p - start - 3;
+  return p;
+}
+
+function writeViewFields(encoder: Encoder, kind: number, byteOffset: number, length: number, p: number): number {
+  return encoder.writeUint(length, encoder.writeUint(byteOffset, encoder.writeByte(kind, p)));
+}
