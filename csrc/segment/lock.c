@@ -13,7 +13,6 @@
 #include "segment/capacity.h"
 #include "segment/waiters.h"
 
-#define WAITERS 0x80000000u
 #define CHECK_OWNER_NS 4000000u /* sleep between two checks whether the owner lives */
 
 /* A waiter looks at the lock about every 0.1 microseconds. Others have it for less than a microsecond, and soon take it
@@ -133,7 +132,7 @@ int32_t pm_refusal(const pm_client *client) {
 }
 
 /* Takes the lock if it is free. It first reads the last byte of the tables, which raises SIGBUS if the file was
- * truncated, before any table is in use. `bits` is 0 or WAITERS. */
+ * truncated, before any table is in use. `bits` is 0 or PM_LOCK_WAITERS. */
 static bool take_free(pm_client *client, uint32_t bits) {
 	uint32_t expected = 0;
 	(void)*(const volatile uint8_t *)client->last_table_byte;
@@ -149,7 +148,7 @@ int32_t pm_lock_try_once(pm_client *client) {
 }
 
 static int32_t timeout_error(pm_client *client, uint32_t seen, uint64_t timeout_ns) {
-	uint32_t owner = (seen & ~WAITERS) >> 20;
+	uint32_t owner = (seen & ~PM_LOCK_WAITERS) >> 20;
 	uint32_t pid = owner == 0 || owner > client->plan.max_clients ? 0 : pm_load_relaxed(&client->records[owner - 1].pid);
 	return pm_fail(PLASMID_E_LOCK_TIMEOUT,
 	               "process %u has held the lock for more than %llu ms. It is alive, but may be stopped", pid,
@@ -180,9 +179,9 @@ static bool spin(pm_client *client, uint32_t bits) {
 /* Marks the taken lock, so that its release wakes a thread. Returns the word, or 0 if the lock is free. */
 static uint32_t announce_sleep(uint32_t *word) {
 	uint32_t seen = pm_load(word);
-	while (seen != 0 && (seen & WAITERS) == 0)
-		if (pm_cas(word, &seen, seen | WAITERS))
-			return seen | WAITERS;
+	while (seen != 0 && (seen & PM_LOCK_WAITERS) == 0)
+		if (pm_cas(word, &seen, seen | PM_LOCK_WAITERS))
+			return seen | PM_LOCK_WAITERS;
 	return seen;
 }
 
@@ -202,14 +201,14 @@ static int32_t lock_slowly(pm_client *client, uint64_t timeout_ns) {
 			pm_refuse(client);
 		if (pm_load(&client->refused) != 0)
 			return pm_refusal(client);
-		if (timed_out && !pm_client_alive(client, ((seen & ~WAITERS) >> 20) - 1, seen)) {
-			if (pm_cas(&super->lock, &seen, client->lock_word | WAITERS))
+		if (timed_out && !pm_client_alive(client, ((seen & ~PM_LOCK_WAITERS) >> 20) - 1, seen)) {
+			if (pm_cas(&super->lock, &seen, client->lock_word | PM_LOCK_WAITERS))
 				return take_over(client);
 		}
 		/* Before the last attempt, because the lock may have been released while this thread did not run. */
 		late = pm_monotonic_ns() > deadline;
 		/* Other threads may still sleep, so the bit stays set, and the release wakes one of them. */
-		if (spin(client, WAITERS)) {
+		if (spin(client, PM_LOCK_WAITERS)) {
 			pm_store(&super->waking, 0);
 			return finish_acquire(client);
 		}
@@ -251,7 +250,7 @@ void pm_lock_abandon(pm_client *client) {
 }
 
 /* Wakes a thread that waits for the lock, unless one is already on its way: it would find the lock taken again. That
- * thread sets WAITERS again when it takes the lock, or before it sleeps. Directly after the exchange that released the
+ * thread sets PM_LOCK_WAITERS again when it takes the lock, or before it sleeps. Directly after the exchange that released the
  * lock. */
 static void wake_one(pm_superblock *super) {
 	/* Otherwise an old `waking` could be read before a thread that just cleared it sees the free lock. That thread would
@@ -267,13 +266,13 @@ static void wake_one(pm_superblock *super) {
 void pm_lock_release(pm_client *client) {
 	pm_pending_wakeups pending_wakeups = client->pending_wakeups;
 	bool has_wakeups = (pending_wakeups.buckets | pending_wakeups.groups) != 0;
-	PM_ASSERT((pm_load(&client->super->lock) & ~WAITERS) == client->lock_word);
+	PM_ASSERT((pm_load(&client->super->lock) & ~PM_LOCK_WAITERS) == client->lock_word);
 	if (has_wakeups) {
 		client->pending_wakeups = (pm_pending_wakeups){.buckets = 0};
 		pm_store_relaxed(&client->records[client->slot].notifying, 1);
 	}
 	pm_store_relaxed(&client->lock_thread, 0);
-	if (pm_exchange(&client->super->lock, 0) & WAITERS)
+	if (pm_exchange(&client->super->lock, 0) & PM_LOCK_WAITERS)
 		wake_one(client->super);
 	if (has_wakeups) {
 		PM_FAILPOINT("lock:released");

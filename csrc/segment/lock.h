@@ -15,6 +15,8 @@
 #include "base/failpoint.h"
 #include "base/unwind.h"
 
+#define PM_LOCK_WAITERS 0x80000000u
+
 /* Debug builds check that the lock is released by the function with the unwind point, or by a function that it calls. */
 #ifdef PLASMID_DEBUG_CHECK
 extern __thread const void *pm_unwind_frame;

@@ -7,6 +7,7 @@
 
 #include "segment/client.h"
 #include "segment/entry.h"
+#include "segment/lock.h"
 #include "object/holder_bits.h"
 #include "object/channel_rows.h"
 #include "object/claims.h"
@@ -486,6 +487,18 @@ static void die_putting(void) {
 	do_put_container();
 }
 
+/* Long work lets others in twice: one that has given up its sleep, and one that was woken but never comes. */
+static void do_give_turns(void) {
+	pm_client *client = store->client;
+	WELL(pm_lock(client));
+	client->super->lock |= PM_LOCK_WAITERS;
+	WELL(pm_lock_yield(client));
+	client->super->waking = 1;
+	WELL(pm_lock_yield(client));
+	CHECK(client->super->waking == 0);
+	pm_unlock(client);
+}
+
 static void die_freeing(void) {
 	begin_container();
 	pause_here();
@@ -824,6 +837,7 @@ static const operation OPERATIONS[] = {
 		{.what = "create, evicts", .prepare = begin_full, .act = do_evict_many},
 		{.what = "seal", .prepare = begin_draft, .act = do_seal},
 		{.what = "seal, contains", .prepare = begin_container_draft, .act = do_seal},
+		{.what = "lock, gives turns", .prepare = begin, .act = do_give_turns},
 		{.what = "abort", .prepare = begin_draft, .act = do_abort},
 		{.what = "pin", .prepare = begin_cached, .act = do_pin},
 		{.what = "unpin", .prepare = begin_pinned, .act = do_unpin},

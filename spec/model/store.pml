@@ -38,6 +38,8 @@
 #define NO_DELIVERY 10     /* the notifications of a critical section are lost */
 #define SAME_COPY 11       /* a dropped copy keeps its version */
 #define BROKEN_PROMISE 12  /* the end of a draft ends the promise, too */
+#define STALE_WAKING 13    /* a waiter sleeps while it counts as woken */
+#define ENDLESS_TURN 14    /* long work waits for the turn of a dead process */
 #ifndef MUTANT
 #define MUTANT 0
 #endif
@@ -46,6 +48,7 @@ mtype = { ABSENT, CREATED, RESERVED, CLAIMED, SEALED, PROMISED };
 
 /* ---- the segment: the slot has an object that nothing keeps, and with PROMISES a copy of another node's object ---- */
 byte lock;
+bool waking;           /* a woken process is on its way to the lock */
 mtype state = SEALED;  /* state, version and creator are one word */
 byte version;
 byte creator;
@@ -174,7 +177,12 @@ inline pm_rebuild() {
 inline pm_lock() {
 	slept = 0;
 	do
-	:: d_step { lock == 0 -> lock = (me + 1) | slept; enter() }; break
+	:: d_step { lock == 0 -> lock = (me + 1) | slept; enter() };
+		if
+		:: slept != 0 -> waking = false
+		:: else
+		fi;
+		break
 	:: lock != 0 ->
 		seen = lock;
 		if
@@ -186,6 +194,9 @@ inline pm_lock() {
 		:: seen == 0
 		:: else ->
 			slept = WAITERS;
+#if MUTANT != STALE_WAKING
+			waking = false;
+#endif
 			at_lock[me] = (lock == seen);
 			if
 			:: !at_lock[me] /* it was woken, or the word had changed */
@@ -212,7 +223,13 @@ inline pm_unlock() {
 	d_step { seen = lock; lock = 0; inside = 0 };
 #if MUTANT != QUIET_UNLOCK
 	if
-	:: seen & WAITERS -> d_step { if :: at_lock[OTHER] -> at_lock[OTHER] = false :: else fi }
+	:: (seen & WAITERS) && !waking ->
+		waking = true;
+		d_step { seen = at_lock[OTHER]; at_lock[OTHER] = false };
+		if
+		:: seen == 0 -> waking = false
+		:: else
+		fi
 	:: else
 	fi;
 #endif
@@ -221,6 +238,16 @@ inline pm_unlock() {
 #endif
 	pending = 0;
 	seen = 0
+}
+
+/* Between two sections of long work. The time limit may also end the turn of a process that lives. */
+inline pm_lock_give_turn() {
+	if
+	:: lock != 0 || !waking
+#if MUTANT != ENDLESS_TURN
+	:: waking -> waking = false
+#endif
+	fi
 }
 
 /* Takes an empty slot, evicts an object that nothing keeps, or revokes a reserved entry. Under the lock. */
@@ -388,7 +415,8 @@ inline let_go() {
 	holds[me] = false;
 	handle[me] = false;
 	pm_update_retention();
-	pm_unlock()
+	pm_unlock();
+	pm_lock_give_turn()
 }
 
 inline pin() {

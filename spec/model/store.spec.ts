@@ -57,7 +57,7 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
     expect(states).toBeGreaterThan(1e5);
   }, 300_000);
 
-  test("the model has 12 mutants", () => expect(mutants.length).toBe(12));
+  test("the model has 14 mutants", () => expect(mutants.length).toBe(14));
 
   for (const { name, number, planted } of mutants.filter((_, i) => isLong || i % 4 === 3)) {
     test(`the model fails if ${planted} (${name})`, async () => {
