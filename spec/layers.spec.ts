@@ -41,6 +41,12 @@ describe("this repository", () => {
     const layers = readLayers(readFileSync(join(root, "csrc/README.md"), "utf8"));
     expect(systemIncludes(cSources(join(root, "csrc")), layers[1]![0]!)).toEqual([]);
   });
+
+  test("the core prefetches only through platform/prefetch.h, whose calls the compiler keeps", () => {
+    const paths = cSources(join(root, "csrc")).map(({ path }) => path);
+    const prefetching = paths.filter(path => readFileSync(join(root, "csrc", path), "utf8").includes("__builtin_prefetch"));
+    expect(prefetching).toEqual(["platform/prefetch.h"]);
+  });
 });
 
 describe("the check of layers in TypeScript", () => {

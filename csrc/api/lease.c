@@ -21,6 +21,7 @@
 #include "api/store.h"
 #include "object/token.h"
 #include "segment/view_mapping.h"
+#include "platform/prefetch.h"
 
 #define AHEAD_LEAST (32u << 20) /* the pages of an object of so many bytes are mapped ahead of its reader */
 #define GROUPS_LEAST 16u        /* up to here each ref of a value has a handle of its own */
@@ -141,13 +142,13 @@ static inline void prefetch_handles(const pm_client *client, const pm_reference 
                                     uint32_t used) {
 	if (i + PREFETCH_AHEAD < count) {
 		uint32_t slot = references[i + PREFETCH_AHEAD].slot;
-		__builtin_prefetch(pm_entry_at(client, slot));
-		__builtin_prefetch(&client->handle_count[slot], 1);
+		pm_prefetch_read(pm_entry_at(client, slot));
+		pm_prefetch_write(&client->handle_count[slot]);
 	}
 	if (i + PREFETCH_AHEAD / 2 < count) {
 		uint32_t slot = references[i + PREFETCH_AHEAD / 2].slot;
 		if (slot <= used && client->handle_count[slot] == 0)
-			__builtin_prefetch(pm_handles_at(client, slot), 1);
+			pm_prefetch_write(pm_handles_at(client, slot));
 	}
 }
 

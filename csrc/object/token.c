@@ -11,6 +11,7 @@
 #include "object/holder_bits.h"
 #include "platform/atomic.h"
 #include "platform/memory.h"
+#include "platform/prefetch.h"
 #include "segment/view_mapping.h"
 
 #define DRAIN_AHEAD 8u /* tokens */
@@ -22,7 +23,7 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 		client->token_free = pm_token_at(client, token)->next;
 		/* The collector releases thousands of tokens at once, so the free ones have left the cache. */
 		if (client->token_free != 0)
-			__builtin_prefetch(pm_token_at(client, client->token_free), 1);
+			pm_prefetch_write(pm_token_at(client, client->token_free));
 	} else {
 		token = client->token_high;
 		uint32_t chunk = token / PM_TOKEN_CHUNK;
@@ -110,16 +111,16 @@ static void free_memory(pm_token *at) {
 /* Prefetches the memory that ending a handle will use, because the objects may be anywhere in the table. */
 static void prefetch_drop(const pm_client *client, uint32_t slot) {
 	const char *entry = (const char *)pm_entry_at(client, slot);
-	__builtin_prefetch(entry, 1);
-	__builtin_prefetch(entry + 64, 1);
-	__builtin_prefetch(pm_handles_at(client, slot), 1);
-	__builtin_prefetch(&client->handle_count[slot], 1);
+	pm_prefetch_write(entry);
+	pm_prefetch_write(entry + 64);
+	pm_prefetch_write(pm_handles_at(client, slot));
+	pm_prefetch_write(&client->handle_count[slot]);
 }
 
 /* Only the last handle of this process on an object uses more than its count. */
 static void drop_group(pm_client *client, const uint32_t *slots, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++)
-		__builtin_prefetch(&client->handle_count[slots[i]], 1);
+		pm_prefetch_write(&client->handle_count[slots[i]]);
 	for (uint32_t i = 0; i < count; i++)
 		if (client->handle_count[slots[i]] == 1)
 			prefetch_drop(client, slots[i]);
@@ -187,7 +188,7 @@ void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
 static void prefetch_end(const pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	if (at->kind == PM_TOKEN_GROUP)
-		__builtin_prefetch(at->group);
+		pm_prefetch_read(at->group);
 	else
 		prefetch_drop(client, at->slot);
 }

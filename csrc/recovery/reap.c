@@ -12,6 +12,7 @@
 #include "object/space_queue.h"
 #include "platform/atomic.h"
 #include "platform/clock.h"
+#include "platform/prefetch.h"
 #include "object/object_table.h"
 #include "segment/waiters.h"
 
@@ -74,7 +75,7 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 			pm_notify_all(client);
 		uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
 		for (uint32_t slot = from; slot < to; slot++) {
-			__builtin_prefetch(&pm_entry_at(client, slot + PREFETCH_DISTANCE)->word);
+			pm_prefetch_read(&pm_entry_at(client, slot + PREFETCH_DISTANCE)->word);
 			reap_slot(client, slot, record);
 		}
 		PM_FAILPOINT("reap:swept");

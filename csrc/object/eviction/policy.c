@@ -1,6 +1,7 @@
 #include "object/eviction/policy.h"
 
 #include "object/eviction/list.h"
+#include "platform/prefetch.h"
 
 /* Marked objects that one search spares. Each may cost a cache miss under the lock. */
 #define MOST_SPARED 1024u
@@ -90,15 +91,15 @@ static void prefetch_next(const pm_client *client, uint32_t slot) {
 	if (first == 0)
 		return;
 	const pm_entry *next = pm_entry_linked(client, first);
-	__builtin_prefetch(&client->nodes[next->node], 1);
-	__builtin_prefetch(pm_leases_at(client, first), 1);
-	__builtin_prefetch(&client->handle_count[first], 1);
-	__builtin_prefetch(client->heap_writable + (uint64_t)next->start * PM_GRANULE, 1);
+	pm_prefetch_write(&client->nodes[next->node]);
+	pm_prefetch_write(pm_leases_at(client, first));
+	pm_prefetch_write(&client->handle_count[first]);
+	pm_prefetch_write(client->heap_writable + (uint64_t)next->start * PM_GRANULE);
 	if (next->list_prev == 0)
 		return;
 	const char *second = (const char *)pm_entry_linked(client, next->list_prev);
-	__builtin_prefetch(second, 1);
-	__builtin_prefetch(second + 64, 1);
+	pm_prefetch_write(second);
+	pm_prefetch_write(second + 64);
 }
 
 uint32_t pm_eviction_victim(pm_client *client) {
