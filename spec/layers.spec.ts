@@ -44,7 +44,9 @@ describe("this repository", () => {
 
   test("the core prefetches only through platform/prefetch.h, whose calls the compiler keeps", () => {
     const paths = cSources(join(root, "csrc")).map(({ path }) => path);
-    const prefetching = paths.filter(path => readFileSync(join(root, "csrc", path), "utf8").includes("__builtin_prefetch"));
+    const prefetching = paths.filter(path =>
+      readFileSync(join(root, "csrc", path), "utf8").includes("__builtin_prefetch"),
+    );
     expect(prefetching).toEqual(["platform/prefetch.h"]);
   });
 });

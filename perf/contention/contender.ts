@@ -93,8 +93,11 @@ export class Contender {
         // A thread that has slept was waiting for the lock, which is a part of the work.
         if (later - delayNs > (end - at) / 2) this.#absences.add(this.#thread, { from: at + offset, to: end + offset });
         delayNs = later;
+        // Reading the file takes some 50 µs. They are no part of the next call, whose step would be long again.
+        at = now();
+      } else {
+        at = end;
       }
-      at = end;
     }
   }
 }

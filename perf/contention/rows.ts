@@ -5,7 +5,7 @@ import type { Task } from "./contender.ts";
 import type { Team } from "./crowd.ts";
 import { besideMedian, besideOne, coresUsed, type Rates, sampleOfKnown } from "./ratios.ts";
 import type { Series, Windows } from "./series.ts";
-import { WORKS, type WorkName } from "./works.ts";
+import { WORKS, type Work, type WorkName } from "./works.ts";
 
 export const ONE: Team = { kind: "processes", count: 1 };
 export const TWO: Team = { kind: "processes", count: 2 };
@@ -43,7 +43,7 @@ export class ContentionRows {
 
   /** The rows of a work: one per team, and one for the slowest process. */
   of(work: WorkName): Row[] {
-    const { about } = WORKS[work];
+    const { about, isControl }: Work = WORKS[work];
     const rows = this.#teams.map((team): Row => {
       const row = this.#row(work, about, team);
       if (team === ONE) return row;
@@ -55,6 +55,7 @@ export class ContentionRows {
         ...(team === TWO && judged(ratio, TWO_BESIDE_ONE[work], "times one")),
       };
     });
+    if (isControl) return rows.map(({ goal: _goal, reached: _reached, ...row }) => row);
     return [...rows, this.#slowest(work)];
   }
 

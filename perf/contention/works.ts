@@ -1,4 +1,5 @@
 import { do_not_optimize } from "mitata";
+import { Decoder, encode } from "../../src/codec/index.ts";
 import type { ObjectRef, OpenOptions, Store } from "../../src/index.ts";
 import { randomFrom } from "../stats/random.ts";
 
@@ -8,6 +9,8 @@ export interface Work {
   options: OpenOptions;
   /** The calls between two reads of the clock. The first of them is timed alone. */
   every: number;
+  /** Whether it shares nothing, and so shows what the engine and the machine allow. It has no goals. */
+  isControl?: true;
   /** Fills the new store. The filling process closes it afterwards, so that nobody holds the objects. */
   fill(store: Store): void;
   /** Starts the work of one thread, which has a number of its own. Returns a function that does `count` calls. */
@@ -129,6 +132,20 @@ export const WORKS = {
     every: 64,
     fill: fillPinned,
     start: (store, thread) => reads(store, pinned, thread),
+  },
+  decode: {
+    about: "decode the value, without a store",
+    options: { capacity: "1MiB" },
+    every: 64,
+    isControl: true,
+    fill() {},
+    start() {
+      const decoder = new Decoder();
+      const message = encode(VALUE);
+      return count => {
+        for (let i = 0; i < count; i++) do_not_optimize(decoder.decode(message));
+      };
+    },
   },
 } satisfies Record<string, Work>;
 
