@@ -2,13 +2,14 @@
  * Programs that use a store directly, with and without a `plasmid serve` beside them. Small calls must not become slower. Puts into a store
  * that is nearly full must become faster, because the server moves objects to disk ahead of need.
  */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
 import { diskFolder, endStore, newStore, times } from "../run/bench.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { serveStore } from "../run/served.ts";
+import { medianInterval } from "../stats/bootstrap.ts";
 import { figure } from "../stats/figure.ts";
 import { exactly, quantile, quotients, sampleOf } from "../stats/sample.ts";
 
@@ -31,33 +32,55 @@ async function reportSmall(): Promise<void> {
       },
     };
   });
-  const halves = [];
-  for (const served of [0, 1]) {
+  const half = async (served: number) => {
     const { server } = await serveStore(stores[served]!.name);
     const [beside, alone] = [batches[served]!, batches[1 - served]!];
-    halves.push(
-      await inRounds({ besidePut: beside.put, alonePut: alone.put, besideGet: beside.get, aloneGet: alone.get }, 100),
+    // Its compiler has not ended yet.
+    await Bun.sleep(300);
+    const [busyNs, startMs] = [processorNs(server.pid), performance.now()];
+    const ns = await inRounds(
+      { besidePut: beside.put, alonePut: alone.put, besideGet: beside.get, aloneGet: alone.get },
+      80,
     );
+    const share = (processorNs(server.pid) - busyNs) / 1e6 / (performance.now() - startMs);
     await server[Symbol.asyncDispose]();
-  }
-  const [first, second] = halves as [(typeof halves)[number], (typeof halves)[number]];
+    return { ...ns, share };
+  };
+  const pairs = [];
+  for (let i = 0; i < times(12, 1); i++) pairs.push([await half(0), await half(1)]);
+  const halves = pairs.flat();
+  const share = sampleOf(halves.map(({ share }) => 100 * share)).median;
   for (const [what, beside, alone] of [
     ["put", "besidePut", "alonePut"],
     ["get", "besideGet", "aloneGet"],
   ] as const) {
-    const others = quotients(second[alone], second[beside]);
-    const ratio = sampleOf(quotients(first[alone], first[beside]).map((one, i) => Math.sqrt(one * others[i]!)));
+    const ratios = pairs.map(pair => {
+      const [first, second] = pair.map(ns => sampleOf(quotients(ns[alone], ns[beside])).median);
+      return Math.sqrt(first! * second!);
+    });
+    const ratio = sampleOf(ratios);
+    const { low, high } = medianInterval(ratios);
     report({
       what: `small ${what} beside an idle server`,
       unit: "ns",
-      measured: sampleOf([...first[beside], ...second[beside]]),
-      limit: { what: "without a server", measured: sampleOf([...first[alone], ...second[alone]]) },
+      measured: sampleOf(halves.flatMap(ns => ns[beside])),
+      limit: { what: "without a server", measured: sampleOf(halves.flatMap(ns => ns[alone])) },
       ratio,
       goal: "within 1%",
       reached: ratio.median >= 0.99,
+      note: `95% interval ${low.toFixed(3)} to ${high.toFixed(3)}; the server takes ${figure(share)}% of a core`,
     });
   }
   for (const store of stores) endStore(store);
+}
+
+/** The time in which the threads of a process had a core. */
+function processorNs(pid: number): number {
+  const tasks = `/proc/${pid}/task`;
+  return readdirSync(tasks).reduce(
+    (sum, id) => sum + Number.parseInt(readFileSync(`${tasks}/${id}/schedstat`, "latin1"), 10),
+    0,
+  );
 }
 
 async function reportNearlyFull(): Promise<void> {

@@ -7,7 +7,7 @@ import { ownBytes } from "../../scripts/own-bytes.ts";
 import { endStore, newStore, times } from "../run/bench.ts";
 import { builtFolder } from "../run/limits.ts";
 import { report } from "../run/row.ts";
-import { serveStore, TOKEN } from "../run/served.ts";
+import { type Blocked, serveStore, TOKEN } from "../run/served.ts";
 import { figure } from "../stats/figure.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -66,12 +66,18 @@ large.seal();
 const { server, port } = await serveStore(store.name, SMALL);
 await reportSmall();
 await reportLarge();
+await reportBlocked(
+  "GET of 256 MiB",
+  () => transfer(port, server.pid, 0, request("GET", `${OBJECT_PATH}/large`, ["Connection: close"]), 200),
+  10,
+);
 store.free("large");
 for (let i = 0; i < OBJECTS; i++) store.put(i);
 await reportStore("/metrics", "metrics of", 20);
 await reportStore(`/v1/stores/${store.name}/usage`, "usage of");
 await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
 await reportStore(`${OBJECT_PATH}?sort=bytes&limit=10000`, "the largest 10,000 of");
+await reportIdle();
 await server[Symbol.asyncDispose]();
 endStore(store);
 
@@ -138,30 +144,59 @@ async function reportLarge(): Promise<void> {
   raw.kill();
 }
 
-/** Asks for something that depends on all objects. Meanwhile, the server measures for how long its event loop is blocked. */
-async function reportStore(path: string, what: string, mostMs?: number): Promise<void> {
+/** Asks for something that depends on all objects. */
+function reportStore(path: string, what: string, mostMs?: number): Promise<void> {
   const ask = async () => {
     const response = await fetch(`http://localhost:${port}${path}`, { headers: { authorization: `Bearer ${TOKEN}` } });
     if ((await response.arrayBuffer()).byteLength === 0 || !response.ok) throw new Error(`${path}: ${response.status}`);
   };
+  return reportBlocked(`${what} ${figure(OBJECTS)} objects`, ask, 50, mostMs);
+}
+
+/** Repeats a request, while the server measures for how long its event loop is blocked. */
+async function reportBlocked(
+  what: string,
+  ask: () => Promise<unknown>,
+  rounds: number,
+  mostMs?: number,
+): Promise<void> {
+  const { ms, workMs, gapMs } = await watched(ask, times(rounds, rounds / 5));
+  const measured = sampleOf(ms);
+  report({
+    what: `${what} by HTTP`,
+    unit: "ms",
+    measured,
+    goal: `${mostMs === undefined ? "" : `under ${mostMs} ms, `}the event loop never works for 5 ms at a time`,
+    reached: measured.median < (mostMs ?? Number.POSITIVE_INFINITY) && Math.max(...workMs) < 5,
+    note: `it works for ${longestText(workMs)}, and its timer waits for ${longestText(gapMs)}`,
+  });
+}
+
+/** The gaps that the machine causes by itself, in the time of a listing. */
+async function reportIdle(): Promise<void> {
+  const { gapMs } = await watched(() => Bun.sleep(200), times(50, 10));
+  report({
+    what: "longest gap of a timer of 1 ms in an idle server",
+    unit: "ms",
+    measured: sampleOf(gapMs),
+    note: `at most ${figure(Math.max(...gapMs))} ms`,
+  });
+}
+
+async function watched(ask: () => Promise<unknown>, rounds: number): Promise<Record<"ms" | keyof Blocked, number[]>> {
   for (let i = 0; i < 5; i++) await ask();
   const ms: number[] = [];
-  const blockedMs: number[] = [];
-  for (let i = 0; i < times(50, 10); i++) {
-    await server.request<number>(true);
+  const all: Blocked[] = [];
+  for (let i = 0; i < rounds; i++) {
+    await server.request<Blocked>(true);
     const start = performance.now();
     await ask();
     ms.push(performance.now() - start);
-    blockedMs.push(await server.request<number>(false));
+    all.push(await server.request<Blocked>(false));
   }
-  const measured = sampleOf(ms);
-  const blocked = sampleOf(blockedMs);
-  report({
-    what: `${what} ${figure(OBJECTS)} objects by HTTP`,
-    unit: "ms",
-    measured,
-    goal: `${mostMs === undefined ? "" : `under ${mostMs} ms, `}other requests blocked for under 5 ms`,
-    reached: measured.median < (mostMs ?? Number.POSITIVE_INFINITY) && blocked.high < 5,
-    note: `blocked for ${figure(blocked.median)} ms (${figure(blocked.low)}..${figure(blocked.high)})`,
-  });
+  return { ms, workMs: all.map(({ workMs }) => workMs), gapMs: all.map(({ gapMs }) => gapMs) };
+}
+
+function longestText(ms: readonly number[]): string {
+  return `${figure(sampleOf(ms).median)} ms (at most ${figure(Math.max(...ms))})`;
 }

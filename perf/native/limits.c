@@ -87,6 +87,13 @@ API double limits_now(void) {
 	return (double)now_ns();
 }
 
+/* Returns the processor time of this thread in ns. */
+API double limits_thread_time(void) {
+	struct timespec time;
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+	return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
+}
+
 /* Maps a new file at `path`, touches each page once or copies `from` into it, and removes the file. Returns the ns of the middle step as a
  * double, or a negative number on failure. */
 API double limits_fresh(const char *path, const void *from, uint64_t bytes) {

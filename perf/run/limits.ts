@@ -9,6 +9,7 @@ const { symbols } = dlopen(join(builtFolder, "libperf_limits.so"), {
   limits_nothing: { args: ["i32", "i32", "i32", "i32"], returns: "i32" },
   limits_copy: { args: ["ptr", "ptr", "u64", "i32"], returns: "void" },
   limits_now: { args: [], returns: "f64" },
+  limits_thread_time: { args: [], returns: "f64" },
   limits_fresh: { args: ["cstring", "ptr", "u64"], returns: "f64" },
 });
 
@@ -20,6 +21,9 @@ export const copies = { memcpy: 0, "non-temporal stores": 1, "two threads of tho
 
 /** Nanoseconds of a clock that all processes share. Bun's own clock starts with the process. */
 export const nowNs = symbols.limits_now;
+
+/** Nanoseconds in which this thread had a core. */
+export const threadNs = symbols.limits_thread_time;
 
 /** Copies bytes between two addresses. */
 export function copy(to: Pointer, from: Pointer, bytes: number, how: keyof typeof copies): void {

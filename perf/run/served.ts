@@ -6,6 +6,14 @@ import { Child } from "./child.ts";
 /** The token of the servers of this run, which permits writing. */
 export const TOKEN = "write-token-of-this-run";
 
+/** The longest times between two runs of a timer of 1 ms on the server's event loop. */
+export interface Blocked {
+  /** The processor time of that loop. */
+  workMs: number;
+  /** The time by the clock. It includes the timer, and the waits for a core. */
+  gapMs: number;
+}
+
 export interface Served {
   server: Child;
   /** On this machine, without TLS. */

@@ -1,9 +1,11 @@
 import { expect, spyOn, test } from "bun:test";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
+import type { ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { Budget } from "../../src/server/budget.ts";
+import { sendLongJson } from "../../src/server/http/send.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -34,6 +36,22 @@ test("50 stalled clients use little memory, and a freed object is still sent com
   for (const { socket } of clients.splice(2)) socket.destroy();
   for (const client of clients) expect(await readRest(client, 7)).toEqual({ bytes: LARGE, wrong: 0 });
 }, 120_000);
+
+test("the event loop gets a turn after each part for a client that keeps up", async () => {
+  let turns = 0;
+  const turnsOfParts: number[] = [];
+  const response = Object.assign(new EventEmitter(), {
+    writeHead() {},
+    write: () => turnsOfParts.push(turns) > 0,
+    end: () => response.emit("close"),
+  });
+  const stalls = { watch: () => () => {} } as unknown as StallWatch;
+  const sending = sendLongJson(response as unknown as ServerResponse, new Uint8Array(4 * MIB), stalls);
+  for (; response.listenerCount("close") > 0; turns++) await new Promise(resolve => setImmediate(resolve));
+  await sending;
+  expect(turnsOfParts).toHaveLength(8);
+  expect(new Set(turnsOfParts).size).toBeGreaterThanOrEqual(7);
+});
 
 test("long bodies that are decoded wait for each other, and short ones do not", async () => {
   await using server = await TestServer.start();

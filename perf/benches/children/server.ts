@@ -9,6 +9,8 @@ import { Log } from "../../../src/server/log.ts";
 import { PlasmidServer, ROUTES } from "../../../src/server/server.ts";
 import { collectSettings, resolveSettings } from "../../../src/server/settings/resolve.ts";
 import { requests, respond } from "../../run/child.ts";
+import { threadNs } from "../../run/limits.ts";
+import type { Blocked } from "../../run/served.ts";
 
 const [directory, store, tokenFile, bytes] = process.argv.slice(2) as [string, string, string, string];
 const options = { stores: [store], directory, listen: "127.0.0.1:0", "token-file": tokenFile };
@@ -28,21 +30,24 @@ const constant: Route<ServerContext> = {
 const server = await PlasmidServer.start(settings, new Log("text"), [...ROUTES, constant]);
 respond(Number(new URL(server.addresses[1]!).port));
 
-// A loop that never sleeps would compete for a core with the server's other threads. The times include the millisecond of the timer.
-let longestMs = 0;
-let last = 0;
-let watched = false;
+// A loop that never sleeps would compete for a core with the server's other threads.
+const clocks = (): Blocked => ({ workMs: threadNs() / 1e6, gapMs: performance.now() });
+const longest: Blocked = { workMs: 0, gapMs: 0 };
+let last = clocks();
+let timer: Timer | undefined;
 const watch = () => {
-  const now = performance.now();
-  longestMs = Math.max(longestMs, now - last);
+  const now = clocks();
+  longest.workMs = Math.max(longest.workMs, now.workMs - last.workMs);
+  longest.gapMs = Math.max(longest.gapMs, now.gapMs - last.gapMs);
   last = now;
-  if (watched) setTimeout(watch, 1);
+  timer = setTimeout(watch, 1);
 };
 for await (const isWatched of requests<boolean>()) {
-  respond(longestMs);
-  longestMs = 0;
-  last = performance.now();
-  if (isWatched && !watched) setTimeout(watch, 1);
-  watched = isWatched;
+  clearTimeout(timer);
+  if (isWatched) last = clocks();
+  watch();
+  if (!isWatched) clearTimeout(timer);
+  respond(longest);
+  longest.workMs = longest.gapMs = 0;
 }
 await server.stop();

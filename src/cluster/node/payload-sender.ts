@@ -102,6 +102,8 @@ export class PayloadSender {
     let number = from / CHUNK_BYTES;
     try {
       for await (const chunk of chunks) {
+        // While the other node keeps up, nothing else here returns to the event loop.
+        if (number > from / CHUNK_BYTES) await new Promise(resolve => setImmediate(resolve));
         // The system sends the last chunk while this one is read and summed.
         const sum = sums.get(number++, () => this.#access.checksum(chunk));
         while (isFull && !isClosed) await change();

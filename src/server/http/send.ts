@@ -149,8 +149,15 @@ function sendParts(response: ServerResponse, parts: Pieces, stalls: StallWatch):
       done();
       resolve();
     });
+    let turnEnd = PART;
     const write = () => {
-      while (next < parts.length) {
+      while (next < parts.length && !response.destroyed) {
+        // While a client keeps up, neither `write` nor "drain" returns to the event loop.
+        if (written >= turnEnd) {
+          turnEnd = written + PART;
+          setImmediate(write);
+          return;
+        }
         const part = parts[next++]!;
         written += part.length;
         if (!response.write(part)) {
