@@ -66,11 +66,7 @@ large.seal();
 const { server, port } = await serveStore(store.name, SMALL);
 await reportSmall();
 await reportLarge();
-await reportBlocked(
-  "GET of 256 MiB",
-  () => transfer(port, server.pid, 0, request("GET", `${OBJECT_PATH}/large`, ["Connection: close"]), 200),
-  10,
-);
+await reportLargeBlocked();
 store.free("large");
 for (let i = 0; i < OBJECTS; i++) store.put(i);
 await reportStore("/metrics", "metrics of", 20);
@@ -145,25 +141,15 @@ async function reportLarge(): Promise<void> {
 }
 
 /** Asks for something that depends on all objects. */
-function reportStore(path: string, what: string, mostMs?: number): Promise<void> {
+async function reportStore(path: string, what: string, mostMs?: number): Promise<void> {
   const ask = async () => {
     const response = await fetch(`http://localhost:${port}${path}`, { headers: { authorization: `Bearer ${TOKEN}` } });
     if ((await response.arrayBuffer()).byteLength === 0 || !response.ok) throw new Error(`${path}: ${response.status}`);
   };
-  return reportBlocked(`${what} ${figure(OBJECTS)} objects`, ask, 50, mostMs);
-}
-
-/** Repeats a request, while the server measures for how long its event loop is blocked. */
-async function reportBlocked(
-  what: string,
-  ask: () => Promise<unknown>,
-  rounds: number,
-  mostMs?: number,
-): Promise<void> {
-  const { ms, workMs, gapMs } = await watched(ask, times(rounds, rounds / 5));
+  const { ms, workMs, gapMs } = await watched(ask, times(50, 10));
   const measured = sampleOf(ms);
   report({
-    what: `${what} by HTTP`,
+    what: `${what} ${figure(OBJECTS)} objects by HTTP`,
     unit: "ms",
     measured,
     goal: `${mostMs === undefined ? "" : `under ${mostMs} ms, `}the event loop never works for 5 ms at a time`,
@@ -172,17 +158,24 @@ async function reportBlocked(
   });
 }
 
+async function reportLargeBlocked(): Promise<void> {
+  const get = request("GET", `${OBJECT_PATH}/large`, ["Connection: close"]);
+  const { gapMs } = await watched(() => transfer(port, server.pid, 0, get, 200), times(10, 2));
+  reportGaps("during a GET of 256 MiB", gapMs);
+}
+
 /** The gaps that the machine causes by itself, in the time of a listing. */
 async function reportIdle(): Promise<void> {
   const { gapMs } = await watched(() => Bun.sleep(200), times(50, 10));
-  report({
-    what: "longest gap of a timer of 1 ms in an idle server",
-    unit: "ms",
-    measured: sampleOf(gapMs),
-    note: `at most ${figure(Math.max(...gapMs))} ms`,
-  });
+  reportGaps("in an idle server", gapMs);
 }
 
+function reportGaps(when: string, gapMs: readonly number[]): void {
+  const note = `at most ${figure(Math.max(...gapMs))} ms`;
+  report({ what: `longest gap of a timer of 1 ms ${when}`, unit: "ms", measured: sampleOf(gapMs), note });
+}
+
+/** Repeats a request, while the server measures for how long its event loop is blocked. */
 async function watched(ask: () => Promise<unknown>, rounds: number): Promise<Record<"ms" | keyof Blocked, number[]>> {
   for (let i = 0; i < 5; i++) await ask();
   const ms: number[] = [];

@@ -91,15 +91,13 @@ test("four listings run at once, and one whose client has gone ends", async () =
   using list = spyOn(Housekeeping.prototype, "list");
   await server.fetch(OBJECTS);
   const housekeeping = list.mock.contexts[0] as Housekeeping;
-  const query = new URLSearchParams();
+  const listing = { store: "main", list: "", memory: undefined };
   const stopping = AbortSignal.abort();
-  const ends = await Promise.allSettled(
-    Array.from({ length: 6 }, () => housekeeping.list("main", query, stopping, NEVER)),
-  );
+  const ends = await Promise.allSettled(Array.from({ length: 6 }, () => housekeeping.list(listing, stopping, NEVER)));
   expect(ends.filter(({ status }) => status === "fulfilled")).toHaveLength(4);
 
   using post = spyOn(Worker.prototype, "postMessage");
-  await Promise.allSettled([housekeeping.list("main", query, NEVER, AbortSignal.abort())]);
+  await Promise.allSettled([housekeeping.list(listing, NEVER, AbortSignal.abort())]);
   expect(post).toHaveBeenLastCalledWith({ cancel: expect.any(Number) });
   const gone = new AbortController();
   const endless = { next: () => ({ done: false as const, value: gone.abort() }) };

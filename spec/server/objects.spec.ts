@@ -410,9 +410,7 @@ test.each(["", "&sort=bytes"])("other work runs while a long page is made: limit
   setImmediate(() => {
     hasRun = true;
   });
-  const page = JSON.parse(
-    new TextDecoder().decode(await listObjects(store, new URLSearchParams(`limit=10000${sort}`))),
-  );
+  const page = JSON.parse(await listObjects(store, new URLSearchParams(`limit=10000${sort}`)));
   expect([page.cursor, hasRun]).toEqual([null, true]);
   const rows = (objects: object[]) => objects.map(info => JSON.stringify(info)).sort();
   expect(rows(page.objects)).toEqual(rows([...store.objects()]));

@@ -95,6 +95,20 @@ test("a client that stops reading a long listing can be cut off", async () => {
   }
 });
 
+test("a long listing stays whole while its client stalls and others get their pages", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  for (let i = 0; i < 4000; i++) store.put(i, { name: String(i).padEnd(200, "é"), pin: true });
+  const route = "/v1/stores/main/objects?limit=4000";
+  const expected = await (await server.fetch(route)).text();
+  const { socket, first } = await stallAt(join(server.directory, "serve.sock"), route);
+  const other = (await (await server.fetch(`${route}&sort=name`)).json()) as { objects: unknown[] };
+  expect(other.objects).toHaveLength(4000);
+  const parts = [first];
+  await once(socket.on("data", (part: Buffer) => parts.push(part)).resume(), "close");
+  expect(Buffer.concat(parts).toString().split("\r\n\r\n")[1] === expected).toBe(true);
+});
+
 test("the requests of one connection run one after the other", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });

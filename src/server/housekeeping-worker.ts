@@ -7,6 +7,7 @@ import { parseTarget } from "../store/target.ts";
 import { type Household, Housekeeper, type Listener } from "./housekeeper.ts";
 import type { Job, Order, Report, Sweep } from "./housekeeping.ts";
 import { httpErrorOf } from "./http/http-error.ts";
+import { SMALL } from "./http/send.ts";
 import { listObjects } from "./list-objects.ts";
 
 declare const self: Worker;
@@ -47,6 +48,17 @@ function sweep(folders: Sweep): void {
   }
 }
 
+function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {
+  const bytes = Buffer.byteLength(json);
+  // The server does not wait until a short body is sent, so it could not tell when the memory is free.
+  if (memory !== undefined && bytes > SMALL && bytes <= memory.byteLength) {
+    report({ id, body: Buffer.from(memory).write(json) });
+    return;
+  }
+  const body = new TextEncoder().encode(json);
+  self.postMessage({ id, body } satisfies Report, [body.buffer]);
+}
+
 async function run(id: number, job: Job): Promise<void> {
   const cancelled = new AbortController();
   running.set(id, cancelled);
@@ -55,8 +67,7 @@ async function run(id: number, job: Job): Promise<void> {
     housekeepers.get(job.store)?.requireStore();
     using store = Store.open(job.store, { directory, mustExist: true });
     if ("list" in job) {
-      const body = await listObjects(store, new URLSearchParams(job.list), cancelled.signal);
-      self.postMessage({ id, body } satisfies Report, [body.buffer]);
+      reportPage(id, await listObjects(store, new URLSearchParams(job.list), cancelled.signal), job.memory);
       return;
     }
     // A ref of the store would keep the object in memory.

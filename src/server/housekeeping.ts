@@ -11,6 +11,8 @@ const COMPILED = "/$bunfs/root/server/housekeeping-worker.js";
 const SWEEP_MS = 60_000;
 /** Listings take turns on one thread. More of them at once would only need more memory, and all would end late. */
 const MOST_LISTINGS = 4;
+/** Enough for the longest page, unless its names are long. */
+const PAGE_BYTES = 2 ** 23;
 
 /** The folders in which the thread removes what killed programs left, and the time between two rounds. */
 export interface Sweep {
@@ -19,8 +21,15 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** The work of a request: an object that is to leave the memory, by its name or ref, the query of a listing, or a probe of the lock. */
-export type Job = { store: string; evict: string } | { store: string; list: string } | { store: string };
+/** The query of a page of objects, and memory for a long one. */
+export interface Listing {
+  store: string;
+  list: string;
+  memory: SharedArrayBuffer | undefined;
+}
+
+/** The work of a request: an object that is to leave the memory, by its name or ref, a listing, or a probe of the lock. */
+export type Job = { store: string; evict: string } | Listing | { store: string };
 
 /** What the server sends to the thread: first the stores and the folders, then new shares, jobs, and the ids of jobs that nobody needs. */
 export type Order =
@@ -30,6 +39,9 @@ export type Order =
   | { id: number; job: Job }
   | { cancel: number };
 
+/** The bytes of a page, or their number if they are in the memory of the job. */
+type Body = Uint8Array | number;
+
 /**
  * What the thread sends: a check that failed, a store whose housekeeping cannot begin yet, one that somebody has destroyed, or the end of a
  * job.
@@ -38,18 +50,20 @@ export type Report =
   | { delayed: { store: string; reason: string } }
   | { failedCheck: { store: string; reason: string } }
   | { destroyedStore: string }
-  | { id: number; body?: Uint8Array; error?: { status: number; code: string; message: string } };
+  | { id: number; body?: Body; error?: { status: number; code: string; message: string } };
 
 /** A thread that keeps the server's stores in order. It also does the other work that would block the server's event loop. */
 export class Housekeeping {
   readonly #settings: ServeSettings;
   readonly #log: Log;
-  readonly #jobs = new Map<number, PromiseWithResolvers<Uint8Array | undefined>>();
+  readonly #jobs = new Map<number, PromiseWithResolvers<Body | undefined>>();
   readonly #listings = new Budget(MOST_LISTINGS);
   /** The stores that somebody has destroyed. */
   readonly destroyed = new Set<string>();
   #worker: Worker | undefined;
   #lastId = 0;
+  #pageMemory: SharedArrayBuffer | undefined;
+  #isPageMemoryLent = false;
 
   constructor(settings: ServeSettings, log: Log) {
     this.#settings = settings;
@@ -90,11 +104,32 @@ export class Housekeeping {
     await this.#run({ store, evict: target });
   }
 
-  /** Returns the JSON of a page of objects. `ended` ends the wait for its turn, and `gone` also the listing. @throws HttpError, AbortedError */
-  async list(store: string, query: URLSearchParams, ended: AbortSignal, gone: AbortSignal): Promise<Uint8Array> {
+  /**
+   * Lends the memory for a page, unless another request has it. A new buffer of this size would start a garbage collection, which blocks the
+   * event loop for milliseconds.
+   */
+  async withPageMemory(use: (memory: SharedArrayBuffer | undefined) => Promise<void>): Promise<void> {
+    if (this.#isPageMemoryLent) return await use(undefined);
+    this.#pageMemory ??= new SharedArrayBuffer(PAGE_BYTES);
+    this.#isPageMemoryLent = true;
+    try {
+      await use(this.#pageMemory);
+    } finally {
+      this.#isPageMemoryLent = false;
+    }
+  }
+
+  /**
+   * Returns the JSON of a page of objects, which may be in the listing's memory. `ended` ends the wait for its turn, and `gone` also the
+   * listing.
+   *
+   * @throws HttpError, AbortedError
+   */
+  async list(listing: Listing, ended: AbortSignal, gone: AbortSignal): Promise<Uint8Array> {
     const release = await this.#listings.take(1, ended);
     try {
-      return (await this.#run({ store, list: String(query) }, gone))!;
+      const body = (await this.#run(listing, gone))!;
+      return typeof body === "number" ? new Uint8Array(listing.memory!, 0, body) : body;
     } finally {
       release();
     }
@@ -112,10 +147,10 @@ export class Housekeeping {
     this.#jobs.clear();
   }
 
-  #run(job: Job, gone?: AbortSignal): Promise<Uint8Array | undefined> {
+  #run(job: Job, gone?: AbortSignal): Promise<Body | undefined> {
     if (this.#worker === undefined) throw ended();
     const id = ++this.#lastId;
-    const end = Promise.withResolvers<Uint8Array | undefined>();
+    const end = Promise.withResolvers<Body | undefined>();
     this.#jobs.set(id, end);
     this.#worker.postMessage({ id, job } satisfies Order);
     const cancel = () => this.#jobs.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Order);

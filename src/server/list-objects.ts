@@ -36,13 +36,9 @@ interface Entry {
  * The JSON of a page of a store's objects. Without `sort`, the pages are in the order of the store's table, and each costs only its own
  * objects. It runs on the thread of the housekeeping: the engine takes up to 10 ms at a time to sweep the texts of a long page.
  */
-export async function listObjects(
-  store: Store,
-  query: URLSearchParams,
-  signal?: AbortSignal,
-): Promise<Uint8Array<ArrayBuffer>> {
+export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
   const { objects, cursor } = await finishInTurns(pageSteps(store, query), signal);
-  return new TextEncoder().encode(`{"objects":[${objects.join(",")}],"cursor":${JSON.stringify(cursor)}}\n`);
+  return `{"objects":[${objects.join(",")}],"cursor":${JSON.stringify(cursor)}}\n`;
 }
 
 function pageSteps(store: Store, query: URLSearchParams): Generator<void, Page> {

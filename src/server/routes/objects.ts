@@ -233,8 +233,11 @@ function routesFor(path: string): Route<ServerContext>[] {
 
 async function listOrRead(call: ObjectCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
-  const store = call.context.stores.get(call.path.store!);
-  await sendReportText(call, ended => call.context.housekeeping.list(store.name, call.query, ended, goneOf(call)));
+  const { stores, housekeeping } = call.context;
+  const query = { store: stores.get(call.path.store!).name, list: String(call.query) };
+  await housekeeping.withPageMemory(memory =>
+    sendReportText(call, ended => housekeeping.list({ ...query, memory }, ended, goneOf(call))),
+  );
 }
 
 export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
