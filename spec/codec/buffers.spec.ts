@@ -249,6 +249,22 @@ describe("views and their buffers", () => {
     );
   });
 
+  test("a Uint8Array alone has the same bytes as in a list, whatever its properties and its buffer are", () => {
+    const bytes = () => new Uint8Array(300).fill(3);
+    const views = [
+      bytes(),
+      bytes().subarray(5, 9),
+      new Uint8Array(70_000),
+      new Uint8Array(0),
+      Buffer.from("abc"),
+      Object.assign(bytes(), { unit: "kg" }),
+      Object.preventExtensions(bytes()),
+      new Uint8Array(new ArrayBuffer(8, { maxByteLength: 16 })),
+    ];
+    for (const view of views) expect(encode(view)).toEqual(encode([view]).subarray(1));
+    expect(() => encode(new Uint8Array(new SharedArrayBuffer(8)))).toThrow(EncodeError);
+  });
+
   test("decode reads a message from a Buffer or from shared memory", () => {
     const value = [new Uint8Array([1, 2]), new Float32Array([3]), new Uint8Array([4]).buffer];
     const message = encode(value);

@@ -10,6 +10,9 @@ export const ENDED = 0x7fffffff;
 /** `PLASMID_CHANNEL_PARTIES`. */
 const MOST_RECEIVERS = 64;
 
+/** `SMALL` in csrc/object/channel.c. Larger channels wake their senders when a quarter of their messages is left. */
+const SMALL_CAPACITY = 64;
+
 /** The calls of one channel: see plasmid.h. */
 export class ChannelCalls {
   readonly name: string;
@@ -84,9 +87,12 @@ export class ChannelCalls {
     return Atomics.load(this.words, ChannelHeader.ready / 4) !== 0;
   }
 
-  /** True if a sender waits for place. */
+  /** True if a sender waits for place, and a free one would wake it. */
   get hasWaitingSender(): boolean {
-    return Atomics.load(this.words, ChannelHeader.waitingSenders / 4) !== 0;
+    const { words } = this;
+    if (Atomics.load(words, ChannelHeader.waitingSenders / 4) === 0) return false;
+    const capacity = words[ChannelHeader.capacity / 4]!;
+    return capacity < SMALL_CAPACITY || Atomics.load(words, ChannelHeader.ready / 4) <= capacity >> 2;
   }
 
   /** @throws ChannelEndedError if the channel was destroyed. Only one that has ended costs a call. */

@@ -12,7 +12,7 @@ import { writeBigInt } from "../types/scalars.ts";
 import { isPlainArray, isPlainObject, typeOf } from "../types/select.ts";
 import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
 import { writeSymbol } from "../types/symbols.ts";
-import { isBareBuffer } from "../types/views.ts";
+import { isBareBuffer, isPlainBytes } from "../types/views.ts";
 import { isEngineURL, linkedParams, searchParams, url } from "../types/web.ts";
 import type { Blobs } from "./blobs.ts";
 import { isArrayBuffer } from "./buffer-fields.ts";
@@ -204,6 +204,8 @@ export class Encoder extends BackReferenceWriter {
   }
 
   private run(value: unknown): number {
+    if (ArrayBuffer.isView(value) && isPlainBytes(value) && value.length < this.bufferThreshold)
+      return this.writeOnlyBytes(value);
     try {
       return this.attempt(value);
     } catch (error) {
@@ -219,6 +221,14 @@ export class Encoder extends BackReferenceWriter {
     } finally {
       this.hidden = null;
     }
+  }
+
+  /** Writes a message that is only bytes. It needs no numbers and no extents, which take most of the time of a short one. */
+  private writeOnlyBytes(bytes: Uint8Array): number {
+    this.openTables();
+    this.closeTables();
+    this.headBytes = 0;
+    return this.writeBytes(bytes, this.writeBinHeader(bytes.length, 0));
   }
 
   private attempt(value: unknown): number {

@@ -14,6 +14,7 @@ import type { Encoder } from "../core/encoder.ts";
 import type { Leaf, PayloadReader } from "../core/extension.ts";
 import { engineClass, isEngineClass } from "../core/intrinsics.ts";
 import { LoneView } from "../core/lone-view.ts";
+import { isSerialized } from "../core/serializers.ts";
 import { shortView } from "../core/short-view.ts";
 import { bareView, isOutOfBounds, tracksLength } from "../core/tracking.ts";
 import {
@@ -26,7 +27,7 @@ import {
   viewKind,
   viewName,
 } from "../core/typed-array.ts";
-import { hasNothingOfItsOwn, isOrdinaryTypedArray } from "./ordinary.ts";
+import { hasNothingOfItsOwn, isOrdinaryOnceAsked, isOrdinaryTypedArray } from "./ordinary.ts";
 import {
   closeShortView,
   writeBuffer,
@@ -164,6 +165,14 @@ export function isBareView(value: object): boolean {
     // A typed array with the prototype of a DataView.
     return false;
   }
+}
+
+/** Whether a view is a Uint8Array that has bytes and nothing else, on an ArrayBuffer of a fixed length. */
+export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
+  if (Object.getPrototypeOf(value) !== Uint8Array.prototype || !types.isUint8Array(value)) return false;
+  const { buffer } = value;
+  if (!isOrdinaryOnceAsked(value) || isSerialized(Uint8Array.prototype)) return false;
+  return value.length > 0 && isArrayBuffer(buffer) && !isResizable(buffer);
 }
 
 /** Whether an ArrayBuffer is no more than its bytes. */
