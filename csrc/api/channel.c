@@ -5,6 +5,7 @@
 #include "api/structure.h"
 #include "base/error.h"
 #include "object/channel.h"
+#include "object/channel_prefetch.h"
 #include "object/create.h"
 #include "object/lookup.h"
 #include "object/session.h"
@@ -137,6 +138,8 @@ static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sen
 		pm_channel_send(&channel, sender, slot, all.count == 1 ? PM_WHOLE_OBJECT : part);
 		*at = (uint32_t)pm_align(end, 8);
 	}
+	if (all.count == 1)
+		pm_channel_prefetch_next(&channel, slot);
 	return YES;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/failpoint.h"
+#include "object/channel_prefetch.h"
 #include "object/object_table.h"
 #include "object/session.h"
 #include "object/structure.h"
@@ -15,6 +16,7 @@
 #define WAKE_MS 200u    /* in which a woken sender has to come */
 #define STOPPED_MS 100u /* a receiver that has not given its batch to the program by then may be stopped */
 #define CHECK_MS 50u    /* how often receivers look for dead ones while they have messages */
+#define AHEAD 2u        /* messages between a prefetch and its copy */
 #define SMALL 64u       /* larger channels wake senders when few messages are left, because a wake-up takes long */
 
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel) {
@@ -385,8 +387,11 @@ static uint32_t fetch(pm_channel *channel, uint32_t receiver, uint32_t limit, ui
 	pm_channel_receiver *at = &channel->memory->receivers[receiver - 1];
 	uint32_t count = 0, message = 0, index;
 	uint64_t used = 0;
+	uint32_t ahead[PM_CHANNEL_BATCH], known = limit > 1 ? pm_channel_prefetch_rows(channel, limit, ahead) : 0;
 	while (count < limit && (index = next_message(channel, receiver, &message)) != 0) {
 		plasmid_message *head = (plasmid_message *)(to + used);
+		if (count + AHEAD < known)
+			pm_channel_prefetch_message(channel, ahead[count + AHEAD]);
 		/* A message that is read in place is the last of its batch, because its space should be free soon. */
 		uint64_t bytes = describe(channel, index, message, to + used, PLASMID_DATA_BYTES - used);
 		if (bytes == 0)

@@ -9,10 +9,14 @@
 
 #define BINS 32
 
-uint32_t pm_channel_message(const pm_channel *channel, uint32_t index) {
+const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t index) {
 	const pm_entry *entry = pm_entry_at(channel->client, channel->slot);
 	PM_VERIFY(index - 1 < entry->references);
-	return pm_reference_slot(channel->client, (const pm_reference *)pm_trailer(channel->client, entry) + index - 1);
+	return (const pm_reference *)pm_trailer(channel->client, entry) + index - 1;
+}
+
+uint32_t pm_channel_message(const pm_channel *channel, uint32_t index) {
+	return pm_reference_slot(channel->client, pm_channel_reference(channel, index));
 }
 
 /* ---- derived fields ---------------------------------------------------------------------------------- */

@@ -106,6 +106,9 @@ static inline uint32_t pm_message_kind(uint32_t state) {
 	return state & 0xff;
 }
 
+/* Returns the ref to the message in a row. It is not checked. */
+const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t index);
+
 /* Returns the slot of the message in a row, or 0. */
 uint32_t pm_channel_message(const pm_channel *channel, uint32_t index);
 

@@ -11,8 +11,13 @@ static inline void pm_prefetch_read(const void *address) {
 }
 
 static inline void pm_prefetch_write(const void *address) {
+#ifdef __x86_64__
+	/* Compilers use it only with an option. Processors that lack it ignore it. */
+	__asm__ volatile("prefetchw (%0)" : : "r"(address));
+#else
 	__builtin_prefetch(address, 1);
 	__asm__ volatile("");
+#endif
 }
 
 #endif
