@@ -93,14 +93,20 @@ static void *look_around(void *argument) {
 	return NULL;
 }
 
+/* Pauses at least as long as the work since `from_ms` took. Under the sanitizer, it would leave the workers no time with the lock. */
+static void rest(uint64_t from_ms, uint32_t least_ms) {
+	wait_ms(least_ms + (uint32_t)(pm_monotonic_ms() - from_ms));
+}
+
 /* As after a death under the lock: the next call rebuilds all that is derived. */
 static void *rebuild(void *unused) {
 	(void)unused;
 	plasmid_store *store = spilling_open(&s);
 	while (pm_load(&over) == 0) {
+		uint64_t from_ms = pm_monotonic_ms();
 		pm_store(&store->client->super->damaged, 1);
 		ALLOWED(plasmid_drain(store));
-		wait_ms(3);
+		rest(from_ms, 3);
 	}
 	WELL(plasmid_close(store));
 	return NULL;
@@ -132,6 +138,7 @@ static void *watch(void *unused) {
 	plasmid_store *store = spilling_open(&s);
 	plasmid_stats stats;
 	while (pm_load(&over) == 0) {
+		uint64_t from_ms = pm_monotonic_ms();
 		uint32_t next = 0;
 		int32_t number = plasmid_subscribe(store, UINT32_MAX, 1);
 		WELL(number);
@@ -151,7 +158,7 @@ static void *watch(void *unused) {
 		WELL(plasmid_reap(store));
 		ALLOWED(plasmid_trim(store));
 		WELL(plasmid_check(store));
-		wait_ms(2);
+		rest(from_ms, 2);
 	}
 	WELL(plasmid_close(store));
 	return NULL;
