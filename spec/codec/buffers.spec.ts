@@ -217,6 +217,19 @@ describe("views and their buffers", () => {
     expect(calls).toBe(1);
   });
 
+  test("a view keeps the bytes that it had when it was met, although views of another buffer are written again", () => {
+    const buffer = new ArrayBuffer(16);
+    const scratch = new Uint8Array(8).fill(1);
+    const value = {
+      first: scratch.subarray(0, 2),
+      get cleared() {
+        return scratch.fill(0).length;
+      },
+      halves: [new Uint8Array(buffer, 0, 2), new Uint8Array(buffer, 8, 2)],
+    };
+    expect([...ROUND(value).first]).toEqual([1, 1]);
+  });
+
   test("a getter that detaches the buffer of earlier views causes an EncodeError", () => {
     const buffer = new ArrayBuffer(64);
     const value = [new Uint8Array(buffer, 16, 4), new Uint8Array(buffer, 24, 4), 0];

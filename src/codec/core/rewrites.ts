@@ -1,4 +1,5 @@
 import type { DeferredChunks, Gap } from "./deferred-chunks.ts";
+import type { Extent } from "./used-ranges.ts";
 
 /** Up to this size, a loop takes less time than making a view for a native copy. */
 const LOOP_BYTES = 64;
@@ -19,6 +20,8 @@ interface Piece {
   readonly start: number;
   readonly end: number;
   readonly write: (p: number) => number;
+  /** The piece keeps its bytes unless this extent grows. */
+  readonly extent: Extent | undefined;
 }
 
 /** An extension that begins at `start`, around the pieces from `first` until before `last`. */
@@ -39,9 +42,9 @@ export class Rewrites {
   private enclosures: Enclosure[] = [];
 
   /** Notes a piece behind the others. */
-  add(start: number, end: number, write: (p: number) => number): void {
-    this.pieces.push({ start, end, write });
-    this.lastStart = start;
+  add(piece: Piece): void {
+    this.pieces.push(piece);
+    this.lastStart = piece.start;
   }
 
   /** Notes an extension that has just ended, and that began before the last piece. */
@@ -63,7 +66,7 @@ export class Rewrites {
     this.enclosures = [];
   }
 
-  /** Writes all pieces again, in the message that ends at `end`. Returns its new end. */
+  /** Writes the pieces again, in the message that ends at `end`. Returns its new end. */
   apply(output: Output, deferred: DeferredChunks, end: number): number {
     const { pieces, enclosures } = this;
     // The new pieces are final.
@@ -74,6 +77,11 @@ export class Rewrites {
     const moved = [0];
     const grown = [0];
     for (const piece of pieces) {
+      if (piece.extent?.others.length === 0) {
+        moved.push(moved.at(-1)!);
+        grown.push(grown.at(-1)!);
+        continue;
+      }
       p = old.copyUntil(piece.start, p);
       const oldSize = old.skipUntil(piece.end);
       const start = p;

@@ -3,7 +3,7 @@ import type { BufferList } from "../core/buffer-list.ts";
 import * as c from "../core/constants.ts";
 import type { DeferredChunks } from "../core/deferred-chunks.ts";
 import { Output } from "../core/output.ts";
-import { UsedRanges } from "../core/used-ranges.ts";
+import { type Extent, UsedRanges } from "../core/used-ranges.ts";
 import { Memo } from "./memo.ts";
 
 /**
@@ -86,10 +86,12 @@ export abstract class BackReferenceWriter extends Output {
    *
    * @internal
    */
-  writeTentatively(write: (p: number) => number, p: number): number {
-    if (this.rewrites.lastStart < 0) this.finalBuffers = this.ownBuffers.length;
+  writeTentatively(write: (p: number) => number, p: number, extent?: Extent): number {
+    const buffers = this.ownBuffers.length;
+    if (this.rewrites.lastStart < 0) this.finalBuffers = buffers;
     const end = write(p);
-    this.rewrites.add(p, end, write);
+    // The index of a buffer out of band also depends on the other extents.
+    this.rewrites.add({ start: p, end, write, extent: this.ownBuffers.length === buffers ? extent : undefined });
     return end;
   }
 

@@ -58,7 +58,7 @@ export function writeViewAgain(
 
 /** A view on a buffer of which the message has only `extent`. */
 export function writePart(encoder: Encoder, part: Part, extent: Extent, p: number): number {
-  return encoder.writeTentatively(at => writeInExtent(encoder, part, extent, at), p);
+  return encoder.writeTentatively(at => writeInExtent(encoder, part, extent, at), p, extent);
 }
 
 function writeInExtent(encoder: Encoder, part: Part, extent: Extent, p: number): number {
