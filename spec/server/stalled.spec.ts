@@ -98,15 +98,28 @@ test("a client that stops reading a long listing can be cut off", async () => {
 test("a long listing stays whole while its client stalls and others get their pages", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
-  for (let i = 0; i < 4000; i++) store.put(i, { name: String(i).padEnd(200, "é"), pin: true });
+  const names = Array.from({ length: 4000 }, (_, i) => String(i).padEnd(200, "é"));
+  for (const name of names) store.put(0, { name, pin: true });
+  const namesIn = (json: string) =>
+    (JSON.parse(json) as { objects: { name: string }[] }).objects.map(({ name }) => name);
   const route = "/v1/stores/main/objects?limit=4000";
-  const expected = await (await server.fetch(route)).text();
   const { socket, first } = await stallAt(join(server.directory, "serve.sock"), route);
-  const other = (await (await server.fetch(`${route}&sort=name`)).json()) as { objects: unknown[] };
-  expect(other.objects).toHaveLength(4000);
+  expect(namesIn(await (await server.fetch(`${route}&sort=name`)).text())).toEqual(names.toSorted());
   const parts = [first];
   await once(socket.on("data", (part: Buffer) => parts.push(part)).resume(), "close");
-  expect(Buffer.concat(parts).toString().split("\r\n\r\n")[1] === expected).toBe(true);
+  expect(namesIn(Buffer.concat(parts).toString().split("\r\n\r\n")[1]!)).toEqual(names);
+});
+
+test("a client of the socket that ends its side behind the request gets the whole response", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  store.put(new Uint8Array(8 * MIB).fill(7), { name: "large", pin: true });
+  const socket = connect({ path: join(server.directory, "serve.sock"), allowHalfOpen: true });
+  const parts: Buffer[] = [];
+  socket.on("data", (part: Buffer) => parts.push(part));
+  await once(socket.end("GET /v1/stores/main/objects/large HTTP/1.1\r\nHost: localhost\r\n\r\n"), "end");
+  const response = Buffer.concat(parts);
+  expect(response.length - response.indexOf("\r\n\r\n") - 4).toBe(8 * MIB);
 });
 
 test("the requests of one connection run one after the other", async () => {

@@ -41,6 +41,8 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
   }
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const server = createServer({ maxHeaderSize: MOST_HEADER_BYTES }, handle({}));
+  // Tools such as socat end their side behind the request. Only on TCP does that look like a client that has gone.
+  Object.assign(server, { httpAllowHalfOpen: true });
   const before = process.umask(0o177);
   try {
     await listening(server, () => server.listen(path), path);
