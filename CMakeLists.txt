@@ -25,7 +25,8 @@ if(PLASMID_DEBUG_CHECK)
   add_compile_definitions(PLASMID_DEBUG_CHECK=1)
 endif()
 if(PLASMID_SANITIZE)
-  add_compile_options(-fsanitize=${PLASMID_SANITIZE} -fno-sanitize-recover=all)
+  # Their reports need only the lines, which take much less time to compile.
+  add_compile_options(-fsanitize=${PLASMID_SANITIZE} -fno-sanitize-recover=all -g1)
   add_link_options(-fsanitize=${PLASMID_SANITIZE})
   # GCC warns of every fence, for its thread sanitizer does not see them: it sees the atomics alone.
   if(PLASMID_SANITIZE STREQUAL "thread" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")

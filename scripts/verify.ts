@@ -1,25 +1,39 @@
 /** `bun verify`: tries everything. */
 import { installPrograms } from "./debian.ts";
 import { directoryProgram } from "./directory-program.ts";
-import { presets } from "./paths.ts";
+import { type Preset, presets } from "./paths.ts";
 import { inProcessSteps } from "./platforms/in-process.ts";
 import { platformSteps } from "./platforms/steps.ts";
 import { done, type Report } from "./report.ts";
 import { buildCore, setUp } from "./setup.ts";
 import { lintSteps, reportSteps } from "./steps.ts";
-import { checkedLibrary, quick, runCoreTests, runSpecs, specsBelow, threadedCoreTests } from "./suite.ts";
+import {
+  checkedLibrary,
+  coreTests,
+  coreTestTarget,
+  quick,
+  runCoreTests,
+  runSpecs,
+  specsBelow,
+  threadedCoreTests,
+} from "./suite.ts";
 
 /** These specs spend their time in garbage collections and new processes. Only `verify:soak` repeats them with the checked library. */
 const MOSTLY_ENGINE = /\/(awaited|collected|guard|in-process|native-readers|private-views|views)\.spec/;
 
+/** The C tests of a preset; undefined: all. `verify:soak` has all tests of all presets, and all deaths in them. */
+function sampleOf(preset: Preset): string[] | undefined {
+  if (preset === "tsan") return threadedCoreTests();
+  return preset === "debug" ? coreTests().filter((_, i) => i % 2 === 0) : undefined;
+}
+
 async function core(report: Report): Promise<void> {
   for (const preset of presets) {
+    const files = sampleOf(preset);
     const built = await report.step(`core: build, ${preset}`, async () => {
-      await buildCore(preset);
+      await buildCore(preset, files === undefined ? [] : ["plasmid", ...files.map(coreTestTarget)]);
       return done;
     });
-    // `verify:soak` has all deaths, after each instruction and at each failpoint, and all tests under the thread sanitizer.
-    const files = preset === "tsan" ? threadedCoreTests() : undefined;
     if (built) await report.step(`core: tests, ${preset}`, () => runCoreTests(preset, files, quick));
   }
 }
