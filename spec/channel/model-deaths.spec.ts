@@ -23,7 +23,7 @@ type Request =
   | { act: "send"; number: number }
   | { act: "receive"; receiver: number; leases: boolean }
   | { act: "next" | "leave"; receiver: number }
-  | { act: "settle"; number: number; again: boolean };
+  | { act: "settle"; receiver: number; number: number; again: boolean };
 
 /** Runs the requests one after the other. */
 const act: Body<[string, string]> = async ({ plasmid, say, hear }, module, directory) => {
@@ -36,7 +36,8 @@ const act: Body<[string, string]> = async ({ plasmid, say, hear }, module, direc
   let channel: Channel<Message>;
   let store: ReturnType<typeof plasmid.Store.open> | undefined;
   const receivers = new Map<number, AsyncIterator<Message | Job<Message>>>();
-  const jobs = new Map<number, Job<Message>>();
+  // In a channel that fans out, several receivers have a job of the same message.
+  const jobs = new Map<string, Job<Message>>();
   const does = async ({ act, store: from, name, number, receiver, leases, again }: Request): Promise<unknown> => {
     if (act === "open") {
       store?.close();
@@ -50,11 +51,11 @@ const act: Body<[string, string]> = async ({ plasmid, say, hear }, module, direc
     if (act === "receive")
       return void receivers.set(receiver, leases ? channel.leased() : channel[Symbol.asyncIterator]());
     if (act === "leave") return void (await receivers.get(receiver)!.return!());
-    if (act === "settle") return again ? jobs.get(number)!.retry() : jobs.get(number)!.done();
+    if (act === "settle") return jobs.get(`${receiver}/${number}`)![again ? "retry" : "done"]();
     const { value } = await receivers.get(receiver)!.next();
     const message = "value" in value ? value.value : value;
     if (message.bytes.some((byte: number) => byte !== message.number % 256)) throw new Error("a message is damaged");
-    if ("value" in value) jobs.set(message.number, value);
+    if ("value" in value) jobs.set(`${receiver}/${message.number}`, value);
     return message.number;
   };
   say("here");
@@ -136,10 +137,10 @@ function requestOf(model: Model<Receiver>, { act, who, which, flag }: Step, id: 
   if (act === "next") return model.next(receiver).length > 0 ? { act, receiver: receiver.id } : undefined;
   if (act === "leave") return { act, receiver: receiver.id };
   const job = pick(
-    own.flatMap(({ jobs }) => jobs),
+    own.flatMap(({ id, jobs }) => jobs.map(({ number }) => ({ receiver: id, number }))),
     which,
   );
-  return job && { act: "settle", number: job.number, again: flag };
+  return job && { act: "settle", ...job, again: flag };
 }
 
 /** Applies a successful request to the model. */
@@ -157,13 +158,36 @@ function apply(model: Model<Receiver>, actor: number, request: Request, result: 
     model.leave(receiver!);
   } else if (request.act === "settle") {
     expect(result).toBe(true);
-    const { jobs, again } = model.receivers.find(({ jobs }) => jobs.some(({ number }) => number === request.number))!;
+    const { jobs, again } = receiver!;
     jobs.splice(
       jobs.findIndex(({ number }) => number === request.number),
       1,
     );
     if (request.again) (model.fansOut ? again : model.again).push(request.number);
   }
+}
+
+function leaveAll(model: Model<Receiver>, actor: number): void {
+  for (const receiver of model.receivers.filter(each => each.actor === actor)) model.leave(receiver);
+}
+
+/** How far a send may have come: it drops the oldest message, counts that, and then adds its own. */
+const SENDS: ((model: Model<Receiver>) => unknown)[] = [
+  () => {},
+  model => model.send(),
+  model => model.isDropping && model.drop(),
+  model => model.isDropping && model.drop() && model.dropped--,
+];
+
+/** Applies the part of a send that explains the channel. The actor's own receivers were still there then. */
+function sendOfDead(model: Model<Receiver>, actor: number, { length, dropped }: Channel<unknown>): void {
+  const fitting = SENDS.find(send => {
+    const copy = Object.assign(new Model<Receiver>(model.options), structuredClone({ ...model }));
+    send(copy);
+    leaveAll(copy, actor);
+    return copy.length === length && copy.dropped === dropped;
+  });
+  fitting?.(model);
 }
 
 /**
@@ -174,9 +198,9 @@ function bury(model: Model<Receiver>, actor: number, request: Request, channel: 
   const last = request.act === "next" ? model.receivers.find(({ id }) => id === request.receiver) : undefined;
   const taken = last === undefined || last.leases ? [] : model.next(last);
   const done = request.act === "settle" && !request.again ? [request.number] : [];
-  for (const receiver of model.receivers.filter(each => each.actor === actor)) model.leave(receiver);
-  const { length, dropped } = channel;
-  if (request.act === "send" && (length > model.length || dropped > model.dropped)) model.send();
+  if (request.act === "send") sendOfDead(model, actor, channel);
+  leaveAll(model, actor);
+  const { length } = channel;
   if (model.fansOut || length === model.length) return [];
   expect(length).toBe(model.length - 1);
   const [one, ...others] = [...taken, ...done];

@@ -35,6 +35,11 @@ export class Model<R extends ModelReceiver> {
     return this.queue.length + this.again.length + this.receivers.flatMap(({ jobs }) => jobs).length;
   }
 
+  /** Whether the next send drops a message. */
+  get isDropping(): boolean {
+    return this.length === this.options.capacity && this.options.overflow === "drop-oldest";
+  }
+
   /** The messages that a receiver may get next. */
   next(receiver: R): number[] {
     const { queue, again } = this.fansOut ? receiver : this;
