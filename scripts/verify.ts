@@ -21,7 +21,7 @@ import {
 /** These specs spend their time in garbage collections and new processes. Only `verify:soak` repeats them with the checked library. */
 const MOSTLY_ENGINE = /\/(awaited|collected|guard|in-process|native-readers|private-views|views)\.spec/;
 
-/** The C tests of a preset; undefined: all. `verify:soak` has all tests of all presets, and all deaths in them. */
+/** The C tests of a preset; undefined: all. `verify:soak` has all tests of these two, and the deaths after each instruction. */
 function sampleOf(preset: Preset): string[] | undefined {
   if (preset === "tsan") return threadedCoreTests();
   return preset === "debug" ? coreTests().filter((_, i) => i % 2 === 0) : undefined;

@@ -80,7 +80,7 @@ export class Model<R extends ModelReceiver> {
     if (this.fansOut && this.receivers.length === 0) return ++this.sent > 0;
     if (this.length === capacity && overflow !== "drop-oldest") return false;
     this.sent++;
-    if (this.length === capacity && !this.drop()) return true;
+    if (this.isDropping && !this.drop()) return true;
     if (this.fansOut) for (const { queue } of this.receivers) queue.push(number);
     else this.queue.push(number);
     return true;

@@ -12,6 +12,7 @@ import { writeBigInt } from "../types/scalars.ts";
 import { isPlainArray, isPlainObject, typeOf } from "../types/select.ts";
 import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
 import { writeSymbol } from "../types/symbols.ts";
+import { writeInline } from "../types/view-forms.ts";
 import { isBareBuffer, isPlainBytes } from "../types/views.ts";
 import { isEngineURL, linkedParams, searchParams, url } from "../types/web.ts";
 import type { Blobs } from "./blobs.ts";
@@ -23,6 +24,7 @@ import type { Composite, Leaf } from "./extension.ts";
 import { findHidden, type HiddenProperties } from "./hidden.ts";
 import type { Callable } from "./names.ts";
 import { FULL } from "./output.ts";
+import { KIND_UINT8 } from "./typed-array.ts";
 import { prototypeReason, UnsupportedValue } from "./unsupported-reasons.ts";
 import { explainRevoked, explainUnsupported, isAboutHidden, isAboutRemoved } from "./unsupported-value.ts";
 import { UrlLinks } from "./url-links.ts";
@@ -228,7 +230,7 @@ export class Encoder extends BackReferenceWriter {
     this.openTables();
     this.closeTables();
     this.headBytes = 0;
-    return this.writeBytes(bytes, this.writeBinHeader(bytes.length, 0));
+    return writeInline(this, KIND_UINT8, bytes, 0);
   }
 
   private attempt(value: unknown): number {

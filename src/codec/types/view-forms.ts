@@ -1,6 +1,6 @@
 // The forms in which a message has a view: with its bytes, with a buffer out of band, or on a buffer that came before.
 
-import { isArrayBuffer, isDetached } from "../core/buffer-fields.ts";
+import { isDetached } from "../core/buffer-fields.ts";
 import type { BufferRanges } from "../core/buffer-ranges.ts";
 import * as c from "../core/constants.ts";
 import { failResized } from "../core/deferred-chunks.ts";
@@ -67,7 +67,7 @@ function writeInExtent(encoder: Encoder, part: Part, extent: Extent, p: number):
   const at = ranges === null ? start - extent.start : ranges.placeOf(start);
   const bytes = end - start;
   if (number >= 0) return writeViewAgain(encoder, kind, at, bytes, number, p);
-  if (isArrayBuffer(buffer) && isDetached(buffer)) failResized();
+  if (isDetached(buffer)) failResized();
   if (ranges !== null) return writeApart(encoder, kind, at, bytes, ranges, p);
   const all = new Uint8Array(buffer, extent.start, extent.end - extent.start);
   if (encoder.takesOut(buffer, extent.start, extent.end)) return writeHandedOut(encoder, kind, at, bytes, all, p);
