@@ -89,7 +89,7 @@ describe("values", () => {
     cache.set("key", 1);
     expect(() => cache.set("key", Promise.resolve())).toThrow(EncodeError);
     expect(cache.get("key")).toBe(1);
-    expect(cache.getOrSet("other", () => new WeakMap())).rejects.toThrow(EncodeError);
+    await expect(cache.getOrSet("other", () => new WeakMap())).rejects.toThrow(EncodeError);
   });
 
   test("a value that does not fit is not stored, and the old value is deleted", async () => {
@@ -340,7 +340,7 @@ describe("a full cache", () => {
   });
 });
 
-test("invalid arguments cause errors that name them", () => {
+test("invalid arguments cause errors that name them", async () => {
   const cache = freshCache();
   const wrong: [CacheOptions, RegExp][] = [
     [{ ttl: -1 }, /^ttl is -1/],
@@ -358,10 +358,10 @@ test("invalid arguments cause errors that name them", () => {
   expect(() => cache.set(5 as never, 1)).toThrow(/key is 5/);
   expect(() => cache.namespace(undefined as never)).toThrow(/namespace is undefined/);
   cache.set("key", 1, null as never);
-  expect(cache.getOrSet("key", 5 as never)).rejects.toThrow(/^compute is 5/);
-  expect(cache.getOrSet("missing", () => 1, 5000 as never)).rejects.toThrow(/^The options are 5000/);
-  expect(cache.getOrSet("key", () => 1, { ttl: -1 })).rejects.toThrow(/^ttl is -1/);
-  expect(cache.getOrSet("key", () => 1, { tags: "users" as never })).rejects.toThrow(/^tags is "users"/);
+  await expect(cache.getOrSet("key", 5 as never)).rejects.toThrow(/^compute is 5/);
+  await expect(cache.getOrSet("missing", () => 1, 5000 as never)).rejects.toThrow(/^The options are 5000/);
+  await expect(cache.getOrSet("key", () => 1, { ttl: -1 })).rejects.toThrow(/^ttl is -1/);
+  await expect(cache.getOrSet("key", () => 1, { tags: "users" as never })).rejects.toThrow(/^tags is "users"/);
   expect(() => cache.set("key", 1, 5000 as never)).toThrow(/^The options are 5000/);
   expect(() => cache.keys(/a/ as never)).toThrow(/^The prefix is \/a\//);
   expect(() => Cache.open(5 as never, { directory })).toThrow(BadNameError);

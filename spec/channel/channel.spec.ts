@@ -134,8 +134,8 @@ test("a wait for a free place ends at its timeout, with its signal, or with the 
   using channel = Channel.open<number>(store, "jobs", { capacity: 2 });
   using other = Channel.open<number>(sameStore(store), "jobs");
   await channel.sendMany([1, 2]);
-  expect(channel.send(3, { timeoutMs: 10 })).rejects.toThrow(ChannelFullError);
-  expect(channel.send(4, { signal: AbortSignal.timeout(10) })).rejects.toThrow(AbortedError);
+  await expect(channel.send(3, { timeoutMs: 10 })).rejects.toThrow(ChannelFullError);
+  await expect(channel.send(4, { signal: AbortSignal.timeout(10) })).rejects.toThrow(AbortedError);
   const late = channel.send(5);
   expect(channel.trySend(6)).toBe(false);
   await Bun.sleep(30);
@@ -144,7 +144,7 @@ test("a wait for a free place ends at its timeout, with its signal, or with the 
   await channel.sendMany([7, 8]);
   const never = channel.send(9);
   other.end();
-  expect(never).rejects.toThrow(ChannelEndedError);
+  await expect(never).rejects.toThrow(ChannelEndedError);
   expect(await Array.fromAsync(channel)).toEqual([7, 8]);
 });
 
@@ -199,7 +199,7 @@ test("an end() that waits behind messages takes effect when its sender closes", 
 test("a list longer than the capacity is sent as places become free, and the end follows it", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs", { capacity: 7 });
   const sending = [channel.sendMany(numbers(0, 500)), channel.send(500), channel.end(), channel.end()];
-  expect(channel.send(501)).rejects.toThrow(ChannelEndedError);
+  await expect(channel.send(501)).rejects.toThrow(ChannelEndedError);
   expect(await Array.fromAsync(channel)).toEqual(numbers(0, 501));
   await Promise.all(sending);
 });
@@ -212,8 +212,8 @@ test("a full channel drops the oldest messages or refuses new ones, depending on
   expect(await take(latest, 1)).toEqual([8]);
   using strict = Channel.open<number>(store, "strict", { capacity: 2, overflow: "error" });
   await strict.send(1);
-  expect(strict.sendMany([2, 3])).rejects.toThrow(ChannelFullError);
-  expect(strict.send(4)).rejects.toThrow('The channel "strict" has 2 messages');
+  await expect(strict.sendMany([2, 3])).rejects.toThrow(ChannelFullError);
+  await expect(strict.send(4)).rejects.toThrow('The channel "strict" has 2 messages');
   expect(await rest(strict)).toEqual([1, 2]);
 });
 
@@ -296,7 +296,7 @@ test("each() ends after the running work when its signal aborts, and rejects wit
     await Bun.sleep(5);
     done.push(value);
   };
-  expect(channel.each(work, { signal: controller.signal })).rejects.toThrow(AbortedError);
+  await expect(channel.each(work, { signal: controller.signal })).rejects.toThrow(AbortedError);
   await Bun.sleep(20);
   expect([done, channel.length, channel.receivers]).toEqual([[1], 2, 0]);
   const fail = () => {
@@ -365,7 +365,7 @@ test("an ended channel ends all loops, including waiting ones", async () => {
   channels[1]!.end();
   expect(await Promise.all(receiving)).toEqual([[], []]);
   expect(() => channels[0]!.trySend(1)).toThrow(ChannelEndedError);
-  expect(channels[0]!.send(1)).rejects.toThrow(ChannelEndedError);
+  await expect(channels[0]!.send(1)).rejects.toThrow(ChannelEndedError);
 });
 
 test("destroy() ends a channel, deletes its messages and frees its name", async () => {
@@ -374,7 +374,7 @@ test("destroy() ends a channel, deletes its messages and frees its name", async 
   const former = Channel.open<number>(store, "jobs", { capacity: 5 });
   await former.sendMany([1, 2]);
   expect([Channel.destroy(store, "jobs"), Channel.destroy(store, "jobs")]).toEqual([true, false]);
-  expect(former.send(1)).rejects.toThrow("was destroyed");
+  await expect(former.send(1)).rejects.toThrow("was destroyed");
   expect(() => former.length).toThrow(ChannelEndedError);
   using channel = Channel.open<number>(store, "jobs", { capacity: 6 });
   await channel.send(3);
@@ -421,17 +421,17 @@ test("invalid arguments cause errors that name them", async () => {
   expect(() => Reflect.construct(Channel, [store, "jobs"])).toThrow("Call Channel.open");
   expect(() => Channel.open({} as never, "jobs")).toThrow("Pass what Store.open");
   using channel = Channel.open<unknown>(store, "jobs");
-  expect(channel.send(() => 1)).rejects.toThrow(EncodeError);
-  expect(channel.sendMany([1, { job: () => 1 }, 2])).rejects.toThrow("$[1].job: function job can't be encoded");
+  await expect(channel.send(() => 1)).rejects.toThrow(EncodeError);
+  await expect(channel.sendMany([1, { job: () => 1 }, 2])).rejects.toThrow("$[1].job: function job can't be encoded");
   expect(await take(channel, 1)).toEqual([1]);
   expect(channel.length).toBe(0);
-  expect(channel.sendMany("ab" as never)).rejects.toThrow("Give an array");
-  expect(channel.each(1 as never)).rejects.toThrow("The work is 1");
-  expect(channel.each(() => {}, { concurrency: 0 })).rejects.toThrow("concurrency is 0");
-  expect(channel.each(() => {}, { onError: "log" as never })).rejects.toThrow('onError is "log"');
-  expect(channel.each(() => {}, 4 as never)).rejects.toThrow("The options are 4");
-  expect(channel.send(1, 5000 as never)).rejects.toThrow("The options are 5000");
-  expect(channel.send(1, { timeoutMs: -1 })).rejects.toThrow(InvalidArgumentError);
+  await expect(channel.sendMany("ab" as never)).rejects.toThrow("Give an array");
+  await expect(channel.each(1 as never)).rejects.toThrow("The work is 1");
+  await expect(channel.each(() => {}, { concurrency: 0 })).rejects.toThrow("concurrency is 0");
+  await expect(channel.each(() => {}, { onError: "log" as never })).rejects.toThrow('onError is "log"');
+  await expect(channel.each(() => {}, 4 as never)).rejects.toThrow("The options are 4");
+  await expect(channel.send(1, 5000 as never)).rejects.toThrow("The options are 5000");
+  await expect(channel.send(1, { timeoutMs: -1 })).rejects.toThrow(InvalidArgumentError);
   for (let i = 0; i < 64; i++) channel.leased();
   expect(() => channel.leased()).toThrow("has 64 receivers");
 });
@@ -446,7 +446,7 @@ test("closing a channel or its store ends its loops and leases", async () => {
   channel.close();
   expect(await waiting).toEqual([]);
   expect(() => channel.length).toThrow(StoreClosedError);
-  expect(channel.send(1)).rejects.toThrow(StoreClosedError);
+  await expect(channel.send(1)).rejects.toThrow(StoreClosedError);
   const again = Channel.open<number>(mine, "jobs");
   await again.sendMany([1, 2]);
   const jobs = again.leased();
@@ -462,7 +462,7 @@ test("a message that waits for space in the store does not delay other senders",
   using other = Channel.open<unknown>(sameStore(store), "jobs");
   const full = store.put(new Uint8Array(800_000), { pin: true });
   const large = new Uint8Array(300_000).fill(7);
-  expect(channel.send(large, { timeoutMs: 20 })).rejects.toThrow(TimedOutError);
+  await expect(channel.send(large, { timeoutMs: 20 })).rejects.toThrow(TimedOutError);
   const sending = channel.send(large);
   await other.send("small");
   expect(await take(channel, 1)).toEqual(["small"]);
@@ -526,7 +526,7 @@ test("a loop ends at a message that it cannot decode", async () => {
   register("Stranger", Stranger);
   await channel.sendMany([new Stranger(), new Stranger(), 3]);
   unregister("Stranger");
-  expect(take(channel, 3)).rejects.toThrow(DecodeError);
+  await expect(take(channel, 3)).rejects.toThrow(DecodeError);
   await Bun.sleep(1);
   expect([channel.receivers, channel.length]).toEqual([0, 2]);
   const [job] = await take(channel.leased(), 1);

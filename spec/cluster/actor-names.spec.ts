@@ -63,7 +63,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
       network.plug(b.host!);
     }
     await until(async () => (await failureOf(old.add(0))).error instanceof ActorDiedError);
-    expect(old.add(0)).rejects.toThrow('another actor got the name "contested"');
+    await expect(old.add(0)).rejects.toThrow('another actor got the name "contested"');
     expect([await valueOn(b, "contested"), await valueOn(b, "kept"), await valueOn(a, "kept")]).toEqual([2, 3, 3]);
   }, 40_000);
 

@@ -92,7 +92,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     await Bun.sleep(300);
     a.store.free(ref);
     await until(() => !b.store.contains(there));
-    expect(b.store.get(there)).rejects.toThrow(FreedError);
+    await expect(b.store.get(there)).rejects.toThrow(FreedError);
   });
 
   test("a node that has fetched a large object sends it to other nodes", async () => {
@@ -237,11 +237,11 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(a.store.peek(a.store.parse(text, { adopt: true }))).toEqual([8]);
   });
 
-  test("a program without a server gets an error at once for a ref of another node", () => {
+  test("a program without a server gets an error at once for a ref of another node", async () => {
     const text = a.store.put([9]).export();
     using folder = new TestFolder();
     using store = Store.open("alone", { directory: folder.path, capacity: "4MiB" });
     expect(() => store.parse(text)).toThrow(NodeUnavailableError);
-    expect(store.get(ObjectRef.parse(text))).rejects.toThrow(NodeUnavailableError);
+    await expect(store.get(ObjectRef.parse(text))).rejects.toThrow(NodeUnavailableError);
   });
 });

@@ -63,7 +63,8 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       from.store.free(refs[cluster.nodes.indexOf(from)]!);
       for (const [i, { store }] of cluster.nodes.entries()) await until(() => !store.contains(refs[i]!));
       expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
-      for (const [i, { store }] of cluster.nodes.entries()) expect(store.get(refs[i]!)).rejects.toThrow(FreedError);
+      for (const [i, { store }] of cluster.nodes.entries())
+        await expect(store.get(refs[i]!)).rejects.toThrow(FreedError);
     }
   }, 20_000);
 

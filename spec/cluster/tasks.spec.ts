@@ -80,7 +80,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const [pid, sum] = (await pool.get(tasks.where.submit(filled, filled))) as [number, number];
     expect([pid, sum]).toEqual([await workerOf(second), 1_500_000]);
     expect((await pool.get(filled)).length).toBe(500_000);
-    expect(pool.get(tasks.fail.with({ near }).submit("far"))).rejects.toThrow(TaskError);
+    await expect(pool.get(tasks.fail.with({ near }).submit("far"))).rejects.toThrow(TaskError);
     for (const ref of tasks.split.with({ near }).submit("ab")) expect(await pool.get(ref)).toHaveLength(1);
   });
 
@@ -96,7 +96,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     pool.cancel(running);
     await Bun.sleep(100);
     pool.cancel(running);
-    expect(pool.get(running)).rejects.toThrow(TaskCancelledError);
+    await expect(pool.get(running)).rejects.toThrow(TaskCancelledError);
     expect(await pool.get(tasks.add.with({ near }).submit(1, 2))).toBe(3);
   }, 20_000);
 
@@ -106,7 +106,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const waiting = tasks.add.with({ near }).submit(never, 1);
     await until(() => pool.progress().running === 1);
     pool.cancel(waiting);
-    expect(pool.get(waiting, { timeoutMs: 10_000 })).rejects.toThrow(TaskCancelledError);
+    await expect(pool.get(waiting, { timeoutMs: 10_000 })).rejects.toThrow(TaskCancelledError);
   }, 20_000);
 
   test("can call actors on other nodes", async () => {
@@ -127,12 +127,12 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     await until(() => existsSync(file));
     for (const ref of cancelled.reverse()) {
       again.cancel(ref);
-      expect(again.get(ref)).rejects.toThrow(TaskCancelledError);
+      await expect(again.get(ref)).rejects.toThrow(TaskCancelledError);
     }
     // A task runs where the actor has made its parameter.
     expect(await again.get(tasks.pidWith.submit(found.call.add(0)))).toBe(await workerOf(second));
     await there.close();
-    expect(found.add(1)).rejects.toThrow(ActorDiedError);
+    await expect(found.add(1)).rejects.toThrow(ActorDiedError);
   }, 20_000);
 
   test("leave no actors running after the last proxy on another node has gone", async () => {
@@ -224,12 +224,12 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const again = tasks.patiently.with({ near }).submit(1000);
     await until(async () => (await reportOf(third)).running >= 1);
     await third.kill();
-    expect(pool.get(once)).rejects.toThrow(WorkerDiedError);
+    await expect(pool.get(once)).rejects.toThrow(WorkerDiedError);
     expect(await pool.store.get([again, special])).toEqual([1000, 999]);
     const rest = async () => {
       while (!(await values.next()).done);
     };
-    expect(rest()).rejects.toThrow(WorkerDiedError);
+    await expect(rest()).rejects.toThrow(WorkerDiedError);
     const lost = await pool.get(unread).catch(error => error);
     expect(lost).toBeInstanceOf(ObjectLostError);
     expect(lost.message).toMatch(/result of task "fill" was only on node .+, which has ended\. Submit the task again/);
@@ -284,11 +284,11 @@ test.skipIf(withoutDirectory)(
     const path = join(own.path, "module.ts");
     await Bun.write(path, 'import "@some/addon";');
     const native = task({ path } as ImportMeta, "native", () => 0, { resources: { gpu: 1 } });
-    expect(pool.get(native.submit())).rejects.toThrow(
+    await expect(pool.get(native.submit())).rejects.toThrow(
       /^Node .+ needs native code, which cannot travel: @some\/addon\./,
     );
     const missing = placed.with({ resources: { tpu: 1 } }).submit("d");
-    expect(pool.get(missing)).rejects.toThrow('needs 1 of "tpu", which no living node has');
+    await expect(pool.get(missing)).rejects.toThrow('needs 1 of "tpu", which no living node has');
   },
   60_000,
 );
@@ -332,7 +332,7 @@ test.skipIf(withoutDirectory)(
     await until(async () => (await reportOf(second)).running === 1);
     await second.kill();
     await second.start();
-    expect(pool.get(lost)).rejects.toThrow(WorkerDiedError);
+    await expect(pool.get(lost)).rejects.toThrow(WorkerDiedError);
     await pool.get(lost).catch(() => undefined);
   },
   60_000,

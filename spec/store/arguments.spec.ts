@@ -86,11 +86,11 @@ test("a value that is not an options object is refused instead of ignored", asyn
 test("a time in the place of options is refused, because the call would wait for ever", async () => {
   const store = freshStore();
   store.put(1, { name: "one" });
-  expect(store.get("one", 5000 as never)).rejects.toThrow(
+  await expect(store.get("one", 5000 as never)).rejects.toThrow(
     "The options are 5000. Give an object, such as { timeoutMs: 5000 }.",
   );
   expect(() => store.getSync("one", 5000 as never)).toThrow("The options are 5000.");
-  expect(store.wait(["one"], 5000 as never)).rejects.toThrow("The options are 5000.");
+  await expect(store.wait(["one"], 5000 as never)).rejects.toThrow("The options are 5000.");
 });
 
 test("a Store is not made by its constructor", () => {

@@ -95,7 +95,7 @@ test("a draft that is still unsealed at the end of its `using` block is aborted"
     waiting.catch(() => {});
   }
   expect(view.length).toBe(0);
-  expect(waiting).rejects.toThrow(ObjectLostError);
+  await expect(waiting).rejects.toThrow(ObjectLostError);
   // Native code may still use the memory: see native-readers.spec.ts.
   expect(store.stats().used).toBeGreaterThan(before);
   view = new Uint8Array(0);

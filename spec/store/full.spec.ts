@@ -89,7 +89,7 @@ test("values that exceed the capacity, alone or together, are refused", async ()
   expect(() => store.put(new Uint8Array(2 ** 21))).toThrow(StoreFullError);
   expect(() => store.allocate(Uint8Array, 2 ** 21)).toThrow(StoreFullError);
   expect(() => store.putMany([new Uint8Array(700_000), new Uint8Array(700_000)])).toThrow(StoreFullError);
-  expect(store.putAsync(new Uint8Array(2 ** 21), { timeoutMs: 20 })).rejects.toThrow(StoreFullError);
+  await expect(store.putAsync(new Uint8Array(2 ** 21), { timeoutMs: 20 })).rejects.toThrow(StoreFullError);
   store.check();
 });
 

@@ -76,7 +76,7 @@ test("pin, unpin and lease refuse an unknown name", () => {
   expect(() => store.lease("n")).toThrow(ObjectNotFoundError);
 });
 
-test("every call that takes a name refuses an invalid one", () => {
+test("every call that takes a name refuses an invalid one", async () => {
   const store = freshStore();
   const calls: ((name: string) => unknown)[] = [
     name => store.put(1, { name }),
@@ -92,8 +92,8 @@ test("every call that takes a name refuses an invalid one", () => {
   ];
   for (const call of calls)
     for (const name of ["", "\ud800", "x".repeat(513)]) expect(() => call(name)).toThrow(BadNameError);
-  expect(store.get("")).rejects.toThrow(BadNameError);
-  expect(store.wait([""])).rejects.toThrow(BadNameError);
+  await expect(store.get("")).rejects.toThrow(BadNameError);
+  await expect(store.wait([""])).rejects.toThrow(BadNameError);
 });
 
 test("another Store finds objects with names of any length and with any characters", () => {

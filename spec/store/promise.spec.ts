@@ -58,7 +58,7 @@ test.each(["SIGKILL", "a clean exit"])(
     if (how === "SIGKILL") child.kill("SIGKILL");
     else store.put(1, { name: "end" });
     const since = performance.now();
-    expect(waiting).rejects.toThrow(ObjectLostError);
+    await expect(waiting).rejects.toThrow(ObjectLostError);
     await waiting.catch(() => undefined);
     expect(performance.now() - since).toBeLessThan(5000);
     await child.exited;

@@ -296,7 +296,7 @@ test("free removes an object at once, even if it is pinned, and its views stay v
   expect(store.free(ref)).toBe(true);
   expect(() => store.peek(ref)).toThrow(FreedError);
   expect(() => store.lease(ref)).toThrow(FreedError);
-  expect(store.get(ref)).rejects.toThrow(FreedError);
+  await expect(store.get(ref)).rejects.toThrow(FreedError);
   expect(() => store.getSync(ref)).toThrow(FreedError);
   expect(store.contains(ref)).toBe(false);
   expect(store.peek("n")).toBeUndefined();
@@ -319,7 +319,7 @@ test("an invalid target is refused", async () => {
   const store = freshStore();
   for (const bad of [undefined, null, 5, {}, Symbol("x")]) {
     expect(() => store.peek(bad as unknown as string)).toThrow(InvalidArgumentError);
-    expect(store.get(bad as unknown as string)).rejects.toThrow(InvalidArgumentError);
+    await expect(store.get(bad as unknown as string)).rejects.toThrow(InvalidArgumentError);
     expect(() => store.free(bad as unknown as string)).toThrow(InvalidArgumentError);
   }
 });
@@ -353,9 +353,9 @@ test("every call on a closed store fails with StoreClosedError", async () => {
     () => store.subscribe(),
   ];
   for (const call of calls) expect(call).toThrow(StoreClosedError);
-  expect(store.get(ref)).rejects.toThrow(StoreClosedError);
-  expect(store.putAsync(1)).rejects.toThrow(StoreClosedError);
-  expect(store.wait([ref])).rejects.toThrow(StoreClosedError);
+  await expect(store.get(ref)).rejects.toThrow(StoreClosedError);
+  await expect(store.putAsync(1)).rejects.toThrow(StoreClosedError);
+  await expect(store.wait([ref])).rejects.toThrow(StoreClosedError);
 });
 
 test("an encoding error of putMany names the index of the value", () => {

@@ -241,7 +241,7 @@ test("the error for a ref of another store names that store", async () => {
   const text = new RegExp(`belongs to store "${other.name}"`);
   expect(() => store.peek(ref)).toThrow(text);
   expect(() => store.lease(ref)).toThrow(text);
-  expect(store.get(ref)).rejects.toThrow(text);
+  await expect(store.get(ref)).rejects.toThrow(text);
   expect(other.peek(ref)).toEqual({ a: 1 });
 });
 

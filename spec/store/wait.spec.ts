@@ -36,16 +36,16 @@ test("a get of a name waits until the name is bound", async () => {
 
 test("waits end after their timeout, even if it is 0, and invalid timeouts are refused", async () => {
   const store = freshStore();
-  expect(store.get("a", { timeoutMs: 0 })).rejects.toThrow(TimedOutError);
+  await expect(store.get("a", { timeoutMs: 0 })).rejects.toThrow(TimedOutError);
   const begin = performance.now();
-  expect(store.get("a", { timeoutMs: 40 })).rejects.toThrow('"a"');
+  await expect(store.get("a", { timeoutMs: 40 })).rejects.toThrow('"a"');
   await store.get(["a"], { timeoutMs: 40 }).catch(() => {});
   expect(performance.now() - begin).toBeGreaterThan(35);
   expect(() => store.getSync("a", { timeoutMs: 30 })).toThrow(TimedOutError);
   expect(() => store.getSync(["a"], { timeoutMs: 0 })).toThrow(TimedOutError);
   expect(await store.wait(["a"], { timeoutMs: 20 })).toEqual({ ready: [], pending: ["a"] });
   for (const timeoutMs of [-1, Number.NaN, "5" as unknown as number]) {
-    expect(store.get("a", { timeoutMs })).rejects.toThrow(InvalidArgumentError);
+    await expect(store.get("a", { timeoutMs })).rejects.toThrow(InvalidArgumentError);
     expect(() => store.getSync("a", { timeoutMs })).toThrow(InvalidArgumentError);
   }
 });
@@ -54,11 +54,11 @@ test("the arguments of a wait are checked first, even if it would not have to wa
   const store = freshStore();
   const ref = store.put(1);
   const signal = AbortSignal.abort();
-  expect(store.putAsync(1, { signal })).rejects.toThrow(AbortedError);
-  expect(store.wait([ref], { signal })).rejects.toThrow(AbortedError);
+  await expect(store.putAsync(1, { signal })).rejects.toThrow(AbortedError);
+  await expect(store.wait([ref], { signal })).rejects.toThrow(AbortedError);
   for (const timeoutMs of [-5, Number.NaN]) {
-    expect(store.putAsync(1, { timeoutMs, name: "a" })).rejects.toThrow(InvalidArgumentError);
-    expect(store.wait([ref], { timeoutMs })).rejects.toThrow(InvalidArgumentError);
+    await expect(store.putAsync(1, { timeoutMs, name: "a" })).rejects.toThrow(InvalidArgumentError);
+    await expect(store.wait([ref], { timeoutMs })).rejects.toThrow(InvalidArgumentError);
   }
   await Bun.sleep(1);
   expect(store.contains("a")).toBe(false);
@@ -146,7 +146,7 @@ test("an abort signal does not keep the values of waits that have ended", async 
 test("an abort before or during a wait rejects it, and a later abort has no effect", async () => {
   const store = freshStore();
   const reason = new Error("enough");
-  expect(store.get("a", { signal: AbortSignal.abort(reason) })).rejects.toThrow(AbortedError);
+  await expect(store.get("a", { signal: AbortSignal.abort(reason) })).rejects.toThrow(AbortedError);
   const controller = new AbortController();
   const { signal } = controller;
   const got = store.get("a", { signal }).catch(error => error);
@@ -258,7 +258,7 @@ test("wait returns once `count` targets are ready, in order, and lost objects co
   drafts[0]!.abort();
   expect((await two).ready).toEqual([refs[0]!, refs[3]!, refs[4]!]);
   expect((await store.wait([], {})).ready).toEqual([]);
-  expect(store.wait(refs, { count: 6 })).rejects.toThrow(InvalidArgumentError);
+  await expect(store.wait(refs, { count: 6 })).rejects.toThrow(InvalidArgumentError);
   expect((await store.wait(refs, { timeoutMs: 0 })).pending.length).toBe(2);
   store.put(1, { name: "n" });
   expect((await store.wait(["n", refs[1]!], { count: 1 })).ready).toEqual(["n"]);

@@ -75,7 +75,7 @@ test("a call that is cancelled behind a computing one never runs, also after the
 });
 
 test("create() rejects if the constructor throws", async () => {
-  expect(Counter.create({ args: [-1] })).rejects.toThrow(TaskError);
+  await expect(Counter.create({ args: [-1] })).rejects.toThrow(TaskError);
 });
 
 test("tasks can call actors that they receive or look up", async () => {
@@ -87,28 +87,28 @@ test("the death of an actor fails its running call, and the actor restarts if it
   await using counter = await Counter.create({ restarts: 1, args: [3] });
   const dead = counter.call.die();
   const behind = counter.call.add(1);
-  expect(pool.get(dead)).rejects.toThrow(ActorDiedError);
+  await expect(pool.get(dead)).rejects.toThrow(ActorDiedError);
   expect(await pool.get(behind)).toBe(4);
   expect(await counter.restarted()).toBe(true);
-  expect(counter.die()).rejects.toThrow(ActorDiedError);
+  await expect(counter.die()).rejects.toThrow(ActorDiedError);
   await counter.die().catch(() => undefined);
-  expect(counter.add(1)).rejects.toThrow(ActorDiedError);
+  await expect(counter.add(1)).rejects.toThrow(ActorDiedError);
 });
 
 test("every later call reports why its actor has ended", async () => {
   const counter = await Counter.create();
   await counter.die().catch(() => undefined);
   const why = /"Counter.add" is gone: process \d+ died: SIGKILL/;
-  expect(counter.add(1)).rejects.toThrow(why);
+  await expect(counter.add(1)).rejects.toThrow(why);
   // By then the host has forgotten the actor.
   await Bun.sleep(600);
-  expect(counter.add(1)).rejects.toThrow(why);
+  await expect(counter.add(1)).rejects.toThrow(why);
 });
 
 test("a call after the end of its actor's block fails", async () => {
   const counter = await Counter.create();
   await counter[Symbol.asyncDispose]();
-  expect(counter.add(1)).rejects.toThrow(/"Counter.add" is gone: its block, /);
+  await expect(counter.add(1)).rejects.toThrow(/"Counter.add" is gone: its block, /);
 });
 
 test("an ending actor finishes a short call, but does not wait for an endless one", async () => {
@@ -122,11 +122,11 @@ test("an ending actor finishes a short call, but does not wait for an endless on
 
 test("a call of a generator method fails with the advice to return a list", async () => {
   await using counter = await Counter.create();
-  expect(counter.each()).rejects.toThrow(/method "each" of the actor is a generator/);
+  await expect(counter.each()).rejects.toThrow(/method "each" of the actor is a generator/);
   const loop = async () => {
     for await (const _ of counter.each() as never as AsyncIterable<number>);
   };
-  expect(loop()).rejects.toThrow(/Return a list/);
+  await expect(loop()).rejects.toThrow(/Return a list/);
 });
 
 test("actors end after their last proxies, even if these were in parameters and results", async () => {

@@ -68,10 +68,10 @@ test("each of thousands of waiting tasks can be cancelled, and the others still 
   const failing = fail.submit("late");
   const cancelled = new Set([0, 1, 2000, 2001, 1999, COUNT - 1]);
   for (const i of cancelled) pool.cancel(refs[i]!);
-  for (const i of cancelled) expect(pool.get(refs[i]!)).rejects.toThrow(TaskCancelledError);
+  for (const i of cancelled) await expect(pool.get(refs[i]!)).rejects.toThrow(TaskCancelledError);
   const others = refs.filter((_, i) => !cancelled.has(i));
   expect(await pool.store.get(others)).toEqual(refs.flatMap((_, i) => (cancelled.has(i) ? [] : [i + 1])));
-  expect(pool.get(failing)).rejects.toThrow("late");
+  await expect(pool.get(failing)).rejects.toThrow("late");
   expect(await pool.get(add.submit(1, 2))).toBe(3);
 }, 20_000);
 
@@ -79,7 +79,7 @@ test("the death of a worker loses no waiting task", async () => {
   await using pool = await open("deaths");
   const dead = die.submit();
   const refs = Array.from({ length: COUNT }, (_, i) => add.submit(i, 1));
-  expect(pool.get(dead)).rejects.toThrow(WorkerDiedError);
+  await expect(pool.get(dead)).rejects.toThrow(WorkerDiedError);
   expect((await pool.store.get(refs)).at(-1)).toBe(COUNT);
 }, 20_000);
 

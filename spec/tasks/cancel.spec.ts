@@ -36,7 +36,7 @@ test("a task that is cancelled behind a running task never starts, and the runni
   await Bun.sleep(50);
   for (let i = 0; i < 3; i++) pool.cancel(behind[1]!);
   expect(await pool.get(busy)).toBeNumber();
-  expect(pool.get(behind[1]!)).rejects.toThrow(TaskCancelledError);
+  await expect(pool.get(behind[1]!)).rejects.toThrow(TaskCancelledError);
   await pool.get(behind[2]!);
   expect(noted()).toBe("ac");
 });

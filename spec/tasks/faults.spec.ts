@@ -51,7 +51,7 @@ test("a pool can close while a task computes endlessly", async () => {
 
 test("create() rejects if the actor's process dies in the constructor", async () => {
   await using _pool = await open("stillborn");
-  expect(tasks.Stillborn.create()).rejects.toThrow(ActorDiedError);
+  await expect(tasks.Stillborn.create()).rejects.toThrow(ActorDiedError);
   await tasks.Stillborn.create({ restarts: 1 }).catch(() => undefined);
 });
 
@@ -81,7 +81,7 @@ test("a generator is not repeated, because its reader may already have values", 
   using folder = temporaryFolder("once");
   await using pool = await open("once");
   const stream = tasks.dyingOnce.submit(join(folder.path, "a"));
-  expect(valuesOf(pool, stream as never)).rejects.toThrow(WorkerDiedError);
+  await expect(valuesOf(pool, stream as never)).rejects.toThrow(WorkerDiedError);
   await valuesOf(pool, stream as never).catch(() => undefined);
 });
 
@@ -107,7 +107,7 @@ test.each([
 test("a task reports why its module could not be imported completely", async () => {
   await using pool = await open("half");
   expect(await pool.get(one.submit())).toBe(1);
-  for (let i = 0; i < 2; i++) expect(pool.get(settingOf.submit())).rejects.toThrow(/there are no settings/);
+  for (let i = 0; i < 2; i++) await expect(pool.get(settingOf.submit())).rejects.toThrow(/there are no settings/);
 });
 
 test("a task continues after the reader of its output has gone", async () => {

@@ -39,7 +39,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("reports a result that cannot be stored", async () => {
-    expect(pool.get(tasks.unreadable.submit())).rejects.toThrow(/WeakMap/);
+    await expect(pool.get(tasks.unreadable.submit())).rejects.toThrow(/WeakMap/);
   });
 
   test("runs tasks that wait for other tasks", async () => {
@@ -134,7 +134,7 @@ describe("workers", () => {
     using folder = temporaryFolder("tasks");
     const dead = tasks.die.submit();
     const behind = tasks.add.submit(1, 2);
-    expect(pool.get(dead)).rejects.toThrow(WorkerDiedError);
+    await expect(pool.get(dead)).rejects.toThrow(WorkerDiedError);
     expect(await pool.get(behind)).toBe(3);
     expect(await pool.get(tasks.dieOnce.submit(join(folder.path, "a")))).toBe(2);
     expect(await pool.get(tasks.flaky.submit(join(folder.path, "b")))).toBe(2);
@@ -147,12 +147,12 @@ describe("workers", () => {
     const queued = tasks.add.submit(1, 1);
     await Bun.sleep(50);
     pool.cancel(queued);
-    expect(pool.get(queued)).rejects.toThrow(TaskCancelledError);
+    await expect(pool.get(queued)).rejects.toThrow(TaskCancelledError);
     pool.cancel(running);
     expect(await pool.get(running)).toBe("gave up");
     expect(await pool.get(tasks.submitAborted.submit())).toBe("TaskCancelledError");
     const late = tasks.stubborn.with({ timeoutMs: 50 }).submit();
-    expect(pool.get(late)).rejects.toThrow(TaskCancelledError);
+    await expect(pool.get(late)).rejects.toThrow(TaskCancelledError);
     await pool.get(late).catch(() => undefined);
     expect(await pool.get(tasks.add.submit(4, 4))).toBe(8);
   });

@@ -22,7 +22,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     const [first, rest] = tasks.split.submit("abc");
     expect(await pool.get(rest)).toBe("bc");
     expect(await pool.get(first)).toBe("a");
-    for (const ref of tasks.wrongCount.submit()) expect(pool.get(ref)).rejects.toThrow(/a list of 2 values/);
+    for (const ref of tasks.wrongCount.submit()) await expect(pool.get(ref)).rejects.toThrow(/a list of 2 values/);
   });
 
   test("takes the value out of the list if the task returns 1", async () => {
@@ -109,7 +109,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(second).toMatchObject({ reason: { message: expect.stringMatching(/Another reader has values/) } });
     expect(await read(stream)).toEqual([]);
     const [copy] = await pool.get(list);
-    expect(read(copy!)).rejects.toThrow(/Another reader has values/);
+    await expect(read(copy!)).rejects.toThrow(/Another reader has values/);
   });
 
   test("throws after the last value of a cancelled generator", async () => {
@@ -120,7 +120,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     };
     expect(await read().catch(error => error)).toBeInstanceOf(TaskCancelledError);
     expect(seen.length).toBeGreaterThan(1);
-    expect(pool.get(stream.done)).rejects.toThrow(/longer than 100 ms/);
+    await expect(pool.get(stream.done)).rejects.toThrow(/longer than 100 ms/);
   });
 
   test("throws a TaskCancelledError for a task that fails because of its signal", async () => {
@@ -131,17 +131,19 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("fails only the task whose retryOn throws", async () => {
-    expect(pool.get(tasks.badRetryOn.submit())).rejects.toThrow(/cannot decide/);
+    await expect(pool.get(tasks.badRetryOn.submit())).rejects.toThrow(/cannot decide/);
     expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
   });
 
   test("reports a thrown value that is not an error", async () => {
-    expect(pool.get(tasks.failWith.submit({ status: 404 }))).rejects.toThrow(/status: 404/);
+    await expect(pool.get(tasks.failWith.submit({ status: 404 }))).rejects.toThrow(/status: 404/);
   });
 
   test("names the task that threw a value with getters that fail", async () => {
-    expect(pool.get(tasks.throwUnreadable.submit("detail"))).rejects.toThrow(/"throwUnreadable" failed .*: Error: odd/);
-    expect(pool.get(tasks.throwUnreadable.submit("message"))).rejects.toThrow(/a value that cannot be read/);
+    await expect(pool.get(tasks.throwUnreadable.submit("detail"))).rejects.toThrow(
+      /"throwUnreadable" failed .*: Error: odd/,
+    );
+    await expect(pool.get(tasks.throwUnreadable.submit("message"))).rejects.toThrow(/a value that cannot be read/);
     expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
   });
 

@@ -38,9 +38,9 @@ test("a task can wait for tasks that need no worker", async () => {
   expect(await pool.get(tasks.waitForLight.submit(5), { timeoutMs: 10_000 })).toEqual([0, 1, 2, 3, 4]);
 });
 
-test("an invalid amount of a resource is refused", () => {
+test("an invalid amount of a resource is refused", async () => {
   for (const gpu of [-1, Number.NaN, "1" as never])
-    expect(Pool.open("amounts", { workers: 1, resources: { gpu }, directory })).rejects.toThrow(/of "gpu"/);
+    await expect(Pool.open("amounts", { workers: 1, resources: { gpu }, directory })).rejects.toThrow(/of "gpu"/);
 });
 
 test("tasks share the amount of a named resource", async () => {

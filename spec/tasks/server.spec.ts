@@ -50,9 +50,9 @@ test("a program runs tasks in the workers of a server", async () => {
   for await (const ref of tasks.numbers.submit(40)) numbers.push(await pool.get(ref));
   expect(numbers).toHaveLength(40);
   expect(await pool.map(tasks.sleep, [3, 2, 1], { chunk: 2 })).toEqual([3, 2, 1]);
-  expect(pool.get(tasks.fail.submit("far"))).rejects.toThrow(TaskError);
+  await expect(pool.get(tasks.fail.submit("far"))).rejects.toThrow(TaskError);
   expect(await pool.get(tasks.add.with({ resources: { gpu: 1 } }).submit(1, 1))).toBe(2);
-  expect(pool.get(tasks.add.with({ resources: { gpu: 2 } }).submit(1, 1))).rejects.toThrow(/the pool has 1/);
+  await expect(pool.get(tasks.add.with({ resources: { gpu: 2 } }).submit(1, 1))).rejects.toThrow(/the pool has 1/);
 });
 
 test("progress() counts the tasks of one program", async () => {
@@ -73,7 +73,7 @@ test("progress() counts the tasks of one program", async () => {
 
 test("a server refuses modules outside of its folders, and functions that are sent by value", async () => {
   const elsewhere = task({ path: "/somewhere/else.ts" } as ImportMeta, "elsewhere", () => 1);
-  expect(pool.get(elsewhere.submit())).rejects.toThrow(/--modules/);
+  await expect(pool.get(elsewhere.submit())).rejects.toThrow(/--modules/);
   const local = task(
     import.meta,
     "local",
@@ -83,8 +83,8 @@ test("a server refuses modules outside of its folders, and functions that are se
     ) as () => number,
     { code: true },
   );
-  expect(pool.get(local.submit())).rejects.toThrow(/--allow-code/);
-  expect(pool.map(local as never, [1])).rejects.toThrow(/--allow-code/);
+  await expect(pool.get(local.submit())).rejects.toThrow(/--allow-code/);
+  await expect(pool.map(local as never, [1])).rejects.toThrow(/--allow-code/);
 });
 
 test("actors are shared by name and end with their program unless they are detached", async () => {
@@ -114,7 +114,7 @@ test("invalid arguments fail their call, and the connection stays open", async (
   await using _first = await tasks.Counter.create({ name: "first" });
   for (const options of [{ name: "first" }, { restarts: -1 }, { args: 5 as never }])
     expect(await tasks.Counter.create(options).catch(error => error)).toBeInstanceOf(InvalidArgumentError);
-  expect(tasks.Counter.lookup(undefined as never)).rejects.toThrow(InvalidArgumentError);
+  await expect(tasks.Counter.lookup(undefined as never)).rejects.toThrow(InvalidArgumentError);
   expect(() => pool.cancel(5 as never)).toThrow(InvalidArgumentError);
   for (const options of [{ near: 5 }, { signal: {} }, { resources: { gpu: Number.POSITIVE_INFINITY } }])
     expect(() => tasks.add.with(options as never).submit(1, 2)).toThrow(InvalidArgumentError);
@@ -275,7 +275,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   await Bun.sleep(100);
   first.child.kill("SIGTERM");
   expect(await connected.get(running)).toBe(500);
-  expect(connected.get(waiting)).rejects.toThrow(/cancelled/);
+  await expect(connected.get(waiting)).rejects.toThrow(/cancelled/);
   expect(await first.child.exited).toBe(0);
   expect(() => on.submit(1)).toThrow(NodeUnavailableError);
   await connected.close();

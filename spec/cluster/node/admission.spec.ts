@@ -61,7 +61,7 @@ test("transfers that a get waits for start before prefetches", async () => {
 test("a failed transfer releases its share of the limit", async () => {
   const admission = new Admission(10);
   const failing = admission.run(10, 2, () => Promise.reject(new Error("no")));
-  expect(failing).rejects.toThrow("no");
+  await expect(failing).rejects.toThrow("no");
   await failing.catch(() => undefined);
   expect(admission.used).toBe(0);
 });

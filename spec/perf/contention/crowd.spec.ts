@@ -39,7 +39,9 @@ describe("a crowd", () => {
       process.kill(pids[1]!, "SIGKILL");
       while (when === "before" && alive(pids).length > 1) await Bun.sleep(1);
       // The first process waits at the barrier, which the killed one never reaches.
-      expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow("contender ended with code 137 before it responded");
+      await expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow(
+        "contender ended with code 137 before it responded",
+      );
       const startMs = performance.now();
       await crowd[Symbol.asyncDispose]();
       expect(performance.now() - startMs).toBeLessThan(10_000);
@@ -52,7 +54,7 @@ describe("a crowd", () => {
     const crowd = await start(2_000);
     const { pids } = crowd;
     process.kill(pids[0]!, "SIGSTOP");
-    expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow("contender ended with code 137");
+    await expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow("contender ended with code 137");
     await crowd[Symbol.asyncDispose]();
     expect(alive(pids)).toEqual([]);
   }, 30_000);

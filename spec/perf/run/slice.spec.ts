@@ -25,6 +25,6 @@ test("an error in a slice rejects its promise, and the next slice still runs", a
   const fail = () => {
     throw new Error("it broke");
   };
-  expect(slice(fail, 1)).rejects.toThrow("it broke");
+  await expect(slice(fail, 1)).rejects.toThrow("it broke");
   expect(await slice(() => {}, 1)).toBeGreaterThan(0);
 });
