@@ -1,2 +1,10 @@
-/** `verify:soak` sets this. Without it, the most expensive tests run as a sample, because `verify` has 20 minutes. */
+/**
+ * `verify` runs the expensive tests with few repetitions. `verify:full long` sets this variable, and repeats every spec
+ * that imports this module directly.
+ */
 export const isLong = process.env.PLASMID_TEST_LONG !== undefined;
+
+/** Chooses a count, size or duration: `short` for `verify`, `long` for `verify:full long`. */
+export function scaled<T>(short: T, long: T): T {
+  return isLong ? long : short;
+}
