@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { type CommandResult, run } from "./command.ts";
 import { lintSystems } from "./linux-only.ts";
 import { root } from "./paths.ts";
-import { lintProse } from "./prose.ts";
 import { lintPython } from "./ruff.ts";
 import { installPackages } from "./setup.ts";
 import { lintTypes } from "./types.ts";
@@ -26,7 +25,6 @@ export const linters: Linter[] = [
     name: `tsc, ${folder.split("/").at(-2)}`,
     lint: () => run([process.execPath, modules("typescript/bin/tsc"), "-p", folder]),
   })),
-  { name: "prose", lint: lintProse },
   { name: "systems", lint: lintSystems },
 ];
 
