@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Cache } from "../../src/cache/index.ts";
-import { scaled } from "../store/fresh.ts";
+import { repetitions } from "../store/fresh.ts";
 import { cleanUpAfterEach, freshCache, sameCache } from "./caches.ts";
 
 cleanUpAfterEach();
@@ -67,7 +67,7 @@ test("a cache of several threads and namespaces agrees with a map", async () => 
       }
       for (const cache of users) cache.close();
     }),
-    { numRuns: scaled(300) },
+    { numRuns: repetitions(300) },
   );
 });
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import fc from "fast-check";
 import { Channel, type ChannelOptions, type Job } from "../../src/channel/index.ts";
-import { cleanUpAfterEach, directory, freshStore, scaled } from "../store/fresh.ts";
+import { cleanUpAfterEach, directory, freshStore, repetitions } from "../store/fresh.ts";
 import { type Body, type Child, startProcess } from "../store/process.ts";
 import { Model, type ModelReceiver } from "./model.ts";
 
@@ -263,7 +263,7 @@ test("a channel agrees with a naive model while its processes are killed and sto
     Channel.destroy(store, name);
   };
   await fc.assert(fc.asyncProperty(anyOptions, fc.array(anyStep, { minLength: 20, maxLength: 60 }), run), {
-    numRuns: scaled(12),
+    numRuns: repetitions(12),
     endOnFailure: true,
   });
 }, 120_000);

@@ -10,7 +10,7 @@ import {
   StoreClosedError,
   StoreDestroyedError,
 } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, directory, freshStore, sameStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 
 cleanUpAfterEach();
@@ -91,7 +91,7 @@ test("a follower may skip versions, but gets the others in order, and always the
       store.close();
       writer.close();
     }),
-    { numRuns: scaled(50) },
+    { numRuns: repetitions(50) },
   );
 });
 

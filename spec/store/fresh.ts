@@ -9,8 +9,8 @@ import { endProcesses } from "./process.ts";
 /** This test process's own folder of stores. */
 export const directory = join(testRoot(), `plasmid-spec-${process.pid}`);
 
-/** A number of repetitions, fewer when the library checks everything as it goes: PLASMID_TEST_QUICK says so. */
-export function scaled(times: number): number {
+/** Shrinks a count under PLASMID_TEST_QUICK, which is set for slow environments: the checked library and emulation. */
+export function repetitions(times: number): number {
   return Math.max(10, process.env.PLASMID_TEST_QUICK ? Math.round(times / 50) : times);
 }
 

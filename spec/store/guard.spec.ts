@@ -4,7 +4,7 @@ import { randomFillSync } from "node:crypto";
 import { openSync, readFileSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type ObjectRef, OutOfMemoryError, type Store } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, directory, freshStore, sameStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { startProcess, startWorker } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
@@ -300,8 +300,8 @@ test("repeated reads, writes and releases of views leak no memory", () => {
   expect(cycle()).toBe(true);
   const before = mappings();
   let good = 0;
-  for (let i = 0; i < scaled(10_000); i++) if (cycle()) good++;
-  expect(good).toBe(scaled(10_000));
+  for (let i = 0; i < repetitions(10_000); i++) if (cycle()) good++;
+  expect(good).toBe(repetitions(10_000));
   expect(ownMappings(store)).toBe(0);
   expect(Math.abs(mappings() - before)).toBeLessThan(100); // the runtime adds and removes mappings of its own
   expect(store.stats()).toMatchObject({ leases: 0 });

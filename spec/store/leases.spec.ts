@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { promisify } from "node:util";
 import { deflate } from "node:zlib";
 import { InvalidArgumentError, NotSealedError } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, freshStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, collected, freshStore, repetitions } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -96,7 +96,7 @@ test("the space of a freed object is released when its last lease ends", () => {
 test("10^6 leases that are taken and released leak no memory", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(40_000).fill(1));
-  const cycles = scaled(1_000_000);
+  const cycles = repetitions(1_000_000);
   const cycle = (times: number) => {
     for (let i = 0; i < times; i++) {
       if (store.lease(ref).use(view => view[17]) !== 1) throw new Error("wrong bytes");

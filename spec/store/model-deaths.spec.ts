@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { type ObjectInfo, type Store, StoreFullError } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, directory, freshStore, scaled, withSegment } from "./fresh.ts";
+import { cleanUpAfterEach, collected, directory, freshStore, repetitions, withSegment } from "./fresh.ts";
 import { type Body, type Child, startProcess } from "./process.ts";
 
 cleanUpAfterEach();
@@ -392,6 +392,6 @@ test("a store matches a model of its objects while processes use it and are kill
       await end(model, real, room);
       store.close();
     }),
-    { numRuns: scaled(12) },
+    { numRuns: repetitions(12) },
   );
 }, 120_000);

@@ -9,7 +9,7 @@ import {
   type ObjectRef,
   type Store,
 } from "../../src/index.ts";
-import { cleanUpAfterEach, freshStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, freshStore, repetitions } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -205,7 +205,7 @@ const commands = [
 ];
 
 test("after any sequence of calls, a store has the objects, names and pins of a simple model", () => {
-  const runs = scaled(60);
+  const runs = repetitions(60);
   fc.assert(
     fc.property(fc.commands(commands, { maxCommands: 80, size: "max" }), steps => {
       const store = freshStore({ capacity: "64MiB" });

@@ -8,7 +8,7 @@ import {
   ObjectNotFoundError,
   TimedOutError,
 } from "../../src/index.ts";
-import { cleanUpAfterEach, freshStore, sameStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { objectName, refText } from "./names-of-any-text.ts";
 
 cleanUpAfterEach();
@@ -129,7 +129,7 @@ test("every call accepts any text as a name and returns it unchanged", async () 
       expect(other.peek<unknown>(name)).toEqual(bytes);
       expect([other.free(name), other.contains(name)]).toEqual([true, false]);
     }),
-    { numRuns: scaled(200) },
+    { numRuns: repetitions(200) },
   );
   store.check();
 });

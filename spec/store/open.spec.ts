@@ -31,7 +31,7 @@ import {
   StoreNotFoundError,
   VersionError,
 } from "../../src/index.ts";
-import { cleanUpAfterEach, directory, freshName, freshStore, sameStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, directory, freshName, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
@@ -517,7 +517,7 @@ describe("a store that uses a small file system", () => {
 test("a store can hold more than a million objects", () => {
   const store = freshStore({ capacity: "512MiB" });
   const list = Array.from({ length: 10_000 }, (_, i) => i);
-  const times = scaled(105);
+  const times = repetitions(105);
   for (let i = 0; i < times; i++) store.putMany(list, { pin: true });
   expect(store.stats().objects).toBe(times * 10_000);
   store.check();

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
-import { cleanUpAfterEach, directory, freshStore, scaled } from "./fresh.ts";
+import { cleanUpAfterEach, directory, freshStore, repetitions } from "./fresh.ts";
 import { startWorker } from "./process.ts";
 
 cleanUpAfterEach();
@@ -27,7 +27,7 @@ test("several Workers and this thread can use one store at once", async () => {
       store.name,
       directory,
       id,
-      scaled(20_000),
+      repetitions(20_000),
     ),
   );
   const expected = [0, 1, 2, 3]

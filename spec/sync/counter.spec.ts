@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Store } from "../../src/index.ts";
 import { Counter } from "../../src/sync/index.ts";
-import { cleanUpAfterEach, directory, freshStore, sameStore, scaled } from "../store/fresh.ts";
+import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore } from "../store/fresh.ts";
 import { startWorker } from "../store/process.ts";
 
 cleanUpAfterEach();
@@ -39,13 +39,13 @@ test("a counter calculates like a signed 64-bit integer", () => {
         expect(counter.value).toBe(truth);
       }
     }),
-    { numRuns: scaled(100) },
+    { numRuns: repetitions(100) },
   );
 });
 
 test("no increment is lost when several threads use one counter", async () => {
   const store = freshStore();
-  const count = scaled(100_000);
+  const count = repetitions(100_000);
   const path = `${import.meta.dir}/../../src/sync/index.ts`;
   const workers = Array.from({ length: 3 }, () =>
     startWorker(

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { RateLimiter } from "../../src/sync/index.ts";
-import { cleanUpAfterEach, freshStore, sameStore, scaled } from "../store/fresh.ts";
+import { cleanUpAfterEach, freshStore, repetitions, sameStore } from "../store/fresh.ts";
 
 cleanUpAfterEach();
 
@@ -25,7 +25,7 @@ test("each key has its own limit, counted over all users of the store", () => {
         if (ok) truth.set(key, used + uses);
       }
     }),
-    { numRuns: scaled(100) },
+    { numRuns: repetitions(100) },
   );
 });
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import type { ObjectRef } from "../../src/index.ts";
 import { Pool, TaskCancelledError, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
-import { cleanUpAfterEach, collected, directory, scaled } from "../store/fresh.ts";
+import { cleanUpAfterEach, collected, directory, repetitions } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "./defined.ts";
 import { graphs, type Outcome, outcomesOf, type Step } from "./graph.ts";
@@ -82,7 +82,7 @@ test.each([
       await checkResults(pool, submitAll(pool, steps, file), outcomes);
       checkRuns(file, outcomes);
     });
-    await fc.assert(property, { numRuns: scaled(times), interruptAfterTimeLimit: 60_000 });
+    await fc.assert(property, { numRuns: repetitions(times), interruptAfterTimeLimit: 60_000 });
     // Each worker drops its refs at a garbage collection.
     for (let i = 0; i < workers * 4; i++) await pool.get(tasks.collect.submit());
     await collected(() => heldCount(pool.store) < FEW, 200);
