@@ -1,4 +1,5 @@
 /** The folder of an installed package, whose code its users do not need to see. Undefined in a checkout and in a bundle. */
+// bun-ignore TS100175: the path is only compared with stack frames.
 const INSTALLED = /\/node_modules\/.*\/src$/.test(import.meta.dir) ? `${import.meta.dir}/` : undefined;
 
 /**

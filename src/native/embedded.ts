@@ -5,19 +5,25 @@ import { coreFolders } from "./private-folder.ts";
 
 /**
  * A bundler copies the libraries into the bundle, or into the compiled program, and replaces each `require` by the path of the copy. Only
- * inside of `try` may a library be missing when it does.
+ * inside of `try` may a library be missing when it does. No installation has all of them, so `bun compile` is told not to warn.
  */
 function embedded(target: string): string | undefined {
   try {
+    // bun-ignore TS100150
     if (target.startsWith("linux-x64-")) return require("../../prebuilds/linux-x64/libplasmid.so") as string;
+    // bun-ignore TS100150
     if (target.startsWith("linux-arm64-")) return require("../../prebuilds/linux-arm64/libplasmid.so") as string;
   } catch {
     // The package came from a git URL, so it has only a library that was compiled.
   }
   try {
+    // bun-ignore TS100150
     if (target === "linux-x64-glibc") return require("../../prebuilds/linux-x64-glibc/libplasmid.so") as string;
+    // bun-ignore TS100150
     if (target === "linux-x64-musl") return require("../../prebuilds/linux-x64-musl/libplasmid.so") as string;
+    // bun-ignore TS100150
     if (target === "linux-arm64-glibc") return require("../../prebuilds/linux-arm64-glibc/libplasmid.so") as string;
+    // bun-ignore TS100150
     if (target === "linux-arm64-musl") return require("../../prebuilds/linux-arm64-musl/libplasmid.so") as string;
   } catch {
     // It was not compiled for this target.

@@ -8,12 +8,12 @@ type Find = () => unknown;
  * their properties, except those of Dirent. `searchParamsOf` is this package's own.
  */
 const MODULES: Readonly<Record<string, Readonly<Record<string, Find>>>> = {
-  "node:assert": { AssertionError: () => moduleNamed("node:assert").AssertionError },
+  "node:assert": { AssertionError: () => process.getBuiltinModule("node:assert").AssertionError },
   "node:fs": {
-    Dirent: () => moduleNamed("node:fs").Dirent,
-    Stats: () => moduleNamed("node:fs").Stats,
+    Dirent: () => process.getBuiltinModule("node:fs").Dirent,
+    Stats: () => process.getBuiltinModule("node:fs").Stats,
     // No module exports it.
-    BigIntStats: () => moduleNamed("node:fs").statSync("/", { bigint: true }).constructor,
+    BigIntStats: () => process.getBuiltinModule("node:fs").statSync("/", { bigint: true }).constructor,
   },
   "plasmid-store/codec": { searchParamsOf: () => searchParamsOf },
   bun: {
@@ -34,10 +34,6 @@ const known = new Map<string, Entry>(
     Object.entries(classes).map(([name, find]) => [name, { name, module, find }] as const),
   ),
 );
-
-function moduleNamed<T extends "node:assert" | "node:fs">(name: T) {
-  return process.getBuiltinModule(name);
-}
 
 function classOf(entry: Entry): unknown {
   // An engine may lack the class, or even its module.

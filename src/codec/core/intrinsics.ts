@@ -4,7 +4,7 @@ import { isNative } from "./unsupported-reasons.ts";
 // its class and a global that is replaced later can't change what they say.
 
 /** Modules that keep the engine's classes when a preload has replaced the globals before the codec loads. */
-const MODULES = ["node:buffer", "node:url"];
+const MODULES = [() => process.getBuiltinModule("node:buffer"), () => process.getBuiltinModule("node:url")];
 
 /**
  * The engine's class of this name. A preload may have replaced the global: then a class that it extends counts, or the one that a module
@@ -17,8 +17,8 @@ export function engineClass<T>(name: string): T {
   }
   const referred: unknown = (given as { prototype?: { constructor?: unknown } } | undefined)?.prototype?.constructor;
   if (isEngineClass(referred, name)) return referred as T;
-  for (const module of MODULES) {
-    const exported = (process.getBuiltinModule(module) as unknown as Record<string, unknown> | undefined)?.[name];
+  for (const load of MODULES) {
+    const exported = (load() as unknown as Record<string, unknown> | undefined)?.[name];
     if (isEngineClass(exported, name)) return exported as T;
   }
   return given as T;

@@ -19,7 +19,17 @@ export function isOwnName(name: string, module: string): boolean {
  *
  * @throws if there is no such module
  */
-export function resolveModule(specifier: string): string {
+function resolveModule(specifier: string): string {
   if (!OWN.test(specifier)) return Bun.resolveSync(specifier, process.cwd());
   return Bun.resolveSync(specifier.replace(OWN, "plasmid-store"), import.meta.dir);
+}
+
+/**
+ * Loads a module that a message names.
+ *
+ * @throws if there is no such module
+ */
+export function requireModule(specifier: string): unknown {
+  // bun-ignore TS100064: only the message knows the name, and callers report a module that is missing.
+  return require(resolveModule(specifier));
 }

@@ -1,5 +1,5 @@
 import { engineClassNamed } from "./engine-classes.ts";
-import { isOwnName, resolveModule } from "./module-name.ts";
+import { isOwnName, requireModule } from "./module-name.ts";
 import { type Callable, findNamed, type Name, registerModule } from "./names.ts";
 
 /**
@@ -30,7 +30,7 @@ export function resolveName(name: Name, options: ResolveOptions | undefined): Ca
   const engineClass = engineClassNamed(name);
   if (engineClass !== undefined) return engineClass;
   if (options?.imports?.includes(name.module) !== true) return undefined;
-  const namespace = load(name.module) as Record<string, unknown>;
+  const namespace = requireModule(name.module) as Record<string, unknown>;
   const value = Object.hasOwn(namespace, name.name) ? namespace[name.name] : undefined;
   return typeof value === "function" ? (value as Callable) : undefined;
 }
@@ -39,7 +39,7 @@ export function resolveName(name: Name, options: ResolveOptions | undefined): Ca
 function loadOwn(name: string, module: string, options: ResolveOptions | undefined): Callable | undefined {
   let namespace: Record<string, Callable>;
   try {
-    namespace = load(module) as Record<string, Callable>;
+    namespace = requireModule(module) as Record<string, Callable>;
   } catch (cause) {
     // A bundle contains only the modules that the program imports.
     if (options?.unknown === "keep") return undefined;
@@ -49,8 +49,4 @@ function loadOwn(name: string, module: string, options: ResolveOptions | undefin
   // Beside a bundle, the module belongs to another copy of this package, and has registered the class there.
   if (findNamed(name, module) === undefined) registerModule(module, { [name]: value });
   return value;
-}
-
-function load(specifier: string): unknown {
-  return require(resolveModule(specifier));
 }

@@ -1,4 +1,4 @@
-import { resolveModule } from "../core/module-name.ts";
+import { requireModule } from "../core/module-name.ts";
 
 /** Where a value is found in every process: a global, or an export of a module that comes with Bun. */
 export interface BuiltinName {
@@ -98,8 +98,12 @@ function isModuleItself(value: object, module: string): boolean {
 }
 
 function importNow(module: string): unknown {
-  if (MODULES.includes(module)) return process.getBuiltinModule(module);
-  return require(resolveModule(module));
+  return MODULES.includes(module) ? builtinModule(module) : requireModule(module);
+}
+
+function builtinModule(name: string): object | undefined {
+  // bun-ignore TS100064: every executable contains the built-in modules.
+  return process.getBuiltinModule(name);
 }
 
 function listGlobals(): Map<unknown, BuiltinName> {
@@ -121,7 +125,7 @@ function listModules(found: Map<unknown, BuiltinName>): void {
   if (modulesListed) return;
   modulesListed = true;
   for (const module of MODULES) {
-    const exports: object | undefined = process.getBuiltinModule(module);
+    const exports = builtinModule(module);
     if (exports === undefined) continue;
     if (!found.has(exports)) found.set(exports, { module, name: "" });
     list(found, module, exports, "");

@@ -161,6 +161,7 @@ async function functionOf({ call }: Job): Promise<TaskFunction | undefined> {
   if (call.code) return { run: () => undefined, options: {} };
   const found = findTask(call.module, call.task);
   if (found !== undefined) return found;
+  // bun-ignore TS100064: a compiled program has already imported its tasks.
   await import(call.module).catch(() => undefined);
   return findTask(call.module, call.task);
 }

@@ -69,6 +69,7 @@ export class ActorRunner {
   async #make(): Promise<void> {
     const { module, type, file, args, made, isRestart } = this.#message;
     try {
+      // bun-ignore TS100064: a compiled program has already imported its actors.
       if (findActorType(module, type) === undefined) await import(file ?? module);
       const Type = findActorType(module, type);
       if (Type === undefined) throw new Error(`the module ${module} does not define the actor "${type}"`);
