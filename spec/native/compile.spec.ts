@@ -3,7 +3,6 @@ import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writ
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
-import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 /** Copies the package without a built core, as a git dependency has it. */
@@ -42,14 +41,18 @@ test("the first use of a package without a core compiles the core, even in two p
   expect(without.stdout).toContain("ERR_PLASMID_PLATFORM");
   expect(without.stdout).toContain("apt-get install gcc libc6-dev");
 
-  // The optimizer takes most of the time.
-  const hasty = join(folder.path, "cc");
-  writeFileSync(hasty, '#!/bin/sh\nexec cc "$@" -O0\n', { mode: 0o700 });
-  const compiler = { CC: isLong ? "cc" : hasty };
-  const both = await Promise.all([run(compiler), run(compiler)]);
+  const broken = join(folder.path, "broken-cc");
+  writeFileSync(broken, '#!/bin/sh\necho "stdio.h: No such file" >&2\nexit 1\n', { mode: 0o700 });
+  expect((await run({ CC: broken })).stdout).toMatch(/^ERR_PLASMID_PLATFORM .*stdio\.h: No such file.*set CC to/s);
+
+  const both = await Promise.all([run({ CC: "cc" }), run({ CC: "cc" })]);
   for (const { stdout, lines } of both) {
     expect(stdout).toBe("[1,2]");
-    expect(lines).toEqual([expect.stringMatching(/^plasmid: compiled its core for linux-/)]);
+    const progress = expect.stringMatching(/^plasmid: compiling its core \(first use only\): \d+%$/);
+    expect(lines).toEqual([
+      ...Array(4).fill(progress),
+      expect.stringMatching(/^plasmid: compiled its core for linux-/),
+    ]);
   }
   const core = join(cache, "plasmid", "core");
   expect(readdirSync(core)).toHaveLength(1);
@@ -58,4 +61,4 @@ test("the first use of a package without a core compiles the core, even in two p
 
   // A bundler finds the core in the package.
   expect(existsSync(join(copy, "prebuilds", targetName(hostTarget()), "libplasmid.so"))).toBe(true);
-}, 120_000);
+}, 240_000);

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { PlatformError } from "../errors.ts";
 import { coreFolders } from "./private-folder.ts";
 
@@ -24,10 +24,13 @@ export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack"];
 /** The Debian, Fedora and Alpine packages of a C compiler. */
 export const COMPILER_PACKAGES = { apt: "gcc libc6-dev", dnf: "gcc glibc-devel", apk: "gcc musl-dev" } as const;
 
-/** Compiles each folder on its own, because two folders may have a file of the same name. */
+/**
+ * Compiles the files in parallel and links them. It is a shell script because opening a store is synchronous. Each input line has a file's
+ * number, its path, and the progress text to print when it starts. Status 255 stops xargs at the first error.
+ */
 const SCRIPT = `set -e
-printf '%s\n' $FOLDERS | xargs -P "$JOBS" -I{} sh -ec 'mkdir -p "$OUT/{}"; cd "$OUT/{}"; exec $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/{}"/*.c'
-exec $COMPILER $LINK_FLAGS -shared -s -o "$OUT/libplasmid.so" $(find . -name '*.o')`;
+xargs -P "$JOBS" -n 3 sh -c 'printf %b "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
+exec $COMPILER $LINK_FLAGS -shared -s -o libplasmid.so ./*.o`;
 
 /** The folder of the core that takes the place of `platform` where there is no system: in WebAssembly. */
 const WASM = "platform/wasm/";
@@ -37,7 +40,10 @@ export function coreSources(sources: string, system: "linux" | "wasm" = "linux")
   const files = readdirSync(sources, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
   return files
     .map(({ parentPath, name }) => join(parentPath, name))
-    .filter(path => path.endsWith(".h") || (path.endsWith(".c") && isFor(system, relative(sources, path))))
+    .filter(
+      path =>
+        path.endsWith(".h") || (path.endsWith(".c") && isFor(system, relative(sources, path).replaceAll(sep, "/"))),
+    )
     .sort();
 }
 
@@ -46,7 +52,7 @@ function isFor(system: "linux" | "wasm", file: string): boolean {
 }
 
 /**
- * Compiles the core from the package's sources, once for each user and version. This takes some seconds, and prints a line.
+ * Compiles the core from the package's sources, once for each user and version. This takes some seconds, and reports its progress on standard error.
  *
  * @param sources the folder `csrc` of the package
  * @returns the path of the library
@@ -68,6 +74,13 @@ export function compiledCore(sources: string, target: string, environment = proc
   return existsSync(library) ? library : compile(sources, target, library, environment);
 }
 
+/** What to print, in the escapes of printf, when a file starts compiling. A terminal gets one line that updates, a log one line per quarter. */
+function progressText(index: number, count: number): string {
+  const line = `plasmid: compiling its core (first use only): ${Math.floor((100 * index) / count)}%`;
+  if (process.stderr.isTTY) return `\\r${line}`;
+  return index % Math.ceil(count / 4) === 0 ? `${line}\\n` : "";
+}
+
 function compile(sources: string, target: string, library: string, environment: NodeJS.ProcessEnv): string {
   const compiler = environment.CC || ["cc", "gcc", "clang"].find(name => Bun.which(name) !== null);
   if (compiler === undefined) {
@@ -81,24 +94,22 @@ function compile(sources: string, target: string, library: string, environment: 
   const started = performance.now();
   const out = mkdtempSync(`${library}.`);
   try {
-    const folders = new Set(
-      coreSources(sources)
-        .filter(path => path.endsWith(".c"))
-        .map(path => relative(sources, dirname(path))),
-    );
+    const files = coreSources(sources).filter(path => path.endsWith(".c"));
+    const jobs = files.map((path, i) => `${i} ${relative(sources, path)} "${progressText(i, files.length)}"\n`);
     const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", SCRIPT], {
       cwd: out,
       env: {
         ...environment,
         COMPILER: [compiler, ...FLAGS].join(" "),
         LINK_FLAGS: LINK_FLAGS.join(" "),
-        FOLDERS: [...folders].join(" "),
         JOBS: String(availableParallelism()),
-        OUT: out,
         SOURCES: sources,
       },
-      stdin: "ignore",
+      stdin: Buffer.from(jobs.join("")),
+      // Progress goes to standard error, because standard output belongs to the application.
+      stdout: 2,
     });
+    if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
     if (exitCode !== 0) {
       const why = stderr.toString().trim().split("\n").slice(-20).join("\n");
       throw new PlatformError(
