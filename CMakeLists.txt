@@ -9,10 +9,13 @@ set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# Each progress message starts a cmake process.
+set_property(GLOBAL PROPERTY RULE_MESSAGES OFF)
 
 # No -DNDEBUG in any of them: the core's assertions guard other processes' data too.
-# The flag after -g, and those of the linker below, are as in src/native/compile.ts.
-set(CMAKE_C_FLAGS_RELEASE "-O2 -g -fstack-protector-strong")
+# The stack protector and the linker's flags below match src/native/compile.ts.
+# Line tables (-g1) are enough for profiles and backtraces; full debug information makes the build take half as long again.
+set(CMAKE_C_FLAGS_RELEASE "-O2 -g1 -fstack-protector-strong")
 set(CMAKE_C_FLAGS_DEBUG "-O1 -g -fno-omit-frame-pointer")
 
 find_package(Threads REQUIRED)
@@ -58,19 +61,42 @@ target_link_libraries(plasmid PRIVATE Threads::Threads)
 set_target_properties(plasmid PROPERTIES LINKER_LANGUAGE C)
 target_link_options(plasmid PRIVATE -Wl,--no-undefined -Wl,-z,now,-z,relro,-z,noexecstack)
 
+# The default build is the library alone. Every test program belongs to one of these groups, which is both a build target and a ctest label.
 enable_testing()
-foreach(source IN LISTS test_sources)
-  get_filename_component(name ${source} NAME_WE)
-  add_executable(test_${name} ${source})
+foreach(group core_tests stepper_tests soak_tests)
+  add_custom_target(${group})
+endforeach()
+
+# Adds the program test_NAME, built from the remaining arguments, and the test NAME.
+function(add_core_test name group)
+  add_executable(test_${name} EXCLUDE_FROM_ALL ${ARGN})
+  add_dependencies(${group} test_${name})
   target_link_libraries(test_${name} PRIVATE plasmid_core)
   set_target_properties(test_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
+  # These spend their time in the core and the kernel, so optimizing their own code costs more than it saves.
+  if(group STREQUAL core_tests)
+    target_compile_options(test_${name} PRIVATE -O0)
+  endif()
   add_test(NAME ${name} COMMAND test_${name})
-  # A hang is a failure; with a limit it is one that says its name.
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600)
+  # The timeout turns a hang into a failure with a name.
+  set_tests_properties(${name} PROPERTIES LABELS ${group} TIMEOUT 600)
+endfunction()
+
+# These single-step a process with ptrace.
+set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_of_spilling_is_recovered
+    lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call)
+foreach(source IN LISTS test_sources)
+  get_filename_component(name ${source} NAME_WE)
+  if(name IN_LIST stepped)
+    add_core_test(${name} stepper_tests ${source})
+  else()
+    add_core_test(${name} core_tests ${source})
+  endif()
 endforeach()
-# The longest begins first: it has one core to itself, and the others run beside it.
+# ctest starts the most expensive tests first.
 set_tests_properties(death_at_every_instruction_is_recovered PROPERTIES COST 600 TIMEOUT 1200)
-set_tests_properties(death_at_every_instruction_of_spilling_is_recovered PROPERTIES COST 300)
+set_tests_properties(death_at_every_instruction_of_spilling_is_recovered PROPERTIES COST 300 TIMEOUT 1200)
+set_tests_properties(one_flipped_bit_does_no_harm a_flipped_bit_in_an_open_store_does_no_harm PROPERTIES COST 20)
 
 # Calls that a test lets fail: see spec/csrc/injector.h.
 set(injected open openat fcntl ftruncate fallocate mmap fstat fstatvfs fchmod mkdir linkat rename flock pread pwrite pwritev pm_random
@@ -103,35 +129,35 @@ set(paged getpagesize mmap munmap mprotect madvise)
 list(TRANSFORM paged PREPEND "-Wl,--wrap=")
 target_link_options(test_pages_may_be_large PRIVATE ${paged})
 foreach(name a_write_through_a_view_stays_private a_draft_view_keeps_its_bytes)
-  add_executable(test_${name}_64k spec/csrc/${name}.c)
+  add_core_test(${name}_64k core_tests spec/csrc/${name}.c)
   target_compile_options(test_${name}_64k PRIVATE -include ${PROJECT_SOURCE_DIR}/spec/csrc/large_pages.h)
-  target_link_libraries(test_${name}_64k PRIVATE plasmid_core)
   target_link_options(test_${name}_64k PRIVATE ${paged})
-  set_target_properties(test_${name}_64k PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
-  add_test(NAME ${name}_64k COMMAND test_${name}_64k)
-  set_tests_properties(${name}_64k PROPERTIES TIMEOUT 600)
 endforeach()
 
 # What is measured, and stepped through, is what is shipped.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  # A core with two steps in the wrong order: the test that it passes would find nothing.
-  add_executable(test_planted_bug ${core_sources} spec/csrc/death_at_every_instruction_is_recovered.c)
+  # The stepper must fail on a core with two steps in the wrong order. This copy of create.c, the only user of PM_ORDERED, takes the place of
+  # the one in the archive.
+  add_executable(test_planted_bug EXCLUDE_FROM_ALL csrc/object/create.c spec/csrc/death_at_every_instruction_is_recovered.c)
+  add_dependencies(stepper_tests test_planted_bug)
   target_compile_definitions(test_planted_bug PRIVATE PLASMID_PLANTED_BUG=1)
-  target_include_directories(test_planted_bug PRIVATE csrc csrc/include)
-  target_link_libraries(test_planted_bug PRIVATE Threads::Threads)
+  target_link_libraries(test_planted_bug PRIVATE plasmid_core)
   set_target_properties(test_planted_bug PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
   add_test(NAME a_planted_bug_is_found COMMAND test_planted_bug "seal")
-  set_tests_properties(a_planted_bug_is_found PROPERTIES WILL_FAIL TRUE TIMEOUT 300)
-  # For PLASMID_SOAK_SECONDS, 30 by default: too long to be done in each preset.
-  add_executable(soak spec/soak/a_long_life_leaks_nothing.c)
-  target_include_directories(soak PRIVATE spec/csrc)
-  target_link_libraries(soak PRIVATE plasmid_core)
-  set_target_properties(soak PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
-  add_test(NAME a_long_life_leaks_nothing COMMAND soak)
+  set_tests_properties(a_planted_bug_is_found PROPERTIES LABELS stepper_tests WILL_FAIL TRUE TIMEOUT 300)
+
+  # Runs for PLASMID_SOAK_SECONDS, 10 by default.
+  add_core_test(a_long_life_leaks_nothing soak_tests spec/soak/a_long_life_leaks_nothing.c)
+  target_include_directories(test_a_long_life_leaks_nothing PRIVATE spec/csrc)
   set_tests_properties(a_long_life_leaks_nothing PROPERTIES TIMEOUT 900)
+
+  # The programs and libraries that `bun perf` needs.
+  add_custom_target(perf_tools)
+  add_dependencies(perf_tools perf_limits perf_counting)
   foreach(source IN LISTS perf_sources)
     get_filename_component(name ${source} NAME_WE)
-    add_executable(perf_${name} ${source})
+    add_executable(perf_${name} EXCLUDE_FROM_ALL ${source})
+    add_dependencies(perf_tools perf_${name})
     target_link_libraries(perf_${name} PRIVATE plasmid_core m)
     set_target_properties(perf_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
   endforeach()
@@ -143,10 +169,10 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   set_target_properties(plasmid_slowed PROPERTIES C_VISIBILITY_PRESET hidden
                         LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
   # What rows are held against, called through FFI.
-  add_library(perf_limits SHARED perf/native/limits.c perf/native/barrier.c perf/native/ping_pong.c)
+  add_library(perf_limits SHARED EXCLUDE_FROM_ALL perf/native/limits.c perf/native/barrier.c perf/native/ping_pong.c)
   target_link_libraries(perf_limits PRIVATE Threads::Threads)
   # What tells Callgrind which part to count.
-  add_library(perf_counting SHARED perf/native/counting.c)
+  add_library(perf_counting SHARED EXCLUDE_FROM_ALL perf/native/counting.c)
   set_target_properties(perf_limits perf_counting PROPERTIES C_VISIBILITY_PRESET hidden
                         LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
 endif()

@@ -1,33 +1,36 @@
-/** `bun run check`: tells within 2 minutes whether a change is sound. `bun verify` tries everything. */
-import { changedFiles, nearestCoreTests } from "./changed.ts";
-import { done, type Report } from "./report.ts";
-import { setUp } from "./setup.ts";
-import { lintSteps, reportSteps } from "./steps.ts";
-import { coreTestTarget, quick, runCoreTests, runSpecs, specsBelow } from "./suite.ts";
-import { choose } from "./times.ts";
+/** `bun run check`: lint, types, and the tests near the change, in about half a minute. */
+import { changedFiles, nearestCoreTests, nearestSpecs } from "./test/changed.ts";
+import { buildTargets, runCoreFiles } from "./test/core.ts";
+import { quick } from "./test/environment.ts";
+import { runSpecs } from "./test/specs.ts";
+import { lintSteps, runCommand } from "./test/steps.ts";
+import { tierOf } from "./test/tiers.ts";
+import { choose } from "./test/times.ts";
 
-/** Limits in seconds of processor time. Two cores need half as long, which leaves time for the build and the linters. */
-const CORE_LIMIT_S = 40;
-const SPEC_LIMIT_S = 110;
+/** Budgets in seconds of processor time, as recorded in spec/times.json. */
+const CORE_LIMIT_S = 15;
+const SPEC_LIMIT_S = 15;
 
-/** The libraries that specs load. */
-const LIBRARIES = ["plasmid", "perf_limits", "perf_counting"];
+const changed = await changedFiles();
+const core = choose(
+  [changed.filter(path => /^spec\/csrc\/.*\.c$/.test(path)), nearestCoreTests(changed)],
+  CORE_LIMIT_S,
+);
+const specs = choose(nearestSpecs(changed), SPEC_LIMIT_S);
 
-async function check(report: Report): Promise<void> {
-  const changed = await changedFiles();
-  const core = choose(nearestCoreTests(changed), changed, CORE_LIMIT_S);
-  const ready = await report.step("set-up", async () => {
-    await setUp([...LIBRARIES, ...core.chosen.map(coreTestTarget)]);
-    return done;
-  });
-  if (!ready) return;
-  await lintSteps(report);
-  if (core.chosen.length > 0)
-    await report.step("core tests near the change", () => runCoreTests("release", core.chosen, quick));
-  const specs = choose(specsBelow("spec"), changed, SPEC_LIMIT_S);
-  await report.step("quick specs", () => runSpecs(specs.chosen, quick));
-  const left = [...core.left, ...specs.left];
-  if (left.length > 0) console.log(`\nleft to \`bun verify\`, because they take long: ${left.join(", ")}`);
-}
-
-process.exit(await reportSteps("check", check));
+await runCommand("check", [], async report => {
+  await Promise.all([
+    lintSteps(report, changed),
+    core.chosen.length > 0 && report.step("C tests near the change", () => runCoreFiles("release", core.chosen, quick)),
+    specs.chosen.length > 0 &&
+      report.step("specs near the change", async () => {
+        if (specs.chosen.some(spec => spec.startsWith("spec/perf/"))) await buildTargets("release", ["perf_tools"]);
+        return runSpecs(specs.chosen);
+      }),
+  ]);
+  const stages = new Set(specs.left.map(tierOf).filter(tier => tier !== "verify"));
+  const full = [...(changed.some(path => path.startsWith("csrc/")) ? ["core", "stepper"] : []), ...stages];
+  const left = core.left.length + specs.left.length;
+  if (left > 0) console.log(`\n${left} more test files are near the change: run bun run verify`);
+  if (full.length > 0) console.log(`The change also concerns: bun run verify:full ${full.join(" ")}`);
+});

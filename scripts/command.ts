@@ -32,14 +32,17 @@ export async function run(
     // In its own process group, so that one signal ends all that it has started.
     detached: true,
   });
-  const endGroup = () => process.kill(-child.pid, "SIGKILL");
-  const interrupted = (name: NodeJS.Signals) => {
-    endGroup();
-    process.exit(name === "SIGINT" ? 130 : 143);
+  const endGroup = () => {
+    try {
+      process.kill(-child.pid, "SIGKILL");
+    } catch {
+      // The whole group has already exited.
+    }
   };
+  const interrupted = (name: NodeJS.Signals) => process.exit(name === "SIGINT" ? 130 : 143);
+  process.prependOnceListener("exit", endGroup);
   if (signal === undefined) process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
   else {
-    process.prependOnceListener("exit", endGroup);
     signal.addEventListener("abort", endGroup, { once: true });
     if (signal.aborted) endGroup();
   }
@@ -86,4 +89,15 @@ export async function runInForeground(script: string, args: string[]): Promise<n
 /** The last lines of a text, where most programs report errors. */
 export function tail(text: string, lines: number): string {
   return text.trimEnd().split("\n").slice(-lines).join("\n");
+}
+
+const EXCERPT_LINES = 60;
+const EXCERPT_COLUMNS = 2000;
+
+/** The start and the end of a long text. An error message may be at either. */
+export function excerpt(text: string): string {
+  const lines = text.trim().split("\n");
+  const omitted = lines.length - 2 * EXCERPT_LINES;
+  if (omitted > 0) lines.splice(EXCERPT_LINES, omitted, `… ${omitted} more lines …`);
+  return lines.map(line => (line.length > EXCERPT_COLUMNS ? `${line.slice(0, EXCERPT_COLUMNS)}…` : line)).join("\n");
 }

@@ -3,35 +3,45 @@ import { join } from "node:path";
 import { type CommandResult, run } from "./command.ts";
 import { lintSystems } from "./linux-only.ts";
 import { root } from "./paths.ts";
+import { checkPythonTypes } from "./pyright.ts";
 import { lintPython } from "./ruff.ts";
 import { installPackages } from "./setup.ts";
 import { lintTypes } from "./types.ts";
 
-/** One check of the sources; `write` repairs the files where the linter can. */
+/** One check of the sources. */
 export interface Linter {
   name: string;
-  lint: (write: boolean) => Promise<CommandResult>;
+  /** The files whose change can affect its result. */
+  inputs: RegExp;
+  /** With `write`, it repairs what it can. It may restrict itself to the `changed` files. */
+  lint: (write: boolean, changed?: readonly string[]) => Promise<CommandResult>;
 }
 
 export const linters: Linter[] = [
   // First, because programs of this checkout are checked with the declarations.
-  { name: "types", lint: lintTypes },
-  { name: "biome", lint: biome },
-  { name: "clang-format", lint: clangFormat },
-  { name: "ruff", lint: lintPython },
-  { name: "tsc", lint: () => run([process.execPath, modules("typescript/bin/tsc")]) },
+  { name: "types", inputs: /^(src|types|scripts|docs\/api)\/|^docs\/cli\.md$|^package\.json$/, lint: lintTypes },
+  { name: "tsc", inputs: /\.(ts|json)$/, lint: () => tsc(".") },
+  { name: "biome", inputs: /\.(ts|json|grit)$/, lint: biome },
   // Programs for a browser see other globals.
-  ...["perf/dashboard/client", "src/server/page/client"].map(folder => ({
-    name: `tsc, ${folder.split("/").at(-2)}`,
-    lint: () => run([process.execPath, modules("typescript/bin/tsc"), "-p", folder]),
-  })),
-  { name: "systems", lint: lintSystems },
+  { name: "tsc, dashboard", inputs: /^perf\/|\.json$/, lint: () => tsc("perf/dashboard/client") },
+  { name: "tsc, page", inputs: /^src\/|\.json$/, lint: () => tsc("src/server/page/client") },
+  { name: "clang-format", inputs: /\.([ch]|clang-format)$/, lint: clangFormat },
+  { name: "ruff", inputs: /\.(py|toml)$/, lint: lintPython },
+  { name: "pyright", inputs: /\.py$|^pyrightconfig\.json$/, lint: () => checkPythonTypes() },
+  { name: "systems", inputs: /^(src|scripts)\//, lint: lintSystems },
 ];
 
-function biome(write: boolean): Promise<CommandResult> {
-  const bin = modules("@biomejs/biome/bin/biome");
+function tsc(project: string): Promise<CommandResult> {
+  const cache = ["--incremental", "--tsBuildInfoFile", join(root, "build", "tsc", project, "tsbuildinfo")];
+  return run([process.execPath, modules("typescript/bin/tsc"), "-p", project, ...cache]);
+}
+
+function biome(write: boolean, changed?: readonly string[]): Promise<CommandResult> {
   const mode = write ? ["--write"] : ["--error-on-warnings"];
-  return run([process.execPath, bin, "check", ...mode, "."]);
+  const hasNewRules = changed?.some(path => /^(biome|package)\.json$|\.grit$/.test(path));
+  const files = changed === undefined || hasNewRules ? [] : changed.filter(path => existsSync(join(root, path)));
+  const command = [process.execPath, modules("@biomejs/biome/bin/biome"), "check", "--no-errors-on-unmatched"];
+  return run([...command, ...mode, ...files]);
 }
 
 async function clangFormat(write: boolean): Promise<CommandResult> {

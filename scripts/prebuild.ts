@@ -1,7 +1,6 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { coreSources, FLAGS, LINK_FLAGS } from "../src/native/compile.ts";
-import { commandOf } from "../src/process-command.ts";
 import { run, tail } from "./command.ts";
 import { buildMemoryCore, MEMORY_CORE } from "./memory-core.ts";
 import { root } from "./paths.ts";
@@ -60,25 +59,7 @@ export async function prebuild(zig: string, core: CoreName, library: string = pr
   renameSync(draft, library);
 }
 
-/**
- * Package managers run a script named `prebuild` before each `build`, too. That build needs only the core of this machine. Their environment
- * variables are the same in both cases, so the command line of the caller decides.
- */
-function isHookOfBuild(): boolean {
-  for (let pid = process.ppid; pid > 1; pid = parentOf(pid)) {
-    const asked = commandOf(pid)
-      ?.split(" ")
-      .find(word => word === "build" || word === "prebuild");
-    if (asked !== undefined) return asked === "build";
-  }
-  return false;
-}
-
-function parentOf(pid: number): number {
-  return Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1] ?? 0);
-}
-
-if (import.meta.main && !isHookOfBuild()) {
+if (import.meta.main) {
   const zig = await findZig();
   if (typeof zig !== "string") {
     console.error(zig.missing);

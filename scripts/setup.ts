@@ -21,7 +21,7 @@ export async function installPackages(): Promise<boolean> {
 /** The files that decide about a build. */
 const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/*", "spec/soak/*.c", "perf/native/**/*"];
 
-/** Configures and builds a preset, or only some of its targets. Returns whether the library has changed. */
+/** Configures a preset, and builds its library and the given targets. Returns whether the library has changed. */
 export async function buildCore(preset: Preset, targets: readonly string[] = []): Promise<boolean> {
   const library = builtLibrary(preset);
   // CMake takes two seconds to find out that there is nothing to do.
@@ -33,22 +33,25 @@ export async function buildCore(preset: Preset, targets: readonly string[] = [])
   const before = modifiedAt(library);
   mkdirSync(join(root, "build"), { recursive: true });
   await cmake(["--preset", preset], preset);
-  const only = targets.length > 0 ? ["--target", ...targets] : [];
-  await cmake(["--build", "--preset", preset, "-j", String(availableParallelism()), ...only], preset);
+  await cmake(
+    ["--build", "--preset", preset, "-j", String(availableParallelism()), "--target", "plasmid", ...targets],
+    preset,
+  );
   writeFileSync(stamp, sources);
   return modifiedAt(library) !== before;
 }
 
-// A change of a header builds all programs, whose names are longer than that of a file may be.
+// Hashed, because a list of many targets is too long for a file name.
 function stampOf(targets: readonly string[]): string {
-  return `.built-${targets.length === 0 ? "all" : createHash("sha256").update(targets.join()).digest("hex")}`;
+  return `.built-${createHash("sha256").update(targets.join()).digest("hex")}`;
 }
 
 /** Builds the core for stores within one process. Returns whether it has changed. */
 async function buildMemory(): Promise<boolean> {
   const before = modifiedAt(MEMORY_CORE);
-  const missing = await updateMemoryCore();
-  if (missing !== undefined) throw new SetupError(missing);
+  await updateMemoryCore().catch((error: Error) => {
+    throw new SetupError(error.message);
+  });
   return modifiedAt(MEMORY_CORE) !== before;
 }
 
@@ -63,16 +66,20 @@ function hashOfSources(): string {
   return hash.digest("hex");
 }
 
-/** Prepares the checkout to run programs, and prints a line for each step. It builds the whole core for this system, or only the given targets. */
+/** Prepares the checkout to run programs, and prints a line for each step. It builds the core that this system uses, and the given targets. */
 export async function setUp(targets?: readonly string[]): Promise<void> {
-  await step("packages", installPackages);
-  await step("core", () => (isInProcess() ? buildMemory() : buildCore("release", targets)));
+  const results = await Promise.allSettled([
+    step("packages", installPackages),
+    step("core", () => (isInProcess() ? buildMemory() : buildCore("release", targets))),
+  ]);
+  // Only now, so that a failure of one step does not leave the other running.
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** Runs `setUp` at the start of a command. If it fails, prints the reason and exits. */
-export async function setUpOrExit(): Promise<void> {
+export async function setUpOrExit(targets?: readonly string[]): Promise<void> {
   try {
-    await setUp();
+    await setUp(targets);
   } catch (error) {
     if (!(error instanceof SetupError)) throw error;
     console.error(error.message);

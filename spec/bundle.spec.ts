@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
-import { readdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
+import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
 import { copyPackage } from "./support/package.ts";
 import { runProgram, temporaryFolder } from "./support/program.ts";
 
@@ -99,3 +100,32 @@ test("a program compiled to bytecode runs without the package", async () => {
   await build(folder.path, ["--compile", "--bytecode", "--minify", "--outfile", app], ["main.ts"]);
   expect(run([app], { XDG_CACHE_HOME: join(folder.path, "cache") })).toBe("main-ts 5000 2");
 }, 60_000);
+
+test("bun compile has no warning for a program that uses every subpath, and the program runs", async () => {
+  using folder = temporaryFolder("aot");
+  const copy = join(folder.path, "node_modules", "plasmid-store");
+  copyPackage(copy);
+  symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
+  const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const entries = Object.keys(exports).filter(path => path !== "./package.json");
+  await Bun.write(
+    join(folder.path, "main.ts"),
+    `import { join } from "node:path";
+    import { capture, decode, encode } from "plasmid-store/codec";
+    import { Pool, task } from "plasmid-store/tasks";
+    ${entries.map((path, i) => `import * as entry${i} from "plasmid-store${path.slice(1)}";`).join("\n")}
+    const count = [${entries.map((_, i) => `entry${i}`)}].map(entry => Object.keys(entry)).length;
+    // The codec finds a built-in module by a name that is not a constant.
+    const bytes = encode(capture((name: string) => join(name, "b"), () => ({ join })), { code: true });
+    const below = decode(bytes, { code: true }) as (name: string) => string;
+    const double = task(import.meta, "double", (n: number) => n * 2);
+    await using pool = await Pool.open("aot", { workers: 0, capacity: "16MiB", lifetime: "last-close" });
+    console.log(count, below("a"), await pool.get(double.submit(21)));`,
+  );
+  const compile = [await installHostBun(NEWER_BUN), "compile", "main.ts", "--outfile", "app"];
+  const { exitCode, stderr } = Bun.spawnSync(compile, { cwd: folder.path });
+  expect({ exitCode, stderr: stderr.toString() }).toEqual({ exitCode: 0, stderr: "" });
+  renameSync(copy, join(folder.path, "gone"));
+  const env = { XDG_CACHE_HOME: join(folder.path, "cache"), PLASMID_DIRECTORY: join(folder.path, "stores") };
+  expect(run([join(folder.path, "app")], env)).toBe(`${entries.length} a/b 42`);
+}, 300_000);

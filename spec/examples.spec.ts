@@ -3,11 +3,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { updateMemoryCore } from "../scripts/memory-core.ts";
 import { root } from "../scripts/paths.ts";
+import { isLong } from "./support/long.ts";
 import { runProgram, runText, well } from "./support/program.ts";
 import { snippetsOf, tour } from "./support/snippets.ts";
 
 const examples = [...new Bun.Glob("examples/*.ts").scanSync(root)].sort();
-const missing = await updateMemoryCore();
+// Building it takes too long for `verify`.
+if (isLong) await updateMemoryCore();
 const { PLASMID_BACKEND: _, ...shared } = process.env;
 const inProcess = { ...shared, PLASMID_BACKEND: "memory" };
 
@@ -37,7 +39,7 @@ describe("with stores in shared memory", () => {
 });
 
 // Stores work this way on macOS and Windows. An example leaves out parts that cannot run there, and says so.
-describe.skipIf(missing !== undefined)("with stores within one process", () => {
+describe.if(isLong)("with stores within one process", () => {
   for (const example of examples) {
     const promised = outputIn(example, "Output within one process") ?? outputIn(example, "Output");
     test(`${example} runs`, () => check(example, inProcess, promised), 90_000);
@@ -61,7 +63,7 @@ describe("the demo", () => {
     expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
   }, 90_000);
 
-  test.skipIf(missing !== undefined)(
+  test.if(isLong)(
     "runs within one process",
     async () => {
       const { stdout, code } = await runProgram(demo, root, inProcess);

@@ -5,8 +5,9 @@ import { buildMemoryCore } from "../scripts/memory-core.ts";
 import { root } from "../scripts/paths.ts";
 import { CORES, type CoreName, prebuild, TARGETS } from "../scripts/prebuild.ts";
 import { findZig } from "../scripts/zig.ts";
-import { isLong } from "./support/long.ts";
-import { temporaryFolder } from "./support/program.ts";
+import { copyPackage } from "./support/package.ts";
+import { runProgram, temporaryFolder, well } from "./support/program.ts";
+import { tour } from "./support/snippets.ts";
 
 const zig = await findZig();
 
@@ -31,16 +32,14 @@ async function buildIn(folder: string, core: CoreName): Promise<string> {
   return stdout.trim();
 }
 
-test("a build for this machine does not also build the cores of all targets", async () => {
-  using folder = temporaryFolder("build-hook");
-  const prebuild = `${process.execPath} ${join(root, "scripts", "prebuild.ts")}`;
-  await Bun.write(join(folder.path, "package.json"), JSON.stringify({ scripts: { prebuild, build: "echo built" } }));
-  const { stdout, exitCode } = Bun.spawnSync([process.execPath, "run", "build"], { cwd: folder.path });
-  // The output would list the other cores.
-  expect([stdout.toString(), exitCode]).toEqual(["built\n", 0]);
+test("a build for this machine does not also build the cores of all targets", () => {
+  // Package managers run a script named `prebuild` before every `build`.
+  const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { scripts: object };
+  expect(scripts).not.toHaveProperty("prebuild");
+  expect(scripts).toHaveProperty("build:prebuilds");
 });
 
-test.if(isLong && typeof zig === "string")(
+test.skipIf(typeof zig !== "string")(
   "two builds of the core in different folders are equal",
   async () => {
     using one = temporaryFolder("prebuild");
@@ -125,3 +124,18 @@ test("a package that lacks the core of a processor cannot be packed", async () =
   expect(exitCode).not.toBe(0);
   for (const core of Object.keys(CORES)) expect(stderr.toString()).toContain(core);
 });
+
+test("a package without the WebAssembly core says how to get one, and a core built without zig runs the tour", async () => {
+  using folder = temporaryFolder("memory-core");
+  const copy = join(folder.path, "node_modules", "plasmid-store");
+  copyPackage(copy);
+  const script = join(folder.path, "tour.ts");
+  writeFileSync(script, tour()!.text);
+  const runTour = () => runProgram(script, folder.path, { ...process.env, PLASMID_BACKEND: "memory" });
+  expect((await runTour()).stderr).toContain("Install the package from npm, which has it: bun add plasmid-store");
+
+  await buildMemoryCore(undefined, join(copy, "prebuilds", "memory", "plasmid.wasm"));
+  const { stdout, ...ended } = await runTour();
+  expect(ended).toEqual(well);
+  expect(stdout).toContain("reads 1000000 numbers");
+}, 600_000);

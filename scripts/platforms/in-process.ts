@@ -1,7 +1,9 @@
 /** The specs of the public API, once more with stores that live in one process. */
 import { updateMemoryCore } from "../memory-core.ts";
-import { done, type Report } from "../report.ts";
-import { quick, runSpecs, specsBelow } from "../suite.ts";
+import { quick } from "../test/environment.ts";
+import type { Report } from "../test/report.ts";
+import { ALL_CORES, machine } from "../test/slots.ts";
+import { runSpecs, specsBelow } from "../test/specs.ts";
 
 const OTHERS = "it needs other processes or Workers with the same store";
 const DISK = "such stores cannot spill to disk";
@@ -109,7 +111,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
 const TASKS = ["spec/tasks/actors.spec.ts", "spec/tasks/pool.spec.ts", "spec/tasks/results.spec.ts"];
 
 /** The specs that run on both kinds of stores. */
-export function inProcessSpecs(): string[] {
+function inProcessSpecs(): string[] {
   const folders = ["store", "cache", "channel", "sync", "keyv", "unstorage", "tensor"];
   const specs = folders.flatMap(folder => specsBelow(`spec/${folder}`));
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
@@ -121,12 +123,11 @@ function only(spec: string): string | undefined {
   return names && `^(?!.*(${names.join("|")}))`;
 }
 
-/** Runs specs with stores that live in one process; by default all that can. */
-export async function inProcessSteps(report: Report, specs = inProcessSpecs()): Promise<void> {
+/** Runs the specs with stores that live in one process. */
+export async function inProcessSteps(report: Report): Promise<void> {
   await report.step("stores in one process: specs", async () => {
-    const missing = await updateMemoryCore();
-    if (missing !== undefined) return { ...done, skipped: 1, note: `not run: ${missing}` };
+    await machine.run(ALL_CORES, updateMemoryCore);
     const env = { ...quick, PLASMID_BACKEND: "memory" };
-    return runSpecs(specs, env, { command: [process.execPath], slowness: 1, only });
+    return runSpecs(inProcessSpecs(), { env, only });
   });
 }

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../paths.ts";
 import type { TargetName } from "../prebuild.ts";
-import { coreTests } from "../suite.ts";
+import { coreTests } from "../test/core.ts";
 
 /** A test that does not run on a platform. */
 export interface LeftOut {

@@ -59,9 +59,8 @@ function writeCompiler(zig: string, name: TargetName, folder: string): string {
   return path;
 }
 
-/** Builds C tests for a platform, and returns the folder in which ctest finds them. */
-export async function buildCoreTests(platform: Platform, targets: readonly string[]): Promise<string> {
-  const folder = join(platform.folder, "tests");
+/** Builds C tests for a platform in a directory. */
+export async function buildCoreTests(platform: Platform, folder: string, targets: readonly string[]): Promise<void> {
   const isArm = platform.name.includes("arm64");
   const steps = [
     [
@@ -79,5 +78,4 @@ export async function buildCoreTests(platform: Platform, targets: readonly strin
     const { code, output } = await run(["cmake", ...step], { env: { CMAKE_C_COMPILER_LAUNCHER: "" } });
     if (code !== 0) throw new Error(`cmake fails for ${platform.name}:\n${tail(output, 30)}`);
   }
-  return folder;
 }

@@ -1,5 +1,6 @@
 import type { TargetName } from "../prebuild.ts";
-import { done, type Report } from "../report.ts";
+import { done, type Report } from "../test/report.ts";
+import { ALL_CORES, machine } from "../test/slots.ts";
 import { leftOut } from "./left-out.ts";
 import { MissingError } from "./missing.ts";
 import { type Platform, preparePlatform } from "./platform.ts";
@@ -16,11 +17,11 @@ export async function platformSteps(report: Report, name: TargetName, tests: Pla
   let platform: Platform | undefined;
   await report.step(`${name}: core`, async () => {
     try {
-      platform = await preparePlatform(name);
+      platform = await machine.run(ALL_CORES, () => preparePlatform(name));
       return done;
     } catch (error) {
       if (!(error instanceof MissingError)) throw error;
-      return { passed: 0, failed: 0, skipped: 1, note: `not run: ${error.message}` };
+      return { passed: 0, failures: [], skipped: 1, note: `not run: ${error.message}` };
     }
   });
   if (platform === undefined) return;

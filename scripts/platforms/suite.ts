@@ -1,5 +1,8 @@
-import type { Outcome } from "../report.ts";
-import { coreTests, coreTestTarget, quick, runCTest, runSpecs, specsBelow } from "../suite.ts";
+import { join } from "node:path";
+import { coreTests, coreTestTarget, runCTest, selecting } from "../test/core.ts";
+import { quick } from "../test/environment.ts";
+import type { Outcome } from "../test/report.ts";
+import { runSpecs, specsBelow } from "../test/specs.ts";
 import { leftOut } from "./left-out.ts";
 import { buildCoreTests, type Platform } from "./platform.ts";
 
@@ -15,11 +18,9 @@ export async function runPlatformCoreTests(
   files: readonly string[] = coreTests(),
 ): Promise<Outcome> {
   const chosen = files.filter(file => !leftOut(platform.name).some(({ test }) => test === file));
-  const folder = await buildCoreTests(platform, ["plasmid", ...chosen.map(coreTestTarget)]);
-  const outcome = await runCTest(["--test-dir", folder, "-j2", "--output-on-failure"], chosen, {
-    ...platform.env,
-    ...quick,
-  });
+  const folder = join(platform.folder, "tests");
+  const build = (): Promise<void> => buildCoreTests(platform, folder, ["plasmid", ...chosen.map(coreTestTarget)]);
+  const outcome = await runCTest(build, ["--test-dir", folder], selecting(chosen), { ...platform.env, ...quick });
   return { ...outcome, skipped: files.length - chosen.length };
 }
 
@@ -30,9 +31,9 @@ export function runPlatformSpecs(platform: Platform, files: readonly string[] = 
   const isWhole = (file: string) => rows.some(row => row.test === file && row.name === undefined);
   return runSpecs(
     files.filter(file => !isWhole(file)),
-    { ...platform.env, ...platform.bunEnv, ...quick },
     {
-      command: platform.bun,
+      env: { ...platform.env, ...platform.bunEnv, ...quick },
+      bun: platform.bun,
       slowness: platform.isEmulated ? EMULATION : 1,
       only(spec) {
         const names = rows.flatMap(row =>

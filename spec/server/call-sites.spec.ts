@@ -15,10 +15,12 @@ import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { finishInTurns } from "../../src/server/turns.ts";
 import { publishSite, siteSteps } from "../../src/store/admin/site-file.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { TestServer } from "./client.ts";
 
-const withoutMemoryCore = (await updateMemoryCore()) !== undefined;
+// Building it takes too long for `verify`.
+if (isLong) await updateMemoryCore();
 
 async function siteOf(server: TestServer, name: unknown): Promise<string | undefined> {
   const response = await server.fetch(`/v1/stores/main/preview?name=${encodeURIComponent(String(name))}`);
@@ -76,7 +78,7 @@ test("a program has no file of call sites without the option", async () => {
   expect(await siteOf(server, "one")).toBeUndefined();
 });
 
-test.skipIf(withoutMemoryCore)("a program with stores in its own memory has no file of call sites", async () => {
+test.if(isLong)("a program with stores in its own memory has no file of call sites", async () => {
   await using alone = await start("/stores", "open(true).put(1);", { PLASMID_BACKEND: "memory" });
   expect(siteFilesOf(alone.pid)).toEqual([]);
 });

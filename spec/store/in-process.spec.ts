@@ -4,7 +4,7 @@ import { updateMemoryCore } from "../../scripts/memory-core.ts";
 import { decide } from "../../src/native/backend.ts";
 import { runText, well } from "../support/program.ts";
 
-const missing = await updateMemoryCore();
+await updateMemoryCore();
 
 const IN_PROCESS = 'process.env.PLASMID_BACKEND = "memory"; const { Store } = await import("plasmid-store");';
 
@@ -45,7 +45,7 @@ test("linuxOnlyLines finds code that needs Linux, but no comments about Linux", 
   expect(linuxOnlyLines(text)).toEqual([2, 4]);
 });
 
-describe.skipIf(missing !== undefined)("a store within one process", () => {
+describe("a store within one process", () => {
   test("works on a system without a core, warns once, and reads no Linux path", async () => {
     const { stderr, ...ended } = await runText(`${ELSEWHERE} ${USES} Store.open("b").close();
       (await import("node:fs")).existsSync("/proc/self");

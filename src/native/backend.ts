@@ -57,13 +57,16 @@ export function memoryCorePath(): string {
   throw new PlatformError(
     `the core for stores within one process is missing: there is no ${path}`,
     {},
-    "The package from npm has it. In a checkout, build it with bun run prebuild.",
+    path.includes("node_modules")
+      ? "A package from a git URL lacks it. Install the package from npm, which has it: bun add plasmid-store. Or run bun run build:prebuilds and bun pm pack in a checkout, and install that tarball."
+      : "In a checkout, build it with PLASMID_BACKEND=memory bun run build.",
   );
 }
 
 // A bundler copies the file, and replaces the call by its new path. Only inside of `try` may the file be missing when it does.
 function bundledCore(): string | undefined {
   try {
+    // bun-ignore TS100150: an installation from a git URL does not have it.
     return require.resolve(require("../../prebuilds/memory/plasmid.wasm") as string);
   } catch {
     return undefined;

@@ -1,24 +1,68 @@
 import { readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { run } from "./command.ts";
-import { root } from "./paths.ts";
+import { basename, dirname, join } from "node:path";
+import { run } from "../command.ts";
+import { root } from "../paths.ts";
+import { tierOf } from "./tiers.ts";
 
 /**
  * The files that have changed since this branch left `main`, including new ones. On `main` itself, or without a branch of that name, these are
- * the files with uncommitted changes.
+ * the files with uncommitted changes. If there are none, they are the files of the last commit.
  */
 export async function changedFiles(): Promise<string[]> {
   const fork = await run(["git", "merge-base", "main", "HEAD"]);
   const base = fork.code === 0 ? fork.output.trim() : "HEAD";
   const changed = await namesFrom(["git", "diff", "--name-only", "-z", base]);
   const added = await namesFrom(["git", "ls-files", "--others", "--exclude-standard", "-z"]);
-  return [...new Set([...changed, ...added])].sort();
+  if (changed.length + added.length > 0) return [...new Set([...changed, ...added])].sort();
+  return await namesFrom(["git", "show", "--name-only", "--format=", "-z", "HEAD"]);
 }
 
 async function namesFrom(command: string[]): Promise<string[]> {
   const { code, output } = await run(command);
   if (code !== 0) throw new Error(`${command.join(" ")} failed: ${output}`);
   return output.split("\0").slice(0, -1);
+}
+
+/** Specs that check the files of a directory without importing them. */
+const READERS: Readonly<Record<string, string>> = {
+  "README.md": "spec/{docs,links}.spec.ts",
+  docs: "spec/{docs,links,reliability}.spec.ts",
+  csrc: "spec/{layers.spec.ts,fingerprint.spec.ts,native/*}",
+  src: "spec/layers.spec.ts",
+  perf: "spec/layers.spec.ts",
+};
+
+/**
+ * The specs near the changed files, in groups, the nearest first: changed specs; those named after a changed file or that import it; those of
+ * the same feature, as `spec/cache/` is for `src/cache/`; and the specs of `verify` that import it indirectly, by distance.
+ */
+export function nearestSpecs(changed: readonly string[], tree = root): string[][] {
+  const files = [...new Bun.Glob("{examples,perf,scripts,spec,src}/**/*.ts").scanSync(tree)].sort();
+  const isSpec = (path: string): boolean => path.endsWith(".spec.ts");
+  const specs = files.filter(isSpec);
+  const matching = (pattern: string): string[] => specs.filter(spec => new Bun.Glob(pattern).match(spec));
+  const featureOf = (path: string): string => path.replace(/^(src|spec)\//, "").split(/[/.]/)[0]!;
+  const [, direct = [], ...indirect] = [...rings(changed, importersIn(files, tree))].map(ring => ring.filter(isSpec));
+  const namesakes = changed.flatMap(path => matching(`spec/${featureOf(path)}/**/${basename(path, ".ts")}.spec.ts`));
+  const readers = changed.flatMap(path => READERS[path.split("/")[0]!] ?? []).flatMap(matching);
+  const ofFeature = changed.flatMap(path => matching(`spec/${featureOf(path)}{.spec.ts,/**}`));
+  const distant = indirect.map(ring => ring.filter(spec => tierOf(spec) === "verify"));
+  return [specs.filter(spec => changed.includes(spec)), [...namesakes, ...readers], direct, ofFeature, ...distant];
+}
+
+/** Also finds the programs that specs start by a relative path. */
+const RELATIVE_PATH = /"(\.\.?\/[^"\n]+\.ts)"/g;
+
+/** Maps each TypeScript file to those that import it. */
+function importersIn(files: readonly string[], tree: string): Map<string, Set<string>> {
+  const importers = new Map<string, Set<string>>();
+  for (const path of files) {
+    for (const [, specifier] of readFileSync(join(tree, path), "utf8").matchAll(RELATIVE_PATH)) {
+      const imported = join(dirname(path), specifier!);
+      importers.set(imported, (importers.get(imported) ?? new Set()).add(path));
+    }
+  }
+  return importers;
 }
 
 /**
@@ -38,16 +82,20 @@ export function nearestCoreTests(changed: readonly string[], tree = root): strin
   return [...found].sort();
 }
 
-/** Searches breadth-first from units to their users, and returns the first tests that it reaches. */
+/** The first tests that a search from units to their users reaches. */
 function nearest(start: readonly string[], users: ReadonlyMap<string, Set<string>>, tests: Set<string>): string[] {
+  const found = rings(start, users).map(ring => ring.filter(unit => tests.has(unit)));
+  return found.find(ring => ring.length > 0) ?? [];
+}
+
+/** Searches breadth-first: yields the start, its users, their users, and so on. */
+function* rings(start: readonly string[], users: ReadonlyMap<string, Set<string>>): Generator<string[]> {
   const reached = new Set(start);
   for (let ring = new Set(start); ring.size > 0; ) {
-    const found = [...ring].filter(unit => tests.has(unit));
-    if (found.length > 0) return found;
+    yield [...ring];
     ring = new Set([...ring].flatMap(unit => [...(users.get(unit) ?? [])]).filter(unit => !reached.has(unit)));
     for (const unit of ring) reached.add(unit);
   }
-  return [];
 }
 
 const TESTS = "spec/csrc";

@@ -1,0 +1,19 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { type CommandResult, run } from "./command.ts";
+import { root } from "./paths.ts";
+import { pythonWithNumpy } from "./python.ts";
+
+/** Type-checks every Python source except those that pyrightconfig.json excludes: tests, and files that are older than this check. */
+export async function checkPythonTypes(tree = root): Promise<CommandResult> {
+  const { exclude } = JSON.parse(readFileSync(join(tree, "pyrightconfig.json"), "utf8")) as { exclude: string[] };
+  const files = [...new Bun.Glob("{deploy,examples,perf,python,scripts,src}/**/*.py").scanSync(tree)];
+  const checked = files.filter(file => !exclude.includes(file));
+  if (checked.length === 0) return { code: 0, output: "" };
+  const python = pythonWithNumpy();
+  // An unresolved import is a warning, which must not fail on a machine without numpy.
+  const options = python === undefined ? [] : ["--pythonpath", python, "--warnings"];
+  return await run([process.execPath, join(root, "node_modules/pyright/index.js"), ...options, ...checked], {
+    cwd: tree,
+  });
+}

@@ -1,0 +1,28 @@
+/** A result line of `bun test`, with everything that was printed since the previous one. */
+export interface TestResult {
+  status: "pass" | "fail" | "skip" | "todo";
+  name: string;
+  output: string;
+}
+
+/** A line with `^`, such as the one for a timeout, explains the result above it. */
+const RESULT = /\((pass|fail|skip|todo)\) (.*?)(?: \[[\d.]+m?s\])?\n((?: +\^ .*\n)?)/g;
+/** Bun repeats some results at the end. */
+const RECAP = /^\d+ tests? (?:failed|skipped|todo):$/m;
+
+/** Splits the output of `bun test` by test. Unlike the JUnit report, the output survives a crash. */
+export function splitByTest(output: string): { results: TestResult[]; otherOutput: string } {
+  const results: TestResult[] = [];
+  let end = 0;
+  for (const match of output.split(RECAP)[0]!.matchAll(RESULT)) {
+    const [line, status, name, explanation] = match;
+    results.push({
+      status: status as TestResult["status"],
+      name: name!,
+      output: output.slice(end, match.index) + explanation,
+    });
+    end = match.index + line.length;
+  }
+  const ofOthers = results.filter(({ status }) => status !== "fail").map(result => result.output);
+  return { results, otherOutput: ofOthers.join("") + output.slice(end) };
+}

@@ -1,0 +1,78 @@
+/** Builds and runs the C tests. */
+import { basename } from "node:path";
+import { excerpt, run } from "../command.ts";
+import { type Preset, root } from "../paths.ts";
+import { buildCore } from "../setup.ts";
+import { type Environment, shellLine } from "./environment.ts";
+import { countOf, withJUnitReport } from "./junit.ts";
+import type { Failure, Outcome } from "./report.ts";
+import { ALL_CORES, machine } from "./slots.ts";
+
+/** A group of C tests in CMakeLists.txt: a build target and a ctest label. */
+export type Group = "core_tests" | "stepper_tests" | "soak_tests";
+
+/** The C tests: each C file of spec/csrc is one. */
+export function coreTests(): string[] {
+  return [...new Bun.Glob("spec/csrc/*.c").scanSync(root)].sort();
+}
+
+/** The build target of a C test, which is also the name of its program. */
+export function coreTestTarget(file: string): string {
+  return `test_${basename(file, ".c")}`;
+}
+
+/** Builds targets of a preset, when the machine has room. */
+export async function buildTargets(preset: Preset, targets: readonly string[]): Promise<void> {
+  await machine.run(ALL_CORES, () => buildCore(preset, targets));
+}
+
+/** Builds and runs groups of tests. */
+export function runCoreGroups(preset: Preset, groups: readonly Group[], env: Environment = {}): Promise<Outcome> {
+  return runCTest(() => buildCore(preset, groups), ["--preset", preset], ["--label-regex", groups.join("|")], env);
+}
+
+/** Builds and runs the tests of some files. */
+export function runCoreFiles(preset: Preset, files: readonly string[], env: Environment = {}): Promise<Outcome> {
+  return runCTest(() => buildCore(preset, files.map(coreTestTarget)), ["--preset", preset], selecting(files), env);
+}
+
+/** The arguments with which ctest runs the tests of these files. */
+export function selecting(files: readonly string[]): string[] {
+  return ["--tests-regex", `^(${files.map(file => basename(file, ".c")).join("|")})$`];
+}
+
+/**
+ * Builds tests and runs them, as one job on all cores.
+ *
+ * @param tree the arguments with which ctest finds the build
+ * @param selection the arguments that select tests
+ */
+export async function runCTest(
+  build: () => Promise<unknown>,
+  tree: readonly string[],
+  selection: readonly string[],
+  env: Environment,
+): Promise<Outcome> {
+  const {
+    code,
+    output,
+    cases = [],
+  } = await machine.run(ALL_CORES, async () => {
+    await build();
+    const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(ALL_CORES)];
+    // By default ctest keeps only the start of a long output, but a failed check prints at its end.
+    return withJUnitReport(file =>
+      run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env }),
+    );
+  });
+  const failures: Failure[] = cases
+    .filter(test => test.status === "failed")
+    .map(test => ({
+      name: test.name,
+      // ctest's own line has the signal or the timeout.
+      output: `${new RegExp(`^.*Test +#\\d+: ${test.name} .*$`, "m").exec(output)?.[0] ?? ""}\n${excerpt(test.output)}`,
+      rerun: shellLine(env, ["ctest", ...tree, ...selecting([test.name])]),
+    }));
+  if (code !== 0 && failures.length === 0) failures.push({ name: "ctest", output: excerpt(output) });
+  return { passed: countOf(cases, "passed"), skipped: countOf(cases, "skipped"), failures };
+}

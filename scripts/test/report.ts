@@ -1,0 +1,85 @@
+/** A failed test, or a failed step without tests. */
+export interface Failure {
+  name: string;
+  output: string;
+  /** The command that repeats it, with its seed. */
+  rerun?: string;
+}
+
+/** The result of one step. A step without tests counts as one test. */
+export interface Outcome {
+  passed: number;
+  skipped?: number;
+  failures: Failure[];
+  /** Always shown: the tests that did not run, and the reasons. */
+  note?: string;
+}
+
+/** The result of a step without tests that succeeded. */
+export const done: Outcome = { passed: 1, failures: [] };
+/** The result of a step without tests that failed. */
+export const failed = (output: string): Outcome => ({ passed: 0, failures: [{ name: "", output }] });
+
+export function sumOf(outcomes: readonly Outcome[]): Outcome {
+  return {
+    passed: outcomes.reduce((sum, { passed }) => sum + passed, 0),
+    skipped: outcomes.reduce((sum, { skipped = 0 }) => sum + skipped, 0),
+    failures: outcomes.flatMap(({ failures }) => failures),
+  };
+}
+
+interface Row {
+  name: string;
+  /** When the step ended, in seconds since the command started. Steps overlap, so their durations would not add up. */
+  endS: number;
+  outcome: Outcome;
+}
+
+/** Collects the results of steps, which may run concurrently. */
+export class Report {
+  readonly #rows: Row[] = [];
+  readonly #startMs = performance.now();
+
+  /** Runs a step, prints its result, and returns whether it succeeded. */
+  async step(name: string, work: () => Promise<Outcome>): Promise<boolean> {
+    const outcome = await work().catch(error => failed(String(error?.message ?? error)));
+    const row = { name, endS: (performance.now() - this.#startMs) / 1000, outcome };
+    this.#rows.push(row);
+    console.log(`▸ ${name}: ${tally(outcome)}, at ${row.endS.toFixed(1)} s`);
+    if (outcome.note) console.log(indented(outcome.note));
+    return outcome.failures.length === 0;
+  }
+
+  get hasFailed(): boolean {
+    return this.#rows.some(row => row.outcome.failures.length > 0);
+  }
+
+  /** The output of every failure, the table of steps, and the totals. The failures' names come last, where a truncated log keeps them. */
+  summary(): string {
+    const failures = this.#rows.flatMap(({ name: step, outcome }) =>
+      outcome.failures.map(failure => ({ ...failure, name: failure.name ? `${step}: ${failure.name}` : step })),
+    );
+    const width = Math.max(...this.#rows.map(row => row.name.length));
+    const { passed } = sumOf(this.#rows.map(row => row.outcome));
+    return [
+      ...failures.map(({ name, output }) => `✗ ${name}\n${indented(output)}\n`),
+      `${"step".padEnd(width)}  ended at`,
+      ...this.#rows.map(
+        row => `${row.name.padEnd(width)}  ${row.endS.toFixed(1).padStart(6)} s  ${tally(row.outcome)}`,
+      ),
+      "",
+      ...failures.map(({ name, rerun }) => `✗ ${name}${rerun ? `\n${indented(rerun)}` : ""}`),
+      `${passed} passed, ${failures.length} failed`,
+    ].join("\n");
+  }
+}
+
+const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
+
+/** `3 passed, 1 FAILED`. */
+export function tally({ passed, failures, skipped = 0 }: Outcome): string {
+  const parts = [`${passed} passed`];
+  if (failures.length > 0) parts.push(`${failures.length} FAILED`);
+  if (skipped > 0) parts.push(`${skipped} not run`);
+  return parts.join(", ");
+}

@@ -1,0 +1,111 @@
+/** Runs spec files. Each has its own process, so a crash stays within its file, and no native state outlives it. */
+import { excerpt, run } from "../command.ts";
+import { root } from "../paths.ts";
+import { splitByTest, type TestResult } from "./bun-output.ts";
+import { type Environment, seeded, shellLine } from "./environment.ts";
+import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
+import { type Outcome, sumOf, tally } from "./report.ts";
+import { machine } from "./slots.ts";
+import { readTimes, type Time } from "./times.ts";
+
+/** The spec files below a directory. */
+export function specsBelow(directory: string): string[] {
+  return [...new Bun.Glob(`${directory}/**/*.spec.ts`).scanSync(root)].sort();
+}
+
+export interface SpecOptions {
+  env?: Environment;
+  /** The command that starts Bun. Default: this one. */
+  bun?: readonly string[];
+  /** Multiplies the timeouts. */
+  slowness?: number;
+  /** Returns a pattern for the tests of a file that should run; undefined: all. */
+  only?: (spec: string) => string | undefined;
+}
+
+/** A spec file that takes longer is assumed to hang. */
+const SPEC_TIMEOUT_MS = 300_000;
+/** Generous, because hundreds of garbage collections take long on a busy machine. */
+const TEST_TIMEOUT_MS = 60_000;
+
+/** The command that runs a spec file. */
+export function specCommand(
+  spec: string,
+  { bun = [process.execPath], slowness = 1, only }: SpecOptions = {},
+): string[] {
+  const pattern = only?.(spec);
+  const filter = pattern === undefined ? [] : ["--test-name-pattern", pattern];
+  return [...bun, "test", `./${spec}`, `--timeout=${TEST_TIMEOUT_MS * slowness}`, ...filter];
+}
+
+/** Runs spec files concurrently, longest first, so that the run does not end with one long file on one core. */
+export async function runSpecs(specs: readonly string[], options: SpecOptions = {}): Promise<Outcome> {
+  if (specs.length === 0) throw new Error("there are no specs to run");
+  const times = readTimes();
+  const wallS = (spec: string): number => times[spec]?.[0] ?? Number.MAX_VALUE;
+  const runOne = async (spec: string): Promise<Outcome> => {
+    const start = performance.now();
+    const outcome = await runSpec(spec, options);
+    console.log(`  ${spec}: ${tally(outcome)}, ${((performance.now() - start) / 1000).toFixed(1)} s`);
+    // The summary repeats this, but a run that is interrupted has none.
+    for (const { name, output } of outcome.failures) console.log(`✗ ${name}\n${output}`);
+    return outcome;
+  };
+  const ordered = specs.toSorted((a, b) => Number(runsAlone(a)) - Number(runsAlone(b)) || wallS(b) - wallS(a));
+  return sumOf(await Promise.all(ordered.map(spec => machine.run(loadOf(spec, times[spec]), () => runOne(spec)))));
+}
+
+/** Most specs of the benchmarks measure time. */
+const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
+
+/** Even a spec that mostly waits needs a core at times, so no more than three of them share one. */
+const MIN_LOAD = 0.5;
+
+function loadOf(spec: string, [wallS, cpuS]: Time = [1, 1]): number {
+  return runsAlone(spec) ? Number.POSITIVE_INFINITY : Math.max(MIN_LOAD, cpuS / wallS);
+}
+
+/** Runs one spec file without waiting for room. Every failure has a name, its output, and a command with the seed that repeats it. */
+export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome> {
+  const env = { ...seeded, ...options.env };
+  const { code, output, cases } = await bunTest(
+    specCommand(spec, options),
+    env,
+    SPEC_TIMEOUT_MS * (options.slowness ?? 1),
+  );
+  const { results, otherOutput } = splitByTest(output);
+  const failed = results.filter(({ status }) => status === "fail");
+  // Also with code 0: a test may have called process.exit.
+  const hasCrashed = cases === undefined;
+  if (hasCrashed || (code !== 0 && failed.length === 0)) {
+    const unfinished = hasCrashed ? await firstUnfinished(spec, options, results) : undefined;
+    failed.push({ status: "fail", name: unfinished ?? "(outside of its tests)", output: otherOutput });
+  }
+  const rerun = shellLine(env, specCommand(spec, options));
+  return {
+    passed: results.filter(({ status }) => status === "pass").length,
+    skipped: countOf(cases ?? [], "skipped"),
+    failures: failed.map(({ name, output }) => ({ name: `${spec}: ${name}`, output: excerpt(output), rerun })),
+  };
+}
+
+/** Finds the test in which a spec crashed or hung. Bun prints a name only when its test ends, so this lists all tests without running any. */
+async function firstUnfinished(
+  spec: string,
+  options: SpecOptions,
+  results: readonly TestResult[],
+): Promise<string | undefined> {
+  const command = specCommand(spec, { ...options, only: () => "^\\b$" });
+  const { cases = [] } = await bunTest(command, options.env ?? {}, TEST_TIMEOUT_MS);
+  const selected = new RegExp(options.only?.(spec) ?? "");
+  const finished = new Set(results.map(({ name }) => name));
+  return cases.find(({ name }) => !finished.has(name) && selected.test(name.replaceAll(" > ", " ")))?.name;
+}
+
+function bunTest(command: readonly string[], env: Environment, timeoutMs: number): Promise<JUnitResult> {
+  // One pipe for both streams keeps a test's output next to its result.
+  const merged = ["sh", "-c", 'exec "$@" 2>&1', "sh", ...command, "--reporter=junit"];
+  // With colors, or in the mode for coding agents, Bun changes or omits the result lines.
+  const plain = { ...env, FORCE_COLOR: "0", AGENT: "0" };
+  return withJUnitReport(file => run([...merged, `--reporter-outfile=${file}`], { env: plain, timeoutMs }));
+}

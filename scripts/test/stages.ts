@@ -1,0 +1,105 @@
+/** The stages of `verify:full`. They are independent, and run concurrently as far as the machine has room. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { root } from "../paths.ts";
+import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
+import { inProcessSteps } from "../platforms/in-process.ts";
+import { platformSteps } from "../platforms/steps.ts";
+import { buildTargets, runCoreGroups } from "./core.ts";
+import { checkedLibrary, long, quick } from "./environment.ts";
+import { FEATURE_PROGRAMS, type Program } from "./programs.ts";
+import type { Outcome, Report } from "./report.ts";
+import { runSpecs } from "./specs.ts";
+import { specsOf, type Tier } from "./tiers.ts";
+
+interface Stage {
+  name: string;
+  about: string;
+  programs: readonly Program[];
+  run: (report: Report) => Promise<unknown>;
+}
+
+/** With all their repetitions, some spec files take minutes. */
+const runLong = (specs: readonly string[]): Promise<Outcome> => runSpecs(specs, { env: long, slowness: 3 });
+
+/** A stage that runs its own specs, after building the targets that they load. */
+function specStage(name: Tier, about: string, programs: readonly Program[], targets: readonly string[] = []): Stage {
+  const work = async (): Promise<Outcome> => {
+    if (targets.length > 0) await buildTargets("release", targets);
+    return runLong(specsOf(name));
+  };
+  return { name, about, programs, run: report => report.step(name, work) };
+}
+
+function core(report: Report): Promise<unknown> {
+  return Promise.all([
+    report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["core_tests"])),
+    ...(["debug", "asan", "tsan"] as const).map(preset =>
+      report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"], quick)),
+    ),
+    report.step("core: specs, checked library", async () => {
+      await buildTargets("debug", []);
+      return runSpecs(
+        specsOf("verify").filter(spec => spec.startsWith("spec/store/")),
+        { env: checkedLibrary },
+      );
+    }),
+  ]);
+}
+
+function platforms(report: Report): Promise<unknown> {
+  // `verify:platforms` runs all tests there, which takes hours in an emulator.
+  const sample = { core: [], specs: ["spec/native/elf.spec.ts", "spec/store/blobs.spec.ts"] };
+  return Promise.all([
+    inProcessSteps(report).then(() => report.step("platforms: specs", () => runLong(specsOf("platforms")))),
+    platformSteps(report, "linux-x64-musl", sample),
+    platformSteps(report, "linux-arm64-glibc", sample),
+  ]);
+}
+
+function soaks(report: Report): Promise<unknown> {
+  return Promise.all([
+    report.step("soaks: core", () => runCoreGroups("release", ["soak_tests"])),
+    report.step("soaks: specs", () => runLong(specsOf("soaks"))),
+  ]);
+}
+
+const isScaled = (spec: string): boolean => readFileSync(join(root, spec), "utf8").includes('/support/long.ts"');
+
+export const STAGES: readonly Stage[] = [
+  {
+    name: "stepper",
+    about: "a death after every instruction of every operation",
+    programs: [],
+    run: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"])),
+  },
+  {
+    name: "core",
+    about: "the C tests with all repetitions and with sanitizers; the store's specs with the checked library",
+    programs: [],
+    run: core,
+  },
+  specStage("models", "model checks of the store's protocol and of memory order", ["spin", "relacy"]),
+  {
+    name: "long",
+    about: "the specs of verify that have more repetitions or larger sizes",
+    programs: [...FEATURE_PROGRAMS, "zig"],
+    run: report => report.step("long", () => runLong(specsOf("verify").filter(isScaled))),
+  },
+  {
+    name: "bun",
+    about: `the specs of verify on Bun ${NEWER_BUN}`,
+    programs: FEATURE_PROGRAMS,
+    run: report => report.step(`bun: specs on ${NEWER_BUN}`, () => runSpecsOnBun(NEWER_BUN, specsOf("verify"))),
+  },
+  {
+    name: "platforms",
+    about: "stores within one process; a sample on musl and arm64",
+    programs: ["zig"],
+    run: platforms,
+  },
+  specStage("packaging", "the tarball, its types and cores, bundles, compiled programs, a git install", ["zig"]),
+  { name: "soaks", about: "seconds of random operations and kills", programs: ["redis-server", "ip"], run: soaks },
+  specStage("browser", "the server's page and the dashboard", ["chromium", "redis-server"], ["perf_tools"]),
+  specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
+];

@@ -1,0 +1,50 @@
+/** The steps that the test commands share. */
+import { SharedFolder } from "../leftovers.ts";
+import { linters } from "../lint.ts";
+import { setUp } from "../setup.ts";
+import { installPrograms, type Program } from "./programs.ts";
+import { done, failed, Report } from "./report.ts";
+import { machine } from "./slots.ts";
+
+/**
+ * Sets up the checkout, installs the optional programs, runs the steps of a command, prints the summary and exits. The steps get their own
+ * directory in shared memory, because other applications may use that too, and must leave no file in it.
+ */
+export async function runCommand(
+  command: string,
+  programs: readonly Program[],
+  steps: (report: Report) => Promise<unknown>,
+): Promise<never> {
+  const report = new Report();
+  await Promise.all([
+    report.step("set-up", () => setUp().then(() => done)),
+    programs.length > 0 && report.step("optional programs", () => installPrograms(programs)),
+  ]);
+  if (!report.hasFailed) {
+    const shared = new SharedFolder(`plasmid-${command}-${process.pid}`);
+    // Also after Ctrl-C. Each running program adds listeners, too.
+    process.setMaxListeners(0).once("exit", () => shared[Symbol.dispose]());
+    Object.assign(process.env, shared.env, { PLASMID_TEST_ROOT: shared.path });
+    await steps(report);
+    await report.step("no file is left in shared memory", async () => {
+      const left = await shared.left();
+      return left.length === 0 ? done : failed(left.join("\n"));
+    });
+  }
+  // Awaited, because exiting would cut off a long summary in a pipe.
+  await Bun.write(Bun.stdout, `\n${report.summary()}\n`);
+  process.exit(report.hasFailed ? 1 : 0);
+}
+
+/** Runs each linter as a step. With `changed`, only those that these files concern. */
+export async function lintSteps(report: Report, changed?: readonly string[]): Promise<void> {
+  const concerned = linters.filter(({ inputs }) => changed?.some(path => inputs.test(path)) ?? true);
+  await Promise.all(
+    concerned.map(({ name, lint }) =>
+      report.step(`lint: ${name}`, async () => {
+        const { code, output } = await machine.run(1, () => lint(false, changed));
+        return code === 0 ? done : failed(output);
+      }),
+    ),
+  );
+}

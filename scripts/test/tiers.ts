@@ -1,0 +1,28 @@
+/** Which specs belong to `verify`, and which to a stage of `verify:full`. Every spec is in exactly one of these groups. */
+import { specsBelow } from "./specs.ts";
+
+/** The first match counts. */
+const STAGE_SPECS = {
+  browser: ["spec/server/page.spec.ts", "spec/perf/dashboard/browser.spec.ts"],
+  harness: ["spec/perf/**"],
+  models: ["spec/model/**", "spec/memory-order.spec.ts"],
+  packaging: [
+    "spec/{bundle,package,prebuild}.spec.ts",
+    "spec/native/compile.spec.ts",
+    "spec/server/binary.spec.ts",
+    "spec/types/package-types.spec.ts",
+  ],
+  platforms: ["spec/store/in-process.spec.ts"],
+  soaks: ["spec/**/*soak.spec.ts"],
+};
+
+export type Tier = keyof typeof STAGE_SPECS | "verify";
+
+export function tierOf(spec: string): Tier {
+  const stages = Object.keys(STAGE_SPECS) as (keyof typeof STAGE_SPECS)[];
+  return stages.find(stage => STAGE_SPECS[stage].some(pattern => new Bun.Glob(pattern).match(spec))) ?? "verify";
+}
+
+export function specsOf(tier: Tier): string[] {
+  return specsBelow("spec").filter(spec => tierOf(spec) === tier);
+}

@@ -1,0 +1,112 @@
+import { describe, expect, spyOn, test } from "bun:test";
+import { join, relative } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import { runCTest } from "../../scripts/test/core.ts";
+import { done, type Outcome, Report } from "../../scripts/test/report.ts";
+import { Slots } from "../../scripts/test/slots.ts";
+import { runSpec } from "../../scripts/test/specs.ts";
+import { STAGES } from "../../scripts/test/stages.ts";
+import { specsOf, tierOf } from "../../scripts/test/tiers.ts";
+import { temporaryTree } from "./tree.ts";
+
+async function outcomeOf(body: string, slowness = 1): Promise<Outcome> {
+  using tree = temporaryTree({ "a.spec.ts": `import { describe, expect, test } from "bun:test";\n${body}` });
+  return await runSpec(relative(root, join(tree.path, "a.spec.ts")), { env: { PLASMID_TEST_SEED: "4711" }, slowness });
+}
+
+const namesOf = ({ failures }: Outcome) => failures.map(({ name }) => name.split("a.spec.ts: ").at(-1));
+
+describe("a failing test leaves its name, seed and output", () => {
+  test("also among many other failures and much output", async () => {
+    const outcome = await outcomeOf(`
+      test("passes", () => console.log("noise\\n".repeat(500)));
+      test.skip("skipped", () => {});
+      describe("group", () => { for (let i = 0; i < 30; i++) test("<" + i + ">", () => { console.log("said", i); expect(i).toBe(-1); }); });
+      test("late", () => Bun.sleep(1000), 10);`);
+    expect(outcome).toMatchObject({ passed: 1, skipped: 1 });
+    expect(namesOf(outcome)).toEqual([...Array.from({ length: 30 }, (_, i) => `group > <${i}>`), "late"]);
+    expect(outcome.failures[0]!.output).toMatch(/^said 0\n.*Received: 0/s);
+    expect(outcome.failures[0]!.rerun).toMatch(/^PLASMID_TEST_SEED=4711 .* test .*a\.spec\.ts/);
+    expect(outcome.failures[30]!.output).toContain("timed out");
+  });
+
+  test("after a crash", async () => {
+    const outcome = await outcomeOf(`
+      test("passes", () => {});
+      test("fails", () => expect(1).toBe(2));
+      describe("group", () => test("<crashes>", () => { console.log("last words"); process.kill(process.pid, "SIGKILL"); }));
+      test("never runs", () => {});`);
+    expect(outcome.passed).toBe(1);
+    expect(namesOf(outcome)).toEqual(["fails", "group > <crashes>"]);
+    expect(outcome.failures[1]!.output).toMatch(/last words.*SIGKILL/s);
+    expect(outcome.failures[1]!.rerun).toContain("PLASMID_TEST_SEED=4711");
+  });
+
+  test("after a hang", async () => {
+    const outcome = await outcomeOf('test("hangs", () => Bun.sleepSync(60_000));', 0.01);
+    expect(namesOf(outcome)).toEqual(["hangs"]);
+    expect(outcome.failures[0]!.output).toContain("did not end within 3 s");
+  });
+
+  test("if its file exits early with code 0", async () => {
+    const outcome = await outcomeOf('test("exits", () => process.exit(0)); test("never runs", () => {});');
+    expect(namesOf(outcome)).toEqual(["exits"]);
+  });
+
+  test("if its file cannot be loaded", async () => {
+    const { failures } = await outcomeOf('throw new Error("no such fixture");');
+    expect(failures).toHaveLength(1);
+    expect(failures[0]!.output).toContain("error: no such fixture");
+  });
+
+  test("in C", async () => {
+    using tree = temporaryTree({
+      "CTestTestfile.cmake": `add_test(passes true)
+        add_test(fails sh -c "seq 100000; echo 'seed <7>'; exit 1")
+        add_test(was_not_built /nowhere/program)`,
+    });
+    const outcome = await runCTest(async () => {}, ["--test-dir", tree.path], [], {});
+    expect(outcome.passed).toBe(1);
+    expect(namesOf(outcome).sort()).toEqual(["fails", "was_not_built"]);
+    expect(outcome.failures.find(({ name }) => name === "fails")!.output).toMatch(/Failed.*seed <7>$/s);
+  });
+
+  test("in the summary", async () => {
+    using _ = spyOn(console, "log").mockImplementation(() => {});
+    const report = new Report();
+    await report.step("specs", async () => ({
+      passed: 2,
+      failures: [{ name: "a test", output: "why", rerun: "SEED=1 again" }],
+    }));
+    await report.step("build", () => Promise.reject(new Error("no compiler")));
+    await report.step("lint", async () => done);
+    expect(report.hasFailed).toBe(true);
+    expect(report.summary()).toStartWith("✗ specs: a test\n  why\n\n✗ build\n  no compiler\n");
+    expect(report.summary()).toEndWith("✗ specs: a test\n  SEED=1 again\n✗ build\n3 passed, 2 failed");
+  });
+});
+
+test("jobs start in order while their loads fit, and an oversized one runs alone", async () => {
+  const slots = new Slots(2);
+  const running = new Set<string>();
+  const seen: string[] = [];
+  const loads = { a: 1, b: 0.5, c: 0.5, alone: Number.POSITIVE_INFINITY, d: 1 };
+  const jobs = Object.entries(loads).map(([name, load]) =>
+    slots.run(load, async () => {
+      seen.push([...running.add(name)].join("+"));
+      await Bun.sleep(1);
+      running.delete(name);
+      if (name === "a") throw new Error("a failed job frees its slot");
+    }),
+  );
+  await Promise.allSettled(jobs);
+  expect(seen).toEqual(["a", "a+b", "a+b+c", "alone", "d"]);
+});
+
+test("every spec is in verify or in a stage, and verify has specs of every feature", () => {
+  const tiers = new Set([...new Bun.Glob("spec/**/*.spec.ts").scanSync(root)].map(tierOf));
+  expect(["verify", ...STAGES.map(({ name }) => name)]).toEqual(expect.arrayContaining([...tiers]));
+  const features = [...new Bun.Glob("src/*/index.ts").scanSync(root)].map(path => path.split("/")[1]!);
+  const tested = specsOf("verify").map(spec => spec.split("/")[1]);
+  expect(tested).toEqual(expect.arrayContaining([...features, "server", "cli", "python", "compat"]));
+});
