@@ -2,20 +2,21 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
+import protocol from "../src/tasks/protocol.json" with { type: "json" };
 
 const read = (file: string) => readFileSync(join(root, "csrc", file), "utf8").replace(/\/\*[\s\S]*?\*\//g, "");
 
 /** Returns each struct of the text with the names of its fields in order, including those of anonymous unions. */
 function structs(text: string): Map<string, string[]> {
   const found = new Map<string, string[]>();
-  for (const [, name, body] of text.matchAll(/typedef struct (\w+) \{([\s\S]*?)\n\} \1;/g)) {
+  for (const [, name, body] of text.matchAll(/typedef (?:struct|union) (\w+) \{([\s\S]*?)\n\} \1;/g)) {
     const flat = body!.replace(/__attribute__\(\(.*?\)\)\)/g, "").replace(/(?:union|struct) \{|\};/g, "");
     const declarations = flat.split(";");
     const fields = declarations.map(text => text.trim()).filter(text => text !== "");
-    const names = fields.flatMap(text => text.replace(/^\w+\s+/, "").split(","));
+    const names = fields.flatMap(text => text.replace(/^(?:const )?\w+\s+/, "").split(","));
     found.set(
       name!,
-      names.map(text => text.trim().match(/^\w+/)![0]),
+      names.map(text => text.match(/\w+/)![0]),
     );
   }
   return found;
@@ -33,4 +34,23 @@ test("every field of every struct in a segment is in the fingerprint", () => {
   expect(shared.length).toBeGreaterThan(9);
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(shared));
   expect(read("segment/fingerprint.c").match(/FOLD\(of_/g)).toHaveLength(shared.length);
+});
+
+test("every field of every struct in a shared structure has a frozen offset", () => {
+  const frozen = read("object/structure_formats.h").matchAll(/^PM_FROZEN(?:_FIELD|\(offsetof)\((\w+), (\w+)/gm);
+  const listed = Map.groupBy(frozen, ([, type]) => type!);
+  const declared = ["object/channel_rows.h", "object/claims.h", "object/limits.h"].flatMap(file => [
+    ...structs(read(file)),
+  ]);
+  // These are arguments of calls, and not in the segment.
+  const onStack = ["pm_channel", "pm_claim_request", "pm_claim_table", "pm_use_request"];
+  expect(Object.fromEntries([...listed].map(([type, fields]) => [type, fields.map(([, , field]) => field)]))).toEqual({
+    plasmid_channel: structs(read("include/plasmid.h")).get("plasmid_channel")!,
+    ...Object.fromEntries(declared.filter(([name]) => !onStack.includes(name))),
+  });
+  expect(read("api/structure.c")).toContain('#include "object/structure_formats.h"');
+});
+
+test("the task protocol declares the layout of this build", () => {
+  expect(read("segment/layout.h")).toContain(`#define PM_LAYOUT_VERSION ${protocol.layout}u`);
 });

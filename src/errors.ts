@@ -429,20 +429,19 @@ export class BadSegmentError extends StoreError {
 }
 
 /**
- * An incompatible version of plasmid made the store, or has it open.
+ * An incompatible version of plasmid created the store or a record in it, has the store open, or is the other side of a task pool.
  *
  * @example `if (error instanceof VersionError) console.error("Stop the process that the message names:", error.message);`
  */
 export class VersionError extends StoreError {
   declare readonly code: "ERR_PLASMID_VERSION";
 
-  constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_VERSION",
-      what,
-      context,
-      "Use one version of plasmid everywhere. A newer version converts the store when no older one has it open.",
-    );
+  constructor(
+    what: string,
+    context?: FailureContext,
+    advice: string = "Use one version of plasmid everywhere. A newer version converts the store when no older one has it open.",
+  ) {
+    super("ERR_PLASMID_VERSION", what, context, advice);
   }
 }
 

@@ -1642,13 +1642,13 @@ export type ValueOf<R> =
         };
 
 /**
- * An incompatible version of plasmid made the store, or has it open.
+ * An incompatible version of plasmid created the store or a record in it, has the store open, or is the other side of a task pool.
  *
  * @example `if (error instanceof VersionError) console.error("Stop the process that the message names:", error.message);`
  */
 export declare class VersionError extends StoreError {
   readonly code: "ERR_PLASMID_VERSION";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**

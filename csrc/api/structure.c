@@ -18,6 +18,7 @@
 #include "object/session.h"
 #include "object/spill_location.h"
 #include "object/structure.h"
+#include "object/structure_formats.h"
 #include "object/token.h"
 #include "platform/clock.h"
 #include "process/notifier.h"

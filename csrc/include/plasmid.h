@@ -1096,7 +1096,7 @@ typedef struct plasmid_channel {
 	uint32_t ended;           /* 16: nothing more is sent */
 	uint32_t waiting_senders; /* 20: they want to know when a message is taken: see plasmid_channel_settle */
 	uint32_t ready;           /* 24: messages that no receiver has */
-	uint32_t reserved;
+	uint32_t version;         /* 28: the format version minus 1; do not use a channel that has another value than 0 */
 } plasmid_channel;
 
 typedef struct plasmid_message {

@@ -29,7 +29,7 @@ typedef struct pm_claim_record {
 
 _Static_assert(sizeof(pm_claim_record) == PLASMID_CLAIM_BYTES, "claim");
 
-#define PM_CLAIMS_AT 64u /* after the header */
+#define PM_CLAIMS_AT 64u /* after the header, whose first word is the format version minus 1 */
 
 /* For so long after a thread has waited for a claim, its process looks for dead owners often. A waiting thread calls at least
  * twice in this time. */

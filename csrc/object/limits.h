@@ -22,6 +22,7 @@ typedef union pm_limit_step {
 	uint64_t word; /* both, for one store */
 } pm_limit_step;
 
+/* The unused first key of the first group holds the format version minus 1. */
 typedef struct pm_limit_group {
 	uint64_t keys[1 + PLASMID_LIMIT_GROUP_KEYS]; /* hashes; 0: the row is free; the first one is unused */
 	pm_limit_step rows[1 + PLASMID_LIMIT_GROUP_KEYS]

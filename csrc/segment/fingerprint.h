@@ -2,7 +2,8 @@
  * share a segment.
  *
  * A field may be renamed. A field that gets another meaning at the same offset raises PM_LAYOUT_MEANING. A released
- * layout never changes: the next one gets the next PM_LAYOUT_VERSION, and a conversion (process/migrate/migrate.h). */
+ * layout never changes: the next one gets the next PM_LAYOUT_VERSION, and a conversion (process/migrate/migrate.h).
+ * Channels and other shared structures have versions of their own: see object/structure_formats.h. */
 #ifndef PM_SEGMENT_FINGERPRINT_H
 #define PM_SEGMENT_FINGERPRINT_H
 

@@ -116,3 +116,13 @@ test("a damaged or truncated file is refused, and its damaged object never becom
     to.check();
   }
 });
+
+test("a file of a later format version is refused with both versions", async () => {
+  using folder = temporaryFolder("save");
+  const file = join(folder.path, "store");
+  writeFileSync(file, "plasmid save 2\nwhatever follows");
+  await expect(load(file, freshStore())).rejects.toMatchObject({
+    code: "ERR_PLASMID_SAVE_FILE",
+    message: expect.stringContaining("format version 2, but this release reads version 1"),
+  });
+});

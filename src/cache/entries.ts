@@ -16,13 +16,14 @@ import { objectInfoOf } from "../store/admin/object-info.ts";
 import { checkStoreName } from "../store/name.ts";
 import { now, startTimeout, testableNow } from "../store/real-time.ts";
 import { claimBytes } from "../store/shared/claims.ts";
-import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
+import { laterFormatError } from "../store/shared/format-versions.ts";
+import { type SharedStructure, StructureKind, type StructureLayout } from "../store/shared/structures.ts";
 import { parseSize } from "../store/size.ts";
 import { Store } from "../store/store.ts";
 import type { CachedObjects } from "../store/write/cached-objects.ts";
 import type { PutCondition } from "../store/write/writer.ts";
 import type { ValueSize } from "./decoded.ts";
-import { type Entry, packEntry, unpackEntry } from "./entry.ts";
+import { ENTRY_VERSION, type Entry, laterVersionOf, packEntry, unpackEntry } from "./entry.ts";
 import { FIGURES, FIGURES_BYTES, Figures } from "./figures.ts";
 import { Flights } from "./flights.ts";
 import { Invalidations, invalidationBytes } from "./invalidations.ts";
@@ -75,10 +76,12 @@ export class Entries {
       const bytes = this.store.stats().capacity;
       const groups = Math.min(MOST_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
       this.objects = this.store.cachedObjects;
-      this.#ended = this.#structure("ended", invalidationBytes(bytes));
+      // This structure holds the format version of the whole cache, so it is opened first.
+      const figures = this.#structure(FIGURES, { bytes: FIGURES_BYTES });
+      this.#ended = this.#structure("ended", { bytes: invalidationBytes(bytes), isVersioned: false });
       this.invalidations = new Invalidations(this.#ended);
-      this.figures = new Figures(this.#structure(FIGURES, FIGURES_BYTES));
-      this.flights = new Flights(this.store.structures, this.#structure("computing", claimBytes(groups)));
+      this.figures = new Figures(figures);
+      this.flights = new Flights(this.store.structures, this.#structure("computing", { bytes: claimBytes(groups) }));
       this.#clockOffset = offsetOf(() => this.objects.clock());
     } catch (error) {
       this.store.close();
@@ -98,8 +101,19 @@ export class Entries {
 
   #validEntry(stored: unknown, name: string, key: string, levels: readonly number[]): Entry | undefined {
     const entry = unpackEntry(stored);
-    if (entry === undefined || !this.isUseful(entry) || (isHashed(name) && entry.key !== key)) return undefined;
+    if (entry === undefined) {
+      if (stored !== undefined) this.#rejectLaterVersion(stored, key);
+      return undefined;
+    }
+    if (!this.isUseful(entry) || (isHashed(name) && entry.key !== key)) return undefined;
     return this.isAlive(entry, levels) ? entry : undefined;
+  }
+
+  // Treating it as a miss would make two releases overwrite each other's entries without anyone noticing.
+  #rejectLaterVersion(stored: unknown, key: string): void {
+    const version = laterVersionOf(stored);
+    if (version === undefined) return;
+    throw laterFormatError(`the cache entry ${JSON.stringify(key)}`, version, ENTRY_VERSION, this.store.name);
   }
 
   /** The bytes of the object that was read last. Only one with arrays costs a call. */
@@ -300,8 +314,8 @@ export class Entries {
     }
   }
 
-  #structure(name: string, bytes: number): SharedStructure {
-    return this.store.structures.open(StructureKind.cache, name, { bytes, stays: true })!;
+  #structure(name: string, layout: Omit<StructureLayout, "stays">): SharedStructure {
+    return this.store.structures.open(StructureKind.cache, name, { ...layout, stays: true })!;
   }
 }
 

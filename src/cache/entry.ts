@@ -16,6 +16,9 @@ export interface Entry {
   readonly key: string | undefined;
 }
 
+/** The format that `packEntry` writes. Version 1 has no tag, so that it costs no bytes: see `laterVersionOf`. */
+export const ENTRY_VERSION = 1;
+
 /** Whole numbers are decoded fastest. No ttl is -1. */
 const FOR_EVER = -1;
 
@@ -63,4 +66,11 @@ export function unpackEntry(stored: unknown): Entry | undefined {
     slots: stored.length === 5 ? NO_SLOTS : stored[5],
     key: stored[6],
   };
+}
+
+/** The version of an entry that a later release wrote. Its second element is a tag such as "v2", where version 1 has a number. */
+export function laterVersionOf(stored: unknown): number | undefined {
+  const tag: unknown = Array.isArray(stored) ? stored[1] : undefined;
+  const version = typeof tag === "string" && /^v\d+$/.test(tag) ? Number(tag.slice(1)) : 0;
+  return version > ENTRY_VERSION ? version : undefined;
 }

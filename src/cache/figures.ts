@@ -9,7 +9,7 @@ const NAMES = ["hits", "misses", "stale", "runs", "waits"] as const;
 export const Figure = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5 } as const;
 type Figure = (typeof Figure)[keyof typeof Figure];
 
-/** The first word of a row has the process. */
+/** The first word of a row is the process id. In row 0 it is the cache's format version minus 1. */
 const PID = 0;
 
 /** The name of the structure. */

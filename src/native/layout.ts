@@ -273,6 +273,7 @@ export const ChannelHeader = {
   ended: 16,
   waitingSenders: 20,
   ready: 24,
+  version: 28,
   size: 32,
 } as const;
 

@@ -32,6 +32,10 @@ const SETTINGS = "\0";
 
 const KINDS = new Map(Object.entries(StructureKind).map(([kind, letter]) => [letter.charCodeAt(0), kind]));
 
+export function kindName(kind: StructureKind): StructureName["kind"] {
+  return KINDS.get(kind.charCodeAt(0)) as StructureName["kind"];
+}
+
 const encoder = new TextEncoder();
 
 /** The bytes that name a structure in the store. @throws BadNameError */

@@ -12,6 +12,7 @@ import {
   SaveFileError,
   START,
   type StoreHeader,
+  unknownStartError,
 } from "./save-format.ts";
 
 /** The greatest view of a draft. The buffers of a larger object are collected first. */
@@ -30,7 +31,7 @@ export class SavedStore {
   /** Reads the beginning. @throws SaveFileError */
   static async open(from: ByteReader): Promise<SavedStore> {
     const start = await from.take(START.length);
-    if (Buffer.compare(start, START) !== 0) throw new SaveFileError("this is not a file of plasmid save");
+    if (Buffer.compare(start, START) !== 0) throw unknownStartError(start);
     const { header, sum } = await readHeader(from);
     await checkSum(from, sum);
     if (!("store" in header)) throw new SaveFileError("the file does not begin with its store");

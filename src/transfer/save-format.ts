@@ -45,6 +45,15 @@ export class SaveFileError extends PlasmidError {
   }
 }
 
+/** The error for a file that does not begin with `START`. */
+export function unknownStartError(start: Uint8Array): SaveFileError {
+  const version = /^plasmid save (\d+)/.exec(new TextDecoder().decode(start))?.[1];
+  if (version === undefined || version === "1") return new SaveFileError("this is not a file of plasmid save");
+  return new SaveFileError(
+    `the file has format version ${version}, but this release reads version 1: upgrade plasmid-store`,
+  );
+}
+
 /** The checksum of a record, part by part. */
 export class Checksum {
   value = 0;

@@ -4,10 +4,11 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { startTimeout } from "../real-time.ts";
 import type { Refs } from "../refs.ts";
-import { bytesOfStructure, StructureKind } from "../structure-name.ts";
+import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
+import { laterFormatError, STRUCTURE_VERSION, structureVersion } from "./format-versions.ts";
 
 export { StructureKind };
 
@@ -28,6 +29,8 @@ export interface StructureLayout {
   stays: boolean;
   /** Two structures with the same name and other settings are not the same. Default: none. */
   settings?: string;
+  /** False if it has no version word, because another structure holds the version of both. Default: true. */
+  isVersioned?: boolean;
 }
 
 /** An open structure: bytes that all processes change in place. It ends with its buffer. */
@@ -63,7 +66,7 @@ export class SharedStructures {
   /**
    * Opens a structure, or makes it. Undefined: there is none, and the layout has no size.
    *
-   * @throws BadNameError, StoreFullError, TableFullError.
+   * @throws BadNameError, StoreFullError, TableFullError; VersionError if a later release created it.
    */
   open(kind: StructureKind, name: string, layout: StructureLayout): SharedStructure | undefined {
     const { core, at, data } = this.segment;
@@ -91,6 +94,12 @@ export class SharedStructures {
     const token = this.segment.check(code, name);
     const u64 = (field: number) => row[field / 4]! + row[field / 4 + 1]! * 2 ** 32;
     const buffer = this.segment.view(u64(Structure.at), u64(Structure.bytes), u64(Structure.context));
+    const version = layout.isVersioned === false ? STRUCTURE_VERSION : structureVersion(kind, buffer);
+    if (version !== STRUCTURE_VERSION) {
+      this.segment.detachAndRelease(buffer);
+      const what = kind === StructureKind.cache ? "the cache" : `the ${kindName(kind)} ${JSON.stringify(name)}`;
+      throw laterFormatError(what, version, STRUCTURE_VERSION, this.segment.name);
+    }
     return {
       token,
       ref: new Int32Array(row.buffer.slice(Structure.ref, Structure.ref + 20)),

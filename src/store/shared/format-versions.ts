@@ -1,0 +1,32 @@
+/** The format versions of shared structures. docs/format.md lists them. */
+import { VersionError } from "../../errors.ts";
+import { ChannelHeader } from "../../native/layout.ts";
+import { StructureKind } from "../structure-name.ts";
+
+/** The version of every kind of structure that this release reads and writes. */
+export const STRUCTURE_VERSION = 1;
+
+/** The byte offset of each kind's 32-bit version word. It holds the version minus 1, because version 1 left these bytes zero. */
+const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
+  [StructureKind.lock]: 0,
+  [StructureKind.semaphore]: 0,
+  [StructureKind.limiter]: 0,
+  [StructureKind.cache]: 0,
+  [StructureKind.counter]: 8,
+  [StructureKind.channel]: ChannelHeader.version,
+};
+
+/** A structure that ends before its version word, as a counter of version 1 does, has version 1. */
+export function structureVersion(kind: StructureKind, buffer: ArrayBuffer): number {
+  const offset = VERSION_OFFSETS[kind];
+  return buffer.byteLength < offset + 4 ? 1 : new DataView(buffer).getUint32(offset, true) + 1;
+}
+
+/** The error for a record that a later release wrote. `what` names the record. */
+export function laterFormatError(what: string, found: number, supported: number, store: string): VersionError {
+  return new VersionError(
+    `${what} has format version ${found}, but this release reads version ${supported}`,
+    { store },
+    "A later release of plasmid-store wrote it. Upgrade this program.",
+  );
+}
