@@ -1,7 +1,13 @@
 import { REDUCE } from "../codec/core/serializers.ts";
 import { storedError } from "../codec/core/stored-error.ts";
 import { encode } from "../codec/index.ts";
-import { DirectoryUnavailableError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../errors.ts";
+import {
+  DirectoryUnavailableError,
+  InvalidArgumentError,
+  NodeUnavailableError,
+  ObjectLostError,
+  VersionError,
+} from "../errors.ts";
 import {
   ActorDiedError,
   TaskCancelledError,
@@ -24,6 +30,7 @@ const REFUSALS = {
   invalid: InvalidArgumentError,
   directory: DirectoryUnavailableError,
   node: NodeUnavailableError,
+  version: VersionError,
 } as const;
 
 type Refusal = keyof typeof REFUSALS;

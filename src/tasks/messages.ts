@@ -3,6 +3,19 @@
  * WebSocket. Values travel in the store.
  */
 import type { JobOptions } from "./job-options.ts";
+import protocol from "./protocol.json" with { type: "json" };
+
+/**
+ * The version of these messages, of `WorkerState`, and of the values that tasks put into the store. Raise it for a change that an earlier
+ * release would misread. It is in a JSON file, so that a host can read that of another copy of the package without running its code.
+ */
+export const TASK_PROTOCOL: number = protocol.version;
+
+/** The version of a peer that declares none, as the first release with tasks does. */
+export const UNDECLARED_PROTOCOL = 1;
+
+/** The request header in which a client sends its `TASK_PROTOCOL` to a server. */
+export const PROTOCOL_HEADER = "plasmid-task-protocol";
 
 /** A ref as five numbers: slot and id. */
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];

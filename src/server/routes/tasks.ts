@@ -13,7 +13,11 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
     access: "write",
     accepts: ["application/x-ndjson"],
     gives: ["application/x-ndjson"],
-    answers: { 200: "messages about its tasks", 404: ANSWERS[404] },
+    answers: {
+      200: "messages about its tasks",
+      400: "the program uses another version of the task protocol",
+      404: ANSWERS[404],
+    },
     handle: ({ context, path, request, response }) => context.tasks.connect(path.store!, request, response),
   },
   {

@@ -3,6 +3,8 @@ import { ENDLESS } from "../../cluster/link/protocol.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { checkRequest } from "../../tasks/link/check-request.ts";
 import { JsonLines, jsonLineOf } from "../../tasks/link/json-lines.ts";
+import { PROTOCOL_HEADER, TASK_PROTOCOL, UNDECLARED_PROTOCOL } from "../../tasks/messages.ts";
+import { HttpError } from "../http/http-error.ts";
 
 /** Characters of one message. Parameters are in the store, so a message of many calls is short. */
 const MOST_MESSAGE_LENGTH = 1 << 26;
@@ -10,13 +12,22 @@ const MOST_MESSAGE_LENGTH = 1 << 26;
 /** A program that reads nothing gets no further lines of its tasks, because they would fill this process's memory. */
 const MOST_UNREAD_BYTES = 1 << 20;
 
-/** Serves the requests of a program, which are the lines of an endless body. Resolves when the connection has closed. */
+/**
+ * Serves the requests of a program, which are the lines of an endless body. Resolves when the connection has closed.
+ *
+ * @throws (rejects) HttpError if the program uses another version of the protocol
+ */
 export async function serveClient(
   host: TaskHost,
   request: IncomingMessage,
   response: ServerResponse,
   ending: AbortSignal,
 ): Promise<void> {
+  const protocol = request.headers[PROTOCOL_HEADER] ?? UNDECLARED_PROTOCOL;
+  if (Number(protocol) !== TASK_PROTOCOL) {
+    const what = `the client uses task protocol ${protocol}, but the server uses task protocol ${TASK_PROTOCOL}`;
+    throw new HttpError(400, "ERR_PLASMID_VERSION", what);
+  }
   const send = (message: object) => {
     if ("printed" in message && response.writableLength > MOST_UNREAD_BYTES) return;
     if (!response.destroyed) response.write(jsonLineOf(message));

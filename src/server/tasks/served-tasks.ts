@@ -1,10 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import type { Report } from "../../cluster/node/report.ts";
+import { VersionError } from "../../errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { findWorkerProgram } from "../../tasks/host/child.ts";
+import { findWorkerProgram, type WorkerProgram } from "../../tasks/host/child.ts";
 import { ModuleRules } from "../../tasks/host/module-rules.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
+import { workerVersionError } from "../../tasks/host/worker-version.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { ServedStores } from "../served-stores.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
@@ -22,7 +24,7 @@ export class ServedTasks {
   #cluster: ClusterTasks | undefined;
   readonly #ending = new AbortController();
 
-  /** Starts the workers of each store. @throws SettingsError if a folder of modules is missing */
+  /** Starts the workers of each store. @throws SettingsError if a folder of modules is missing, or has an incompatible copy of the package */
   constructor(stores: ServedStores, settings: ServeSettings) {
     const { workers, modules, allowCode, directory, cluster, resources, workerTasks, workerMemory } = settings;
     this.#stores = stores;
@@ -37,7 +39,7 @@ export class ServedTasks {
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
       ...(workerMemory !== undefined && { maxMemory: workerMemory }),
-      program: findWorkerProgram(modules),
+      program: programOf(modules),
       code: allowCode,
       forwardsLines: true,
       ownsResults: true,
@@ -90,6 +92,17 @@ function rulesOf(modules: readonly string[], allowCode: boolean): ModuleRules {
     return new ModuleRules(modules, allowCode);
   } catch (error) {
     throw new SettingsError(`a folder of --modules cannot be read: ${(error as Error).message}`);
+  }
+}
+
+function programOf(modules: readonly string[]): WorkerProgram | undefined {
+  try {
+    const program = findWorkerProgram(modules);
+    const versionError = workerVersionError(program);
+    if (versionError !== undefined) throw versionError;
+    return program;
+  } catch (error) {
+    throw error instanceof VersionError ? new SettingsError(`${error.code}: ${error.message}`) : error;
   }
 }
 

@@ -8,6 +8,7 @@ import { freeParameters } from "../parameters.ts";
 import { wordsOf } from "../ref-words.ts";
 import { Child, type WorkerSettings } from "./child.ts";
 import { InlineActor } from "./inline-actor.ts";
+import { workerVersionError } from "./worker-version.ts";
 
 /** The calls of an actor have so long to end by themselves. */
 const GRACE_MS = 1000;
@@ -171,8 +172,10 @@ export class ActorHost {
     const isOpen = ({ result }: Pick<Call, "result">) => this.#store.node.isPromised(wordsOf(result));
     const left = [...this.#calls.values()].filter(isOpen);
     this.#calls.clear();
-    const why = child.reason;
-    const again = !this.#hasEnded && this.#restarts-- > 0;
+    const mayRestart = !this.#hasEnded && this.#restarts-- > 0;
+    const versionError = mayRestart ? workerVersionError(this.#workers.program) : undefined;
+    const why = versionError === undefined ? child.reason : `${child.reason}\n${versionError.message}`;
+    const again = mayRestart && versionError === undefined;
     if (!again && !this.#hasEnded) this.#why = why;
     this.#hasEnded ||= !again;
     const isMade = !isOpen({ result: this.#made });

@@ -8,6 +8,7 @@ import { freeParameters } from "../parameters.ts";
 import { refOf, wordsOf } from "../ref-words.ts";
 import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
 import type { WorkerSettings } from "./child.ts";
+import { workerVersionError } from "./worker-version.ts";
 
 /** How often the host looks for actors that nobody can call any more. */
 const LOOK_MS = 500;
@@ -111,6 +112,8 @@ export class Actors {
     if (!isCount(concurrency, 1)) throw this.#invalid(`concurrency is ${concurrency}`, "give a whole number from 1 on");
     if (detached && name === undefined) throw this.#invalid("a detached actor has no name", "give it one");
     if (name !== undefined && this.#isUsed(name)) throw this.#taken(name);
+    const versionError = workerVersionError(this.#workers.program);
+    if (versionError !== undefined) throw versionError;
     const creator = detached ? undefined : owner;
     let started: Started;
     try {

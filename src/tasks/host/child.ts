@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
-import { PlatformError } from "../../errors.ts";
-import type { FromWorker, OpenMessage, ToWorker } from "../messages.ts";
+import { PlatformError, VersionError } from "../../errors.ts";
+import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../messages.ts";
 
 /** Set in workers, so that a module that opens a pool when it is imported fails there. */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
@@ -38,13 +38,16 @@ const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
  * The program for workers of modules in these folders. It belongs to the package that the modules import, because a worker finds their tasks in
  * it. A compiled server has no other, and runs as Bun then.
  *
- * @throws PlatformError if a compiled server finds none
+ * @throws PlatformError if a compiled server finds none; VersionError if the only copy of the package has no worker program
  */
 export function findWorkerProgram(folders: readonly string[]): WorkerProgram | undefined {
   const environment: Record<string, string> = IS_COMPILED ? { BUN_BE_BUN: "1" } : {};
-  for (const folder of folders.map(given => realpathSync(given))) {
-    const file = programAbove(folder) ?? programBelow(folder, PACKAGE_LEVELS);
-    if (file !== undefined) return { file: realpathSync(file), environment };
+  const file = findInPackage(folders, join("src", "tasks", "worker", "main.ts"));
+  if (file !== undefined) return { file, environment };
+  const manifest = findInPackage(folders, "package.json");
+  if (manifest !== undefined) {
+    const what = `the copy of plasmid-store in ${dirname(manifest)} has no worker program for task protocol ${TASK_PROTOCOL}`;
+    throw new VersionError(what, {}, "Install the server's release of plasmid-store there.");
   }
   if (!IS_COMPILED) return undefined;
   const where = folders.length === 0 ? "in a folder of --modules" : `in ${folders.join(" or ")}`;
@@ -54,24 +57,33 @@ export function findWorkerProgram(folders: readonly string[]): WorkerProgram | u
 /** The packages of a monorepo are so many levels below it, as in `packages/app`. Each may have its own packages. */
 const PACKAGE_LEVELS = 2;
 
+/** The real path of a file of the package, in the first copy above or below these folders that has it. */
+function findInPackage(folders: readonly string[], path: string): string | undefined {
+  for (const folder of folders.map(given => realpathSync(given))) {
+    const file = findAbove(folder, path) ?? findBelow(folder, path, PACKAGE_LEVELS);
+    if (file !== undefined) return realpathSync(file);
+  }
+  return undefined;
+}
+
 // A compiled program cannot resolve packages on the disk by itself.
-function programIn(folder: string): string | undefined {
-  const file = join(folder, "node_modules", "plasmid-store", "src", "tasks", "worker", "main.ts");
+function findIn(folder: string, path: string): string | undefined {
+  const file = join(folder, "node_modules", "plasmid-store", path);
   return existsSync(file) ? file : undefined;
 }
 
-function programAbove(folder: string): string | undefined {
+function findAbove(folder: string, path: string): string | undefined {
   const above = dirname(folder);
-  return programIn(folder) ?? (above === folder ? undefined : programAbove(above));
+  return findIn(folder, path) ?? (above === folder ? undefined : findAbove(above, path));
 }
 
-function programBelow(folder: string, levels: number): string | undefined {
+function findBelow(folder: string, path: string, levels: number): string | undefined {
   if (levels === 0) return undefined;
   const inside = readdirSync(folder, { withFileTypes: true })
     .filter(entry => entry.isDirectory() && entry.name !== "node_modules")
     .map(({ name }) => join(folder, name));
   for (const one of inside) {
-    const file = programIn(one) ?? programBelow(one, levels - 1);
+    const file = findIn(one, path) ?? findBelow(one, path, levels - 1);
     if (file !== undefined) return file;
   }
   return undefined;

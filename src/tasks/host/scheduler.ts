@@ -71,6 +71,7 @@ export class Scheduler {
       onMessage: (from, message) => this.#receive(from, message),
       onExit: ended => this.#replace(ended),
       hasJobs: () => this.count > 0,
+      onVersionError: () => this.#assignSoon(),
     });
     this.#workers.startAll();
   }
@@ -109,7 +110,7 @@ export class Scheduler {
       this.#enqueue(this.#jobFor(owned, owner, parent));
     }
     if (parent === undefined) this.#ownCount++;
-    if (this.workers.size === 0) this.#workers.startAll();
+    if (this.workers.size === 0 || this.#workers.versionError !== undefined) this.#workers.startAll();
     this.#assignSoon();
   }
 
@@ -361,6 +362,8 @@ export class Scheduler {
   }
 
   #assign(): void {
+    const { versionError } = this.#workers;
+    if (versionError !== undefined) this.#endQueued({ kind: "version", message: versionError.message, pid: 0 });
     this.#queue.offerSpecial(job => this.#startSpecial(job));
     if (this.#queue.plainCount === 0) return;
     for (const worker of this.workers) {
@@ -525,6 +528,15 @@ export class Scheduler {
     for (const job of [...this.#jobs.values()]) {
       if (job.state === "queued") this.#dequeue(job);
       this.#end(job, failureOf(job));
+    }
+  }
+
+  #endQueued(failure: End): void {
+    this.#queue.unpackAll();
+    for (const job of [...this.#jobs.values()]) {
+      if (job.state !== "queued") continue;
+      this.#dequeue(job);
+      this.#end(job, failure);
     }
   }
 

@@ -1,5 +1,7 @@
+import type { VersionError } from "../../errors.ts";
 import type { WorkerSettings } from "./child.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
+import { workerVersionError } from "./worker-version.ts";
 
 /** Workers that end before they are ready, one after another, after which no other one starts. */
 const MOST_FALSE_STARTS = 3;
@@ -20,6 +22,8 @@ export interface WorkerLimits {
 interface WorkerSetEvents extends WorkerEvents {
   /** Whether any job is not done. */
   readonly hasJobs: () => boolean;
+  /** A worker was not started: see `WorkerSet.versionError`. */
+  readonly onVersionError: () => void;
 }
 
 /** The workers of a scheduler. It keeps as many as the pool has, and others for those that are blocked. */
@@ -31,6 +35,7 @@ export class WorkerSet {
   #falseStarts = 0;
   #isResting = false;
   #isClosed = false;
+  #versionError: VersionError | undefined;
 
   constructor(settings: WorkerSettings, limits: WorkerLimits, events: WorkerSetEvents) {
     this.#settings = settings;
@@ -42,12 +47,27 @@ export class WorkerSet {
     return this.#workers;
   }
 
+  /** Set if the last attempt to start a worker found an incompatible copy of the package. All workers are retiring then. */
+  get versionError(): VersionError | undefined {
+    return this.#versionError;
+  }
+
   startAll(): void {
     this.#falseStarts = 0;
-    for (let i = 0; i < this.#settings.open.workers; i++) this.#start();
+    for (let i = 0; i < this.#settings.open.workers; i++) {
+      this.#start();
+      if (this.#versionError !== undefined) return;
+    }
   }
 
   #start(): void {
+    this.#versionError = workerVersionError(this.#settings.program);
+    if (this.#versionError !== undefined) {
+      // The remaining workers would import modules of the new copy, and jobs that need all workers would wait forever.
+      this.replaceAll();
+      this.#events.onVersionError();
+      return;
+    }
     const { maxTasksPerWorker = Number.POSITIVE_INFINITY } = this.#limits;
     const { onMessage, onExit } = this.#events;
     const worker = new WorkerProcess(this.#settings, maxTasksPerWorker, {

@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
-import { NodeUnavailableError } from "../../errors.ts";
-import type { FromClient, ToClient, Welcome } from "../messages.ts";
+import { NodeUnavailableError, VersionError } from "../../errors.ts";
+import { type FromClient, PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../messages.ts";
 import { JsonLines, jsonLineOf } from "./json-lines.ts";
 
 /** The body of the request does not end, so its length is only a bound. */
@@ -19,12 +19,22 @@ export class ServerLink {
     this.welcome = welcome;
   }
 
-  /** Connects to a server's Unix socket. @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store */
+  /**
+   * Connects to a server's Unix socket.
+   *
+   * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it uses another protocol
+   */
   static async open(path: string, store: string, onMessage: (message: ToClient) => void, onClose: () => void) {
     const socket = connect(path);
     const { promise, resolve, reject } = Promise.withResolvers<ServerLink>();
     const fail = (what: string) => {
       reject(new NodeUnavailableError(what, { store }, "start one: plasmid serve NAME --workers N --modules DIR"));
+      socket.destroy();
+    };
+    const refuse = (response: string) => {
+      const what = `the server on ${path} refuses: ${refusalIn(response)}`;
+      if (!response.includes('"code":"ERR_PLASMID_VERSION"')) return fail(what);
+      reject(new VersionError(what, { store }, "Use the same release of plasmid-store in the program and the server."));
       socket.destroy();
     };
     const timer = setTimeout(() => fail(`the server on ${path} does not answer`), OPEN_MS);
@@ -43,14 +53,15 @@ export class ServerLink {
     };
     socket.once("connect", () => {
       const target = `/v1/stores/${encodeURIComponent(store)}/tasks`;
-      socket.write(`POST ${target} HTTP/1.1\r\nhost: localhost\r\ncontent-length: ${ENDLESS}\r\n\r\n`);
+      const headers = `host: localhost\r\n${PROTOCOL_HEADER}: ${TASK_PROTOCOL}\r\ncontent-length: ${ENDLESS}`;
+      socket.write(`POST ${target} HTTP/1.1\r\n${headers}\r\n\r\n`);
     });
     socket.on("data", (part: Buffer) => {
       if (head === undefined) return receive(part);
       head += part.toString("latin1");
       const end = head.indexOf("\r\n\r\n");
       if (end < 0 && head.length < MOST_HEAD_BYTES) return;
-      if (!head.startsWith("HTTP/1.1 200 ")) return fail(`the server on ${path} refuses: ${refusalIn(head)}`);
+      if (!head.startsWith("HTTP/1.1 200 ")) return refuse(head);
       const rest = Buffer.from(head.slice(end + 4), "latin1");
       head = undefined;
       if (rest.length > 0) receive(rest);
