@@ -5,9 +5,10 @@ import { SharedFolder } from "../../scripts/leftovers.ts";
 import { root } from "../../scripts/paths.ts";
 import { encode } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
-// The commands, flags, exit codes and JSON keys that scripts written for the released version rely on.
+// The commands, flags, exit codes and JSON keys that scripts written for the first release rely on.
 
 const shared = new SharedFolder(`plasmid-compat-cli-${process.pid}`);
 afterAll(() => shared[Symbol.dispose]());
@@ -22,7 +23,9 @@ function plasmid(...args: string[]): { code: number; out: string; err: string } 
 const keysOf = (json: string) => Object.keys(JSON.parse(json));
 
 test("help and version succeed, and an unknown command or flag causes exit code 2", () => {
-  for (const args of [["--help"], ["-h"], ["top", "--help"], ["fsck", "-h"], ["inspect", "--help"]]) {
+  // surface.spec.ts checks that every command has both flags.
+  const few = [["--help"], ["fsck", "-h"]];
+  for (const args of scaled(few, [...few, ["-h"], ["top", "--help"], ["inspect", "--help"]])) {
     expect(plasmid(...args)).toMatchObject({ code: 0, err: "" });
   }
   expect(plasmid("--version").out).toMatch(/^\d+\.\d+\.\d+/);

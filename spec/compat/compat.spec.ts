@@ -9,14 +9,15 @@ import { FreedError, type ObjectRef, Store, VersionError } from "../../src/index
 import { meaning, type Vector } from "../codec/vectors.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child, startProcess } from "../store/process.ts";
-import { CACHE, contents, facts, kept, releasedProgram, restoreSpill, restoreStore, runs } from "./released.ts";
+import { CACHE, contents } from "./contents.ts";
+import { type Facts, FIRST_RELEASE, RELEASES } from "./releases.ts";
 
 cleanUpAfterEach();
 
-const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-
-describe("messages of the first release", () => {
-  const messages = JSON.parse(text(kept("messages.json"))) as Vector[];
+describe("messages of all releases", () => {
+  const messages = RELEASES.flatMap(release =>
+    release.has("messages.json") ? release.readJson<Vector[]>("messages") : [],
+  );
 
   for (const message of messages) {
     test(`still decode: ${message.name}`, () => expect(meaning(message)).toEqual(message.value as never));
@@ -24,7 +25,7 @@ describe("messages of the first release", () => {
 
   test("still decode: a shared buffer", () => {
     const shared = new SharedArrayBuffer(8);
-    expect(decode(kept("shared.bin"), { shared: [shared] })).toBe(shared);
+    expect(decode(FIRST_RELEASE.read("shared.bin"), { shared: [shared] })).toBe(shared);
   });
 
   test("cover every type of the released format", () => {
@@ -59,12 +60,12 @@ function typesOf(message: Uint8Array): number[] {
   return found;
 }
 
-describe("stores of the first release", () => {
+describe.each(RELEASES.map(release => [release.commit, release] as const))("stores of %s", (_, release) => {
   test("a closed store opens with all of its objects, including those on disk", async () => {
-    using _spill = await restoreSpill();
-    restoreStore(directory, "closed");
+    using _spill = await release.restoreSpill();
+    release.restoreStore(directory, "closed");
     const store = freshStore({ capacity: undefined }, "closed");
-    const { refs, freed } = facts("closed");
+    const { refs, freed } = release.readJson<Facts>("closed");
     expect(store.stats()).toMatchObject({ capacity: 1 << 20, maxObjects: 64, quarantinedTotal: 0, objects: 9 });
     for (const [name, value] of Object.entries(contents())) {
       expect(await store.get(name)).toEqual(value);
@@ -80,8 +81,8 @@ describe("stores of the first release", () => {
   });
 
   test("a store opened with checksums computes them for new and restored objects", async () => {
-    using _spill = await restoreSpill();
-    restoreStore(directory, "closed");
+    using _spill = await release.restoreSpill();
+    release.restoreStore(directory, "closed");
     const store = freshStore({ capacity: undefined, checksum: true }, "closed");
     expect(store.checkPayloads(false).verified).toBe(0);
     for (const [name, value] of Object.entries(contents())) expect(await store.get(name)).toEqual(value);
@@ -91,14 +92,14 @@ describe("stores of the first release", () => {
   });
 
   test("a store whose process was killed opens without that process's references and drafts", async () => {
-    restoreStore(directory, "killed");
+    release.restoreStore(directory, "killed");
     const store = freshStore({ capacity: "1MiB" }, "killed");
-    const { refs } = facts("killed");
-    const { inner, again } = (await store.get(store.parse(refs["outer"]!))) as { inner: ObjectRef; again: ObjectRef[] };
-    expect(String(inner)).toBe(refs["inner"]!);
+    const { refs } = release.readJson<Facts>("killed");
+    const { inner, again } = (await store.get(store.parse(refs.outer!))) as { inner: ObjectRef; again: ObjectRef[] };
+    expect(String(inner)).toBe(refs.inner!);
     expect(again[0]).toBe(inner);
     expect(await store.get(inner)).toBe("inner");
-    const twice = store.parse(refs["twice"]!);
+    const twice = store.parse(refs.twice!);
     store.unpin(twice);
     expect(store.peek("twice")).toBe("twice");
     store.unpin(twice);
@@ -107,8 +108,8 @@ describe("stores of the first release", () => {
     expect(store.stats()).toMatchObject({ clients: 1, quarantinedTotal: 0 });
   });
 
-  test("a converted store evicts the least recently used object first", () => {
-    restoreStore(directory, "killed");
+  test("a store evicts the least recently used object first", () => {
+    release.restoreStore(directory, "killed");
     const store = freshStore({ capacity: "1MiB" }, "killed");
     const gone: string[] = [];
     for (let i = 0; i < 52 && gone.length < CACHE.length; i++) {
@@ -119,40 +120,8 @@ describe("stores of the first release", () => {
     expect(gone).toEqual([...CACHE]);
   });
 
-  test("several processes can open a store at once: one converts it while the others wait", async () => {
-    const children = Array.from({ length: 4 }, () =>
-      startProcess(async ({ plasmid, say, hear }, directory) => {
-        for (say("ready"); await hear(); ) {
-          using store = plasmid.Store.open("killed", { directory });
-          store.check();
-          say(store.peek("twice"));
-        }
-      }, directory),
-    );
-    for (const child of children) await child.line();
-    for (let round = 0; round < 8; round++) {
-      restoreStore(directory, "killed");
-      for (const child of children) child.send("open");
-      for (const child of children) expect(await child.line()).toBe("twice");
-      Store.destroy("killed", { directory });
-    }
-  });
-
-  test("the commands top and fsck refuse an old store without converting it", () => {
-    const file = restoreStore(directory, "killed");
-    const before = readFileSync(file);
-    for (const command of ["top", "fsck"]) {
-      const args = [process.execPath, join(root, "src", "cli", "main.ts"), command, "killed", "--directory", directory];
-      const { exitCode, stderr } = Bun.spawnSync(args, { stderr: "pipe" });
-      expect(exitCode).toBe(1);
-      expect(stderr.toString()).toContain('An older version made store "killed"');
-    }
-    expect(readFileSync(file).equals(before)).toBe(true);
-    Store.destroy("killed", { directory });
-  });
-
   test("a truncated store is refused and stays unchanged", () => {
-    const file = restoreStore(directory, "killed");
+    const file = release.restoreStore(directory, "killed");
     const bytes = readFileSync(file).subarray(0, -4096);
     writeFileSync(file, bytes);
     expect(() => freshStore({}, "killed")).toThrow("bytes, its superblock says");
@@ -161,16 +130,52 @@ describe("stores of the first release", () => {
   });
 });
 
-describe.skipIf(!runs)("a process of the first release beside one of this version", () => {
-  const old = (code: string) =>
-    new Child([
+test("several processes can open a store of the first release at once: one converts it while the others wait", async () => {
+  const children = Array.from({ length: 4 }, () =>
+    startProcess(async ({ plasmid, say, hear }, directory) => {
+      for (say("ready"); await hear(); ) {
+        using store = plasmid.Store.open("killed", { directory });
+        store.check();
+        say(store.peek("twice"));
+      }
+    }, directory),
+  );
+  for (const child of children) await child.line();
+  for (let round = 0; round < 8; round++) {
+    FIRST_RELEASE.restoreStore(directory, "killed");
+    for (const child of children) child.send("open");
+    for (const child of children) expect(await child.line()).toBe("twice");
+    Store.destroy("killed", { directory });
+  }
+});
+
+test("the commands top and fsck refuse a store of the first release without converting it", () => {
+  const file = FIRST_RELEASE.restoreStore(directory, "killed");
+  const before = readFileSync(file);
+  for (const command of ["top", "fsck"]) {
+    const args = [process.execPath, join(root, "src", "cli", "main.ts"), command, "killed", "--directory", directory];
+    const { exitCode, stderr } = Bun.spawnSync(args, { stderr: "pipe" });
+    expect(exitCode).toBe(1);
+    expect(stderr.toString()).toContain('An older version made store "killed"');
+  }
+  expect(readFileSync(file).equals(before)).toBe(true);
+  Store.destroy("killed", { directory });
+});
+
+describe.skipIf(!FIRST_RELEASE.runs)("a process of the first release beside one of this version", () => {
+  const old = (code: string) => {
+    const { entry, library } = FIRST_RELEASE.install(join(directory, "..", `plasmid-old-${process.pid}`));
+    return new Child([
       process.execPath,
       "-e",
-      `${releasedProgram(join(directory, "..", `plasmid-old-${process.pid}`))}
+      `process.env.PLASMID_LIBRARY = ${JSON.stringify(library)};
+      const plasmid = await import(${JSON.stringify(entry)});
+      const say = value => require("node:fs").writeSync(1, JSON.stringify(value) + "\\n");
       const directory = ${JSON.stringify(directory)};
       const tried = work => { try { return work(); } catch (error) { return { code: error.code, message: error.message }; } };
       ${code}`,
     ]);
+  };
   afterEach(() => rmSync(join(directory, "..", `plasmid-old-${process.pid}`), { recursive: true, force: true }));
 
   test("keeps its store: this version refuses the store, and converts it after the process has ended", async () => {

@@ -1,68 +1,108 @@
-// Writes what spec/compat/released holds: `bun spec/compat/make.ts CHECKOUT`, where CHECKOUT is a built checkout of the first release
-// (820d8cf). These files are promises: they are written once for each release, and never change afterwards.
+// Writes the fixtures of a release with that release's own code: `bun spec/compat/make.ts COMMIT CHECKOUT`, where CHECKOUT is a built
+// checkout of COMMIT. The fixtures are promises: they are written once for each release, and never change afterwards.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { SPILL } from "./released.ts";
+import { dirname, join, relative, resolve } from "node:path";
+import { SharedFolder } from "../../scripts/leftovers.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { FIRST_RELEASE, fixtureOf, RELEASES, releaseOf } from "./releases.ts";
 
-const RELEASED = join(import.meta.dir, "released");
-const checkout = process.argv[2];
-if (checkout === undefined) throw new Error("which checkout? bun spec/compat/make.ts CHECKOUT");
+const [commit, given] = process.argv.slice(2);
+if (given === undefined) throw new Error("usage: bun spec/compat/make.ts COMMIT CHECKOUT");
+const release = releaseOf(commit);
+const checkout = resolve(given);
+const isFirst = release === FIRST_RELEASE;
+using temporary = temporaryFolder("make");
+using stores = new SharedFolder(`plasmid-compat-${process.pid}`);
 
-mkdirSync(RELEASED, { recursive: true });
-await keepProgram(checkout);
-await keepMessages(checkout);
-keepStores(checkout);
+mkdirSync(release.fixtures, { recursive: true });
+if (isFirst) await writeBundle();
+else writeSources();
+writeLibrary();
+await writeMessages();
+writeSpillingStore();
+writeStore("killed");
+if (!isFirst) {
+  writeStore("cache/pages");
+  writeStore("structures");
+  writeSaveFile("structures");
+}
 
-/** The old package in one file, and its library. */
-async function keepProgram(from: string): Promise<void> {
+async function writeBundle(): Promise<void> {
   const built = await Bun.build({
-    entrypoints: [join(from, "src", "index.ts")],
+    entrypoints: [join(checkout, "src", "index.ts")],
     target: "bun",
     minify: { whitespace: true, syntax: true, identifiers: false },
   });
-  keep("plasmid.js", Buffer.from(await built.outputs[0]!.arrayBuffer()));
-  const stripped = join(RELEASED, "stripped.so");
-  Bun.spawnSync(["strip", "-o", stripped, join(from, "build", "release", "libplasmid.so")]);
-  keep(`libplasmid-${process.arch}.so`, readFileSync(stripped));
-  rmSync(stripped);
+  write("plasmid.js", Buffer.from(await built.outputs[0]!.arrayBuffer()));
 }
 
-/** Keeps at least one message of each type, and its meaning. */
-async function keepMessages(from: string): Promise<void> {
+/** Not a bundle, because servers and pools start other files of the package. Comments and types are removed to save space. */
+function writeSources(): void {
+  const transpiler = new Bun.Transpiler({ loader: "ts", target: "bun", minifyWhitespace: true });
+  const paths = ["package.json", ...new Bun.Glob("src/**/*.{ts,js,json,html,css}").scanSync(checkout)].sort();
+  const sources = paths.map(path => {
+    const text = readFileSync(join(checkout, path), "utf8");
+    return [path, path.endsWith(".ts") ? transpiler.transformSync(text) : text];
+  });
+  write("sources.json", JSON.stringify(Object.fromEntries(sources)));
+}
+
+function writeLibrary(): void {
+  const stripped = join(temporary.path, "stripped.so");
+  run("strip", "-o", stripped, join(checkout, "build", "release", "libplasmid.so"));
+  write(`libplasmid-${process.arch}.so`, readFileSync(stripped));
+}
+
+/** At least one message of each type, with its meaning. Messages that an earlier release has are left out. */
+async function writeMessages(): Promise<void> {
   const { keptVectors } = (await import(
-    join(from, "spec", "codec", "vectors.ts")
+    join(checkout, "spec", "codec", "vectors.ts")
   )) as typeof import("../codec/vectors.ts");
-  keep("messages.json", Buffer.from(JSON.stringify(keptVectors())));
+  const earlier = RELEASES.slice(0, RELEASES.indexOf(release)).filter(each => each.has("messages.json"));
+  const known = new Set(
+    earlier.flatMap(each => each.readJson<{ bytes: string }[]>("messages")).map(({ bytes }) => bytes),
+  );
+  const vectors = keptVectors().filter(({ bytes }) => !known.has(bytes));
+  if (vectors.length > 0) write("messages.json", JSON.stringify(vectors));
+  if (!isFirst) return;
   const { encode } = (await import(
-    join(from, "src", "codec", "index.ts")
+    join(checkout, "src", "codec", "index.ts")
   )) as typeof import("../../src/codec/index.ts");
-  keep("shared.bin", encode(new SharedArrayBuffer(8), { shared: [] }));
+  write("shared.bin", encode(new SharedArrayBuffer(8), { shared: [] }));
 }
 
-/** A store that was closed and one whose process was killed, each with its spill files. */
-function keepStores(from: string): void {
-  const directory = `/dev/shm/plasmid-compat-${process.pid}`;
-  rmSync(dirname(SPILL), { recursive: true, force: true });
-  mkdirSync(SPILL, { recursive: true, mode: 0o700 });
+function writeSpillingStore(): void {
+  rmSync(dirname(release.spill), { recursive: true, force: true });
+  mkdirSync(release.spill, { recursive: true, mode: 0o700 });
   try {
-    for (const name of ["closed", "killed"]) {
-      const child = Bun.spawnSync([process.execPath, join(import.meta.dir, "fill.ts"), from, directory, name], {
-        stdout: "pipe",
-        stderr: "inherit",
-      });
-      keep(`${name}.json`, child.stdout);
-      keep(`${name}.plasmid`, readFileSync(join(directory, `${name}.plasmid`)));
-    }
-    const files = readdirSync(SPILL, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
+    writeStore("closed");
+    const files = readdirSync(release.spill, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
     const paths = files.map(entry => join(entry.parentPath, entry.name));
-    const texts = paths.map(path => [relative(SPILL, path), readFileSync(path).toBase64()]);
-    keep("spill.json", Buffer.from(JSON.stringify(Object.fromEntries(texts))));
+    const texts = paths.map(path => [relative(release.spill, path), readFileSync(path).toBase64()]);
+    write("spill.json", JSON.stringify(Object.fromEntries(texts)));
   } finally {
-    rmSync(directory, { recursive: true, force: true });
-    rmSync(dirname(SPILL), { recursive: true, force: true });
+    rmSync(dirname(release.spill), { recursive: true, force: true });
   }
 }
 
-function keep(name: string, bytes: Uint8Array): void {
-  writeFileSync(join(RELEASED, `${name}.gz`), Bun.gzipSync(bytes as Uint8Array<ArrayBuffer>, { level: 9 }));
+function writeStore(name: string): void {
+  const facts = run(process.execPath, join(import.meta.dir, "fill.ts"), release.commit, checkout, stores.path, name);
+  if (facts.length > 0) write(`${fixtureOf(name)}.json`, facts);
+  write(`${fixtureOf(name)}.plasmid`, readFileSync(join(stores.path, `${encodeURIComponent(name)}.plasmid`)));
+}
+
+function writeSaveFile(name: string): void {
+  const cli = join(checkout, "src", "cli", "main.ts");
+  write(`${name}.save`, run(process.execPath, cli, "save", name, "-", "--directory", stores.path));
+}
+
+/** Returns the output of a command. Some fillers kill themselves on purpose. */
+function run(...command: string[]): Uint8Array {
+  const { success, signalCode, stdout } = Bun.spawnSync(command, { stdout: "pipe", stderr: "inherit" });
+  if (!success && signalCode !== "SIGKILL") throw new Error(`${command.join(" ")} failed`);
+  return stdout;
+}
+
+function write(name: string, data: Uint8Array | string): void {
+  writeFileSync(join(release.fixtures, `${name}.gz`), Bun.gzipSync(data as Uint8Array<ArrayBuffer>, { level: 9 }));
 }

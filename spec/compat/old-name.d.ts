@@ -1,4 +1,4 @@
-/** The programs of the released version import the package by its first name. */
+/** The programs of the first release import the package by its first name. */
 declare module "plasmid" {
   export * from "plasmid-store";
 }

@@ -1,68 +1,55 @@
 import { describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { isLong } from "../support/long.ts";
 import { well } from "../support/program.ts";
-import { programs, runKept, surfaceOf } from "./run.ts";
-import released from "./surface.json" with { type: "json" };
+import { RELEASES } from "./releases.ts";
+import { canRun, outputFileOf, programsOf, runRecorded } from "./run.ts";
+import { readSurface } from "./surface/index.ts";
 
 // docs/upgrading.md promises that programs written for a released version run in every later one.
 
-const sources = readdirSync(programs).filter(name => name.endsWith(".ts"));
-const texts = sources.map(name => readFileSync(join(programs, name), "utf8")).join("\n");
+/** These start many processes. In the short tier, surface.spec.ts still checks the commands, flags and exports that they use. */
+const LONG_PROGRAMS = ["cli.ts", "cluster.ts"];
 
-type Surface = Awaited<ReturnType<typeof surfaceOf>>;
+const fields = (line: string) => line.split(": ")[1]!.split(" ");
 
-test("every export and member of the released version still exists", async () => {
-  const now = await surfaceOf(root);
-  for (const [module, offered] of Object.entries(released as Surface)) {
-    for (const [name, { kind, statics = [], members = [] }] of Object.entries(offered)) {
-      const current = now[module]?.[name];
-      const where = `${name} of ${module}`;
-      expect({ where, kind: current?.kind }).toEqual({ where, kind });
-      expect({ where, missing: statics.filter(key => !current?.statics?.includes(key)) }).toEqual({
-        where,
-        missing: [],
+for (const [index, release] of RELEASES.entries()) {
+  describe(`the programs of ${release.commit}`, () => {
+    test("use every function, class and method, together with those of earlier releases", () => {
+      const texts = RELEASES.slice(0, index + 1)
+        .flatMap(each => programsOf(each).map(name => readFileSync(join(each.programs, name), "utf8")))
+        .join("\n");
+      const unused = readSurface(release.surfaceFile).exports!.filter(fact => {
+        const [, owner = "", member = owner] = / (\w+)(?:[.#](.*))?/.exec(fact) ?? [];
+        return !owner.endsWith("Error") && !member.startsWith("[") && !new RegExp(`\\b${member}\\b`).test(texts);
       });
-      expect({ where, missing: members.filter(key => !current?.members?.includes(key)) }).toEqual({
-        where,
-        missing: [],
-      });
+      expect(unused).toEqual([]);
+    });
+
+    for (const program of programsOf(release).filter(name => isLong || !LONG_PROGRAMS.includes(name))) {
+      test.skipIf(!canRun(program))(
+        `print the same output: ${program}`,
+        async () => {
+          const expected = readFileSync(outputFileOf(release, program), "utf8").split("\n");
+          const { stdout, ...ended } = await runRecorded(release, program, root);
+          expect(ended).toEqual(well);
+          const lines = stdout.split("\n");
+          // Results may have additional fields.
+          for (const [i, line] of expected.entries()) {
+            if (!line.startsWith("keys ")) continue;
+            const missing = fields(line).filter(key => !fields(lines[i]!).includes(key));
+            expect({ line, missing }).toEqual({ line, missing: [] });
+            lines[i] = line;
+          }
+          expect(lines).toEqual(expected);
+        },
+        90_000,
+      );
     }
-  }
-});
-
-test("the kept programs use every function, class and method of the released version", () => {
-  const used = (name: string) => name.startsWith("[") || new RegExp(`\\b${name}\\b`).test(texts);
-  for (const offered of Object.values(released as Surface)) {
-    const names = Object.entries(offered).flatMap(([name, { statics = [], members = [] }]) =>
-      name.endsWith("Error") ? [] : [name, ...statics, ...members],
-    );
-    expect(names.filter(name => !used(name))).toEqual([]);
-  }
-});
-
-describe("a program of the released version prints the same output", () => {
-  /** Results may have additional fields. */
-  const fields = (line: string) => line.split(": ")[1]!.split(" ");
-  for (const program of sources) {
-    test(program, async () => {
-      const expected = readFileSync(join(programs, program.replace(".ts", ".out")), "utf8").split("\n");
-      const { stdout, ...ended } = await runKept(program, root);
-      expect(ended).toEqual(well);
-      const lines = stdout.split("\n");
-      for (const [i, line] of expected.entries()) {
-        if (!line.startsWith("keys ")) continue;
-        expect({ line, missing: fields(line).filter(key => !fields(lines[i]!).includes(key)) }).toEqual({
-          line,
-          missing: [],
-        });
-        lines[i] = line;
-      }
-      expect(lines).toEqual(expected);
-    }, 60_000);
-  }
-});
+  });
+}
 
 test("errors keep their names in a minified bundle", async () => {
   const built = await Bun.build({

@@ -1,31 +1,46 @@
 /**
- * `bun spec/compat/record.ts CHECKOUT` writes surface.json and what the kept programs print, from a built checkout of a released commit.
- * They change only when a release promises more.
+ * `bun spec/compat/record.ts COMMIT CHECKOUT` records the public surface of a release and the output of its programs. CHECKOUT is a built
+ * checkout of COMMIT. The records change only when a release promises more.
  */
-import { readdirSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { programs, runKept, surfaceOf } from "./run.ts";
+import { resolve } from "node:path";
+import { FIRST_RELEASE, releaseOf } from "./releases.ts";
+import { outputFileOf, programsOf, runRecorded } from "./run.ts";
+import { SECTIONS, type Section, type Surface } from "./surface/index.ts";
 
-const [given] = process.argv.slice(2);
-if (given === undefined) throw new Error("give the folder of a built checkout");
-const checkout = resolve(given);
-/** Members that only the package itself uses: the codec's two classes have one for each form of the format. */
-const promised: Record<string, string[]> = {
+/** The first release has no declarations that tell public members from internal ones. These classes have both. */
+const FIRST_PUBLIC_MEMBERS: Record<string, string[]> = {
   Encoder: ["encode", "encodeInto"],
   Decoder: ["decode", "decodeFrom"],
   Draft: ["[Symbol.dispose]", "abort", "ref", "seal", "sealed", "view"],
   Subscription: ["[Symbol.asyncDispose]", "[Symbol.asyncIterator]", "next", "return"],
 };
-const surface = await surfaceOf(checkout);
-for (const offered of Object.values(surface)) {
-  for (const [name, members] of Object.entries(promised)) {
-    if (offered[name] !== undefined) offered[name].members = members;
-  }
+
+/** A switch for debugging the codec, and one that a host sets for its own workers. */
+const INTERNAL_VARIABLES = ["PLASMID_CODEC_DEBUG", "PLASMID_TASK_WORKER"];
+
+const [commit, given] = process.argv.slice(2);
+if (given === undefined) throw new Error("usage: bun spec/compat/record.ts COMMIT CHECKOUT");
+const release = releaseOf(commit);
+const checkout = resolve(given);
+
+const surface: Surface = {};
+for (const section of release === FIRST_RELEASE ? (["exports"] as const) : (Object.keys(SECTIONS) as Section[])) {
+  surface[section] = [...new Set(await SECTIONS[section](checkout))].sort();
 }
-await Bun.write(join(import.meta.dir, "surface.json"), `${JSON.stringify(surface, null, 1)}\n`);
-for (const program of readdirSync(programs).filter(name => name.endsWith(".ts"))) {
-  const { code, stdout, stderr } = await runKept(program, checkout);
+surface.exports = surface.exports!.filter(isPublic);
+surface.environment &&= surface.environment.filter(name => !INTERNAL_VARIABLES.includes(name));
+await Bun.write(release.surfaceFile, `${JSON.stringify(surface, null, 1)}\n`);
+
+for (const program of programsOf(release)) {
+  const { code, stdout, stderr } = await runRecorded(release, program, checkout);
   if (code !== 0) throw new Error(`${program} failed: ${stderr}`);
-  await Bun.write(join(programs, program.replace(".ts", ".out")), stdout);
+  await Bun.write(outputFileOf(release, program), stdout);
 }
 process.exit(0);
+
+function isPublic(fact: string): boolean {
+  if (!fact.includes(" ")) return true;
+  if (surface.declarations !== undefined) return surface.declarations.includes(fact.replace(/: \w+$/, ""));
+  const [, owner = "", member = ""] = / (\w+)#(.*)/.exec(fact) ?? [];
+  return FIRST_PUBLIC_MEMBERS[owner]?.includes(member) ?? true;
+}

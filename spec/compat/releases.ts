@@ -1,91 +1,127 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { root } from "../../scripts/paths.ts";
 
-/** Where the kept store has its spill files: a store finds them by their absolute path. */
-export const SPILL = "/tmp/plasmid-released/spill";
-
-const KEPT = join(import.meta.dir, "released");
-
-/** Whether the old library runs here. */
-export const runs = existsSync(join(KEPT, `libplasmid-${process.arch}.so.gz`));
-
-/** A file that the first release wrote. */
-export function kept(name: string): Uint8Array<ArrayBuffer> {
-  return Bun.gunzipSync(readFileSync(join(KEPT, `${name}.gz`)));
-}
-
-/** The state of a kept store just before its process ended. */
+/** The state of a recorded store just before its process exited. */
 export interface Facts {
   /** Exported refs by the names of their objects. */
   readonly refs: Record<string, string>;
   readonly freed: string;
 }
 
-export function facts(store: string): Facts {
-  return JSON.parse(new TextDecoder().decode(kept(`${store}.json`))) as Facts;
+interface ReleaseOptions {
+  /** The name under which its programs import the package. */
+  readonly packageName?: string;
+  /** The directory of its fixtures, relative to this file. */
+  readonly fixtures?: string;
+  readonly spill?: string;
 }
 
-/** Unpacks the old package into `folder`, and gives the start of a program that uses it as `plasmid`. */
-export function releasedProgram(folder: string): string {
-  mkdirSync(folder, { recursive: true });
-  const library = join(folder, "libplasmid.so");
-  const module = join(folder, "plasmid.js");
-  writeFileSync(library, kept(`libplasmid-${process.arch}.so`));
-  writeFileSync(module, kept("plasmid.js"));
-  return `process.env.PLASMID_LIBRARY = ${JSON.stringify(library)};
-    const plasmid = await import(${JSON.stringify(module)});
-    const say = value => require("node:fs").writeSync(1, JSON.stringify(value) + "\\n");`;
-}
+/** A released commit and its fixtures, which make.ts and record.ts write. */
+export class Release {
+  readonly commit: string;
+  readonly packageName: string;
+  readonly fixtures: string;
+  /** The directory of the recorded spill files: a store finds them by their absolute path. */
+  readonly spill: string;
+  /** The directory of the programs that were written against it. */
+  readonly programs: string;
+  readonly surfaceFile: string;
 
-/** Puts a kept store into `directory`, as a copy from a backup. */
-export function restoreStore(directory: string, name: string): string {
-  const file = join(directory, `${name}.plasmid`);
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  writeFileSync(file, kept(`${name}.plasmid`), { mode: 0o600 });
-  return file;
-}
+  constructor(commit: string, options: ReleaseOptions = {}) {
+    this.commit = commit;
+    this.packageName = options.packageName ?? "plasmid-store";
+    this.fixtures = join(import.meta.dir, options.fixtures ?? `released/${commit}`);
+    this.spill = options.spill ?? `/tmp/plasmid-released-${commit}/spill`;
+    this.programs = join(import.meta.dir, "programs", commit);
+    this.surfaceFile = join(import.meta.dir, "surface", `${commit}.json`);
+  }
 
-/** Puts the kept spill files where they were; they are removed at the end of the block. Only one process at a time can have them there. */
-export async function restoreSpill(): Promise<Disposable> {
-  const root = dirname(SPILL);
-  for (let tries = 0; ; tries++) {
-    try {
-      mkdirSync(root, { mode: 0o700 });
-      break;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-      // A test needs them for a few seconds: one that takes longer was killed.
-      if (tries > 600) rmSync(root, { recursive: true, force: true });
-      await Bun.sleep(50);
+  /** Whether its recorded library is for this processor. */
+  get runs(): boolean {
+    return this.has(`libplasmid-${process.arch}.so`);
+  }
+
+  has(fixture: string): boolean {
+    return existsSync(join(this.fixtures, `${fixture}.gz`));
+  }
+
+  read(fixture: string): Uint8Array<ArrayBuffer> {
+    return Bun.gunzipSync(readFileSync(join(this.fixtures, `${fixture}.gz`)));
+  }
+
+  readJson<T>(fixture: string): T {
+    return JSON.parse(new TextDecoder().decode(this.read(`${fixture}.json`))) as T;
+  }
+
+  /** Unpacks the released package into `directory`. Returns its main module and its library. */
+  install(directory: string): { entry: string; library: string } {
+    const library = join(directory, "build", "release", "libplasmid.so");
+    writeFile(library, this.read(`libplasmid-${process.arch}.so`));
+    if (this.has("plasmid.js")) {
+      writeFile(join(directory, "plasmid.js"), this.read("plasmid.js"));
+      return { entry: join(directory, "plasmid.js"), library };
     }
+    for (const [path, text] of Object.entries(this.readJson<Record<string, string>>("sources"))) {
+      writeFile(join(directory, path), text);
+    }
+    symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
+    return { entry: join(directory, "src", "index.ts"), library };
   }
-  const files = JSON.parse(new TextDecoder().decode(kept("spill.json"))) as Record<string, string>;
-  for (const [path, bytes] of Object.entries(files)) {
-    mkdirSync(dirname(join(SPILL, path)), { recursive: true, mode: 0o700 });
-    writeFileSync(join(SPILL, path), Uint8Array.fromBase64(bytes), { mode: 0o600 });
+
+  /** Copies a recorded store into `directory`, as from a backup. Returns its file. */
+  restoreStore(directory: string, name: string): string {
+    const file = join(directory, `${encodeURIComponent(name)}.plasmid`);
+    writeFile(file, this.read(`${fixtureOf(name)}.plasmid`));
+    return file;
   }
-  return { [Symbol.dispose]: () => rmSync(root, { recursive: true, force: true }) };
+
+  /** Restores the recorded spill files until the end of the block. Only one process at a time can have them. */
+  async restoreSpill(): Promise<Disposable> {
+    const parent = dirname(this.spill);
+    for (let tries = 0; ; tries++) {
+      try {
+        mkdirSync(parent, { mode: 0o700 });
+        break;
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+        // A test needs them for a few seconds: one that takes longer was killed.
+        if (tries > 600) rmSync(parent, { recursive: true, force: true });
+        await Bun.sleep(50);
+      }
+    }
+    for (const [path, bytes] of Object.entries(this.readJson<Record<string, string>>("spill"))) {
+      writeFile(join(this.spill, path), Uint8Array.fromBase64(bytes));
+    }
+    return { [Symbol.dispose]: () => rmSync(parent, { recursive: true, force: true }) };
+  }
 }
 
-/** The objects of the store `closed` by name, all pinned. Four are together larger than its memory, and one is larger by itself. */
-export function contents(): Record<string, unknown> {
-  const text = "naïve café 日本語 😀";
-  const large = (fill: number, bytes: number) => new Uint8Array(bytes).fill(fill);
-  return {
-    plain: { a: 1, b: [true, null, -0.5], text, when: new Date(77), big: 2n ** 70n },
-    rich: new Map<unknown, unknown>([
-      [text, new Set([1, "2"])],
-      [3, /x/gi],
-    ]),
-    nothing: undefined,
-    floats: Float64Array.from({ length: 5000 }, (_, i) => i / 3),
-    "spilled/0": large(10, 300_000),
-    "spilled/1": { x: large(11, 300_000), text },
-    "spilled/2": large(12, 300_000),
-    "spilled/3": large(13, 300_000),
-    oversize: large(14, 1_500_000),
-  };
+/** It has only the store and the codec. The C tests read its fixtures too. */
+export const FIRST_RELEASE = new Release("820d8cf", {
+  packageName: "plasmid",
+  fixtures: "released",
+  spill: "/tmp/plasmid-released/spill",
+});
+
+/** The releases that also have caches, channels, tasks, a server and Python. To add one, list it here and run make.ts and record.ts. */
+export const LATER_RELEASES: readonly Release[] = [new Release("c123aaf0")];
+
+export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];
+
+/** @throws if the commit is not in `RELEASES` */
+export function releaseOf(commit: string | undefined): Release {
+  const release = RELEASES.find(each => each.commit === commit);
+  if (release !== undefined) return release;
+  throw new Error(`${commit} is not a release: give one of ${RELEASES.map(each => each.commit).join(", ")}`);
 }
 
-/** Names of the store `killed` that nothing keeps, from the one that goes first on. */
-export const CACHE = ["cache/0", "cache/2", "cache/4", "cache/5", "cache/1", "cache/3"] as const;
+/** The name of a store's fixtures, without an extension. */
+export function fixtureOf(store: string): string {
+  return store.replaceAll("/", "-");
+}
+
+function writeFile(path: string, data: Uint8Array | string): void {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  writeFileSync(path, data, { mode: 0o600 });
+}

@@ -1,28 +1,64 @@
-import { mkdirSync, symlinkSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Ended, runProgram, temporaryFolder } from "../support/program.ts";
-import { type Offered, offeredBy } from "./enumerate.ts";
+import { root } from "../../scripts/paths.ts";
+import { pythonWithNumpy } from "../../scripts/python.ts";
+import { startDirectory, withoutDirectory } from "../support/directory.ts";
+import { type Companion, type Ended, runProgram, temporaryFolder } from "../support/program.ts";
+import type { Release } from "./releases.ts";
 
-export const programs = join(import.meta.dir, "programs");
+let interpreter: string | undefined;
 
-/** The preloads that programs need. */
-const preloads: Record<string, string> = { "capture.ts": 'preload = ["plasmid/capture"]' };
+/** Undefined if no interpreter has numpy. Found on demand, because that starts a process. */
+export function python(): string | undefined {
+  interpreter ??= pythonWithNumpy();
+  return interpreter;
+}
 
-/** Runs a kept program in a project of its own, in which `plasmid` is the given checkout. */
-export async function runKept(program: string, checkout: string): Promise<Ended> {
+/** The other packages that programs import. */
+const PEERS = ["@uwdata", "keyv", "unstorage"];
+
+/** The file names of the programs that were written against a release. */
+export function programsOf(release: Release): string[] {
+  return readdirSync(release.programs)
+    .filter(name => /\.(ts|py)$/.test(name))
+    .sort();
+}
+
+export function outputFileOf(release: Release, program: string): string {
+  return join(release.programs, program.replace(/\.\w+$/, ".out"));
+}
+
+/** Whether this machine has the optional software that a program needs. */
+export function canRun(program: string): boolean {
+  return program.endsWith(".py") ? python() !== undefined : program !== "cluster.ts" || !withoutDirectory;
+}
+
+/** Creates an application in `directory`, whose dependency `packageName` is the given checkout. */
+export function createProject(directory: string, packageName: string, checkout: string): void {
+  mkdirSync(join(directory, "node_modules"), { recursive: true });
+  symlinkSync(checkout, join(directory, "node_modules", packageName));
+  for (const peer of PEERS) symlinkSync(join(root, "node_modules", peer), join(directory, "node_modules", peer));
+}
+
+/** Runs a program of a release against a checkout, in a project of its own. */
+export async function runRecorded(release: Release, program: string, checkout: string): Promise<Ended> {
   using project = temporaryFolder("compat");
-  mkdirSync(join(project.path, "node_modules"));
-  symlinkSync(checkout, join(project.path, "node_modules", "plasmid"));
-  await Bun.write(join(project.path, "bunfig.toml"), preloads[program] ?? "");
+  createProject(project.path, release.packageName, checkout);
   const script = join(project.path, program);
-  await Bun.write(script, Bun.file(join(programs, program)));
-  return await runProgram(script, project.path);
+  copyFileSync(join(release.programs, program), script);
+  if (program === "capture.ts") {
+    writeFileSync(join(project.path, "bunfig.toml"), `preload = ["${release.packageName}/capture"]`);
+  }
+  if (!program.endsWith(".py")) {
+    return await runProgram(script, project.path, process.env, program === "cluster.ts" ? withRedis : undefined);
+  }
+  // runProgram starts Bun, which runs shell scripts too.
+  const launcher = join(project.path, "python.sh");
+  writeFileSync(launcher, `"${python()}" -B "${script}"`);
+  return await runProgram(launcher, project.path, { ...process.env, PYTHONPATH: join(checkout, "python") });
 }
 
-/** Everything that the package offers at run time. */
-export async function surfaceOf(checkout: string): Promise<Record<string, Record<string, Offered>>> {
-  return {
-    plasmid: offeredBy(await import(join(checkout, "src/index.ts"))),
-    "plasmid/codec": offeredBy(await import(join(checkout, "src/codec/index.ts"))),
-  };
-}
+const withRedis: Companion = async () => {
+  const server = await startDirectory();
+  return Object.assign(server, { env: { REDIS_URL: server.url } });
+};

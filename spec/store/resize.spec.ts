@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { CapacityError, InvalidArgumentError } from "../../src/index.ts";
-import { restoreStore } from "../compat/released.ts";
+import { FIRST_RELEASE } from "../compat/releases.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 
@@ -103,7 +103,7 @@ test("processes that are killed while they use and resize a store do not damage 
 });
 
 test("a store that was converted from the first release can grow", () => {
-  restoreStore(directory, "killed");
+  FIRST_RELEASE.restoreStore(directory, "killed");
   const store = freshStore({ capacity: undefined }, "killed");
   const { capacity, objects, maxObjects } = store.stats();
   store.resize(4 * capacity);

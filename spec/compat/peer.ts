@@ -1,0 +1,53 @@
+// One side of a shared store. As a program, `bun peer.ts PACKAGE` runs the calls on its standard input with the code of that package.
+import { writeSync } from "node:fs";
+import { join } from "node:path";
+import type { Permit } from "../../src/sync/index.ts";
+
+/** Opens the store and cache `name` with the code of a package. Arguments and results are JSON. */
+export async function openPeer(checkout: string, directory: string, name: string) {
+  const load = (subpath: string): Promise<unknown> => import(join(checkout, "src", subpath, "index.ts"));
+  const { Store } = (await load(".")) as typeof import("../../src/index.ts");
+  const { Cache } = (await load("cache")) as typeof import("../../src/cache/index.ts");
+  const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
+  const { Counter, Lock, RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
+  const options = { directory, capacity: "4MiB", lifetime: "last-close" } as const;
+  const store = Store.open(name, options);
+  const cache = Cache.open<string>(name, options);
+  const channel = Channel.open<number>(store, "jobs", { capacity: 4 });
+  const counter = new Counter(store, "hits");
+  const limiter = new RateLimiter(store, "api", { limit: 3, window: "1h", keys: 16 });
+  let lock: Permit | undefined;
+  return {
+    put: async (key: string, fill: number) => store.put(new Float64Array(10_000).fill(fill), { name: key }).export(),
+    sum: async (target: string) => (await store.get<Float64Array>(target)).reduce((a, b) => a + b),
+    set: async (key: string, value: string, tags: string[]) => cache.set(key, value, { ttl: "1h", tags }),
+    getOrSet: (key: string, value: string) => cache.getOrSet(key, () => value),
+    deleteByTag: async (tag: string) => cache.deleteByTag(tag),
+    sendAll: (values: number[]) => channel.sendMany(values).then(() => channel.end()),
+    receiveAll: () => Array.fromAsync(channel),
+    add: async (delta: number) => Number(counter.add(delta)),
+    take: async (uses: number) => limiter.take("key", uses).ok,
+    async tryLock() {
+      lock = Lock.tryAcquire(store, "lock");
+      return lock !== undefined;
+    },
+    unlock: async () => lock?.release(),
+    async close() {
+      store.check();
+      cache.close();
+      store.close();
+    },
+  };
+}
+
+export type Peer = Awaited<ReturnType<typeof openPeer>>;
+
+if (import.meta.main) {
+  let peer: Peer | undefined;
+  for await (const line of console) {
+    const [method, ...args] = JSON.parse(line) as [keyof Peer | "open", string, string];
+    if (method === "open") peer = await openPeer(process.argv[2]!, ...args);
+    const result = method === "open" ? undefined : await (peer![method] as (...args: unknown[]) => unknown)(...args);
+    writeSync(1, `${JSON.stringify({ result })}\n`);
+  }
+}

@@ -1,0 +1,104 @@
+/** The public surface of a checkout, as lists of facts. A later version may add facts, but must keep every recorded one. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ServerContext } from "../../../src/server/context.ts";
+import { python } from "../run.ts";
+import { exportsOf } from "./exports.ts";
+
+export const SECTIONS = {
+  exports: exportsOf,
+  declarations: async (checkout: string) => (await import("./declarations.ts")).declarationsOf(checkout),
+  errorCodes: (checkout: string) => scanSources(checkout, /"(ERR_PLASMID_\w+)"/g),
+  commands: commandsOf,
+  routes: routesOf,
+  metrics: metricsOf,
+  settings: settingsOf,
+  environment: (checkout: string) => scanSources(checkout, /(?:\benv(?:ironment)?\.|= "|\{ )(PLASMID_\w+)/g),
+  python: pythonOf,
+} satisfies Record<string, (checkout: string) => Promise<string[]> | string[]>;
+
+export type Section = keyof typeof SECTIONS;
+export type Surface = Partial<Record<Section, string[]>>;
+
+export function readSurface(file: string): Surface {
+  return JSON.parse(readFileSync(file, "utf8")) as Surface;
+}
+
+function load<Module>(checkout: string, path: string): Promise<Module> {
+  return import(join(checkout, "src", path));
+}
+
+/** For names that no table lists. Comments do not count. */
+function scanSources(checkout: string, pattern: RegExp): string[] {
+  return [...new Bun.Glob("src/**/*.ts").scanSync(checkout)].flatMap(path => {
+    const code = readFileSync(join(checkout, path), "utf8").replace(/^\s*(\/\/|\/?\*).*$/gm, "");
+    return [...code.matchAll(pattern)].map(([, name]) => name!);
+  });
+}
+
+async function commandsOf(checkout: string): Promise<string[]> {
+  const { program } = await load<typeof import("../../../src/cli/program.ts")>(checkout, "cli/program.ts");
+  const plasmid = await program();
+  return [plasmid, ...plasmid.commands].flatMap(command => {
+    const flags = command
+      .createHelp()
+      .visibleOptions(command)
+      .flatMap(({ short, long, required, argChoices = [] }) =>
+        [short, long].flatMap(flag =>
+          flag === undefined
+            ? []
+            : [required ? `${flag} VALUE` : flag, ...argChoices.map(choice => `${flag} ${choice}`)],
+        ),
+      );
+    const operands = command.registeredArguments.map(
+      ({ variadic }, index) => `argument ${index}${variadic ? "..." : ""}`,
+    );
+    return [command.name(), ...[...flags, ...operands].map(fact => `${command.name()} ${fact}`)];
+  });
+}
+
+async function routesOf(checkout: string): Promise<string[]> {
+  const { ROUTES } = await load<typeof import("../../../src/server/server.ts")>(checkout, "server/server.ts");
+  return ROUTES.flatMap(({ method, path, access, query = [], accepts = [], gives = ["application/json"], answers }) =>
+    [
+      `access ${access ?? "public"}`,
+      ...query.map(({ name }) => `?${name}`),
+      ...accepts.map(type => `accepts ${type}`),
+      ...gives.map(type => `returns ${type}`),
+      ...Object.keys(answers).map(status => `status ${status}`),
+    ].map(fact => `${method} ${path} ${fact}`),
+  );
+}
+
+/** Uses an idle context that has every feature, because a real server has the cluster's metrics only with Redis. */
+async function metricsOf(checkout: string): Promise<string[]> {
+  const { metricsText } = await load<typeof import("../../../src/server/routes/metrics.ts")>(
+    checkout,
+    "server/routes/metrics.ts",
+  );
+  const zeros = (fields: object = {}) => new Proxy(fields, { get: (known, key) => Reflect.get(known, key) ?? 0 });
+  const context = {
+    startedMs: 0,
+    stores: { stats: () => [["main", zeros()]] },
+    tasks: { hosts: new Map([["main", { report: zeros({ actors: [] }) }]]) },
+    node: zeros({ fetches: zeros(), traffic: zeros(), nodes: () => [] }),
+  };
+  const text = await metricsText(context as unknown as ServerContext);
+  return [...text.matchAll(/^# TYPE (.*)|^(\w+\{.*\})/gm)].map(([, type, series]) => type ?? series!);
+}
+
+async function settingsOf(checkout: string): Promise<string[]> {
+  const list = await load<typeof import("../../../src/server/settings/list.ts")>(checkout, "server/settings/list.ts");
+  return list.SETTINGS.flatMap(setting => [
+    `${setting.name}: ${setting.kind}`,
+    `${setting.name} from ${list.variableOf(setting)}`,
+    ...(setting.reloads ? [`${setting.name} reloads`] : []),
+  ]);
+}
+
+function pythonOf(checkout: string): string[] {
+  const env = { ...process.env, PYTHONPATH: join(checkout, "python") };
+  const { success, stdout, stderr } = Bun.spawnSync([python()!, "-B", join(import.meta.dir, "python.py")], { env });
+  if (!success) throw new Error(stderr.toString());
+  return stdout.toString().trim().split("\n");
+}
