@@ -204,7 +204,7 @@ int main(int count, char **arguments) {
 	     "turned bits make");
 	return 0;
 #endif
-	uint32_t batches = count > 1 ? (uint32_t)atoi(arguments[1]) : 15;
+	uint32_t batches = count > 1 ? (uint32_t)atoi(arguments[1]) : getenv("PLASMID_TEST_QUICK") != NULL ? 3 : 15;
 	for (uint32_t seed = 1; seed <= batches; seed++) {
 		int status;
 		pid_t pid = fork();

@@ -284,7 +284,9 @@ int main(int count, char **arguments) {
 #endif
 	sums = mmap(NULL, sizeof *sums, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	CHECK(sums != MAP_FAILED);
-	uint32_t stride = count > 1 ? (uint32_t)atoi(arguments[1]) : getenv("PLASMID_TEST_QUICK") != NULL ? QUICK_STRIDE : STRIDE;
+	uint32_t stride = count > 1                              ? (uint32_t)atoi(arguments[1])
+	                  : getenv("PLASMID_TEST_QUICK") != NULL ? QUICK_STRIDE
+	                                                         : STRIDE;
 	all_bits = count > 1;
 	flip_all(false, stride);
 	flip_all(true, stride);
