@@ -1,9 +1,6 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
 import { ROW_NAMES } from "../contention/works.ts";
 import { collect } from "../dashboard/collect.ts";
-import { FIGURES, figuresOf, withFigures } from "../history/figures.ts";
+import { objectionTo, publish } from "../history/published.ts";
 import { joined, QUICK_RUN, RECORDING, type Recording } from "../history/recording.ts";
 import { settingHere } from "../history/setting.ts";
 import { versionsHere } from "../peers/versions.ts";
@@ -31,7 +28,7 @@ shows the newer one. Benches that fail or are aborted keep the rows of the run b
   --full    all repetitions and all peers, for reliable figures
   --all     print every row of a run without a name, which otherwise ends with a summary
   --keep    save the rows of these benches; a run without a name always does
-  --readme  write the figures of docs/performance.md from build/perf/run.json, without measuring
+  --readme  write the figures of README.md and docs/performance.md from build/perf/run.json, without measuring
   --only A,B  rows of \`contention\`: ${ROW_NAMES.join(", ")}
   --json    a line of JSON for the setting, then for each row and each bench that fails
   --list    the names`;
@@ -61,8 +58,8 @@ export const suiteCommand: Command = {
       return 0;
     }
     if (call.options.readme) {
-      const readme = writeReadme();
-      console.log(call.options.json ? JSON.stringify({ readme }) : readme);
+      const files = publishSavedRun();
+      console.log(call.options.json ? JSON.stringify({ readme: files[0], files }) : files.join("\n"));
       return 0;
     }
     if (call.options.only !== undefined && (benches.join() !== CONTENTION || call.options.keep))
@@ -105,17 +102,12 @@ function keepRecording(recording: Recording, before: Recording | undefined, ofAl
   keep(fileOf(recording.quick), whole ? recording : inOrder(joined(before, recording)));
 }
 
-/** Writes the figures of the saved run into the documentation, and returns its path. */
-function writeReadme(): string {
+/** Writes the figures of the saved run into the documentation, and returns the paths of the files. */
+function publishSavedRun(): string[] {
   const recording = kept<Recording>(RECORDING);
-  if (recording === undefined)
-    throw new UsageError("nothing was measured yet with all repetitions: bun perf --full, and then bun perf --readme");
-  const { partial, versions = {} } = recording;
-  if (partial !== undefined)
-    throw new UsageError(`the run is partial; first: bun perf ${partial.join(" ")} --full --keep`);
-  const readme = join(root, FIGURES);
-  writeFileSync(readme, withFigures(readFileSync(readme, "utf8"), figuresOf(recording, versions)));
-  return readme;
+  const objection = recording === undefined ? "nothing was measured yet with all repetitions" : objectionTo(recording);
+  if (objection !== undefined) throw new UsageError(`${objection}. Run bun perf --full, and then bun perf --readme`);
+  return publish(recording!);
 }
 
 /** Whether the benches make few repetitions, as they do by default in a run of all. */

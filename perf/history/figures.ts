@@ -1,10 +1,7 @@
-import { figure } from "../stats/figure.ts";
-import type { RecordedRow, Recording, Setting } from "./recording.ts";
+import { figure, textOf } from "../stats/figure.ts";
+import type { RecordedRow, Recording } from "./recording.ts";
 
-/** The page with all figures. */
-export const FIGURES = "docs/performance.md";
-
-/** They are between these markers. */
+/** Generated figures are between these markers. */
 export const BEGIN = "<!-- figures: written by `bun perf --readme` -->";
 export const END = "<!-- end of the figures -->";
 
@@ -15,50 +12,40 @@ const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 const WITH_VERSION = ["msgpackr", "lmdb", "Redis"];
 
 /** Benches without goals that are shown because of their peers. */
-const BESIDE = ["sizes", "names", "eviction", "peers"];
+const BESIDE = ["sizes", "names", "eviction", "peers", "tasks-calls"];
 
-/** Writes the figures: the setting, the rows with a goal or a peer, and the codec beside its peers. */
-export function figuresOf(recording: Recording, versions: Record<string, string>): string {
-  const { quick, rows, load, earlier = [], settings = {} } = recording;
-  const dayOf = (bench: string) => settings[bench]?.at.slice(0, 10) ?? "";
-  const nameOf = (bench: string) => `\`${bench}\`${earlier.includes(bench) ? ` \\* ${dayOf(bench)}`.trimEnd() : ""}`;
+/** Formats all figures: the setting, the rows with a goal or a peer, and the codec beside its peers. */
+export function figuresOf(recording: Recording): string {
+  const { at, revision, dirty, machine, bun, compiler, rows, load, versions = {} } = recording;
   const others = WITH_VERSION.flatMap(name => (versions[name] === undefined ? [] : [`${name} ${versions[name]}`]));
   return [
-    `${settingText(recording)};`,
-    `${others.length > 0 ? `${others.join(", ")}. ` : ""}Medians${quick ? " of a quick run" : ""}; the load was ${load[0]!.toFixed(1)} when it began.`,
-    ...(earlier.length > 0 ? [`Rows with a \\* are of an earlier run${earlierText(Object.values(settings))}.`] : []),
+    `${at.slice(0, 10)}, ${revision.slice(0, 10)}${dirty ? " and changes" : ""}: ${machine}; Bun ${bun}, ${compiler};`,
+    `${others.length > 0 ? `${others.join(", ")}. ` : ""}Medians of one run, with their spread; the load was ${load[0]!.toFixed(1)} when it began.`,
     "",
-    ...table(
-      ["bench", "what", "measured", "beside", "goal", ""],
-      rows.filter(isShown).map(row => cellsOf(row, nameOf)),
-    ),
+    ...table(["bench", "what", "measured", "beside", "goal", ""], rows.filter(isShown).map(cellsOf)),
     "",
-    `The codec, so many times as fast as ${CODEC_PEERS.join(", ")}, encoding and decoding ("-": that one can't, or is wrong):`,
+    `The codec's speed as a multiple of ${CODEC_PEERS.join(" / ")} ("-": that peer fails, or returns a different value):`,
     "",
-    ...table(["bench", "data", "encode", "decode"], codecRows(rows, nameOf)),
+    ...table(["bench", "data", "encode", "decode"], codecRows(rows)),
   ].join("\n");
 }
 
-function settingText({ at, revision, dirty, machine, bun, compiler }: Setting): string {
-  return `${at.slice(0, 10)}, ${revision.slice(0, 10)}${dirty ? " and changes" : ""}: ${machine}; Bun ${bun}, ${compiler}`;
-}
-
-/** Lists each setting once. */
-function earlierText(settings: readonly Setting[]): string {
-  return [...new Set(settings.map(setting => `; ${settingText(setting)}`))].join("");
-}
-
 /** Replaces the figures of a page. @throws if it lacks the markers */
-export function withFigures(readme: string, figures: string): string {
-  const [from, to] = [readme.indexOf(BEGIN), readme.indexOf(END)];
-  if (from < 0 || to < from) throw new Error(`${FIGURES} has no "${BEGIN}" with "${END}" behind it`);
-  return `${readme.slice(0, from + BEGIN.length)}\n\n${figures}\n\n${readme.slice(to)}`;
+export function withFigures(page: string, figures: string): string {
+  const [from, to] = [page.indexOf(BEGIN), page.indexOf(END)];
+  if (from < 0 || to < from) throw new Error(`the page has no "${BEGIN}" followed by "${END}"`);
+  return `${page.slice(0, from + BEGIN.length)}\n\n${figures}\n\n${page.slice(to)}`;
 }
 
 /** The benches that the figures of a page name. */
 export function benchesNamed(readme: string): string[] {
   const part = readme.slice(readme.indexOf(BEGIN), readme.indexOf(END));
-  return [...part.matchAll(/^\| `([^`]+)`(?: \\\*[^|]*)? \|/gm)].map(([, bench]) => bench!);
+  return [...part.matchAll(/^\| `([^`]+)` \|/gm)].map(([, bench]) => bench!);
+}
+
+/** Whether the tables use a row. */
+export function isPublished(row: RecordedRow): boolean {
+  return isShown(row) || (row.bench.startsWith("codec:") && CODEC_PEERS.includes(row.limit?.what ?? ""));
 }
 
 function isShown({ bench, goal, point, limit }: RecordedRow): boolean {
@@ -66,15 +53,14 @@ function isShown({ bench, goal, point, limit }: RecordedRow): boolean {
   return goal !== undefined || (BESIDE.includes(bench) && Number.isFinite(limit?.measured.median));
 }
 
-function cellsOf(row: RecordedRow, nameOf: (bench: string) => string): string[] {
+function cellsOf(row: RecordedRow): string[] {
   const { bench, what, measured, limit, unit, goal = "", reached } = row;
-  const value = (median: number) => `${figure(median)}${unit.startsWith("/") || unit === "" ? "" : " "}${unit}`;
-  const beside = limit === undefined ? "" : `${limit.what}: ${value(limit.measured.median)}`;
+  const beside = limit === undefined ? "" : `${limit.what}: ${textOf({ ...limit.measured, count: 1 }, unit)}`;
   const verdict = reached === undefined ? "" : reached ? "reached" : "not reached";
-  return [nameOf(bench), what.trim(), value(measured.median), beside, goal, verdict];
+  return [`\`${bench}\``, what.trim(), textOf(measured, unit), beside, goal, verdict];
 }
 
-function codecRows(rows: readonly RecordedRow[], nameOf: (bench: string) => string): string[][] {
+function codecRows(rows: readonly RecordedRow[]): string[][] {
   const benches = [...new Set(rows.map(row => row.bench).filter(bench => bench.startsWith("codec:")))];
   return benches.map(bench => {
     const mine = rows.filter(row => row.bench === bench);
@@ -84,11 +70,12 @@ function codecRows(rows: readonly RecordedRow[], nameOf: (bench: string) => stri
         return row?.ratio === undefined ? "-" : figure(row.ratio.median);
       }).join(" / ");
     const about = mine[0]!.what.replace(/^\w+: /, "").replace(/, (encode|decode|both ways).*$/, "");
-    return [nameOf(bench), about, times("encode"), times("decode")];
+    return [`\`${bench}\``, about, times("encode"), times("decode")];
   });
 }
 
-function table(heads: readonly string[], rows: readonly (readonly string[])[]): string[] {
+/** The lines of a Markdown table. */
+export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const line = (cells: readonly string[]) => `| ${cells.map(cell => cell.replaceAll("|", "\\|")).join(" | ")} |`;
   return [line(heads), line(heads.map(() => "---")), ...rows.map(line)];
 }

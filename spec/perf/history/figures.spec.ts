@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
 import { BEGIN, benchesNamed, END, figuresOf, withFigures } from "../../../perf/history/figures.ts";
+import { objectionTo } from "../../../perf/history/published.ts";
 import { joined, type RecordedRow, type Recording, settingOf } from "../../../perf/history/recording.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
@@ -34,7 +35,7 @@ const recording: Recording = {
 
 describe("the documented figures", () => {
   test("show the setting, the rows with a goal and the ratios of the codec, and nothing else", () => {
-    const text = figuresOf(recording, { msgpackr: "2.1.3" });
+    const text = figuresOf({ ...recording, versions: { msgpackr: "2.1.3" } });
     expect(text).toContain("2026-11-22, 1234567890: a machine; Bun 1.4.5, cc 12;");
     expect(text).toContain("msgpackr 2.1.3");
     expect(text).toContain("| `wake` | seal to get | 2.00 µs | IPC: 1.00 µs | under 60 µs | not reached |");
@@ -43,7 +44,7 @@ describe("the documented figures", () => {
     expect(text).not.toContain("not installed");
   });
 
-  test("mark the rows of an earlier run, with its date and setting", () => {
+  test("are not taken from several runs, whose rows keep their own date and setting", () => {
     const again = {
       ...recording,
       at: "2026-11-24T10:30:00.000Z",
@@ -53,15 +54,7 @@ describe("the documented figures", () => {
     };
     const both = joined(recording, again);
     expect(both.rows.map(({ bench }) => bench)).toEqual(["peers", "codec:a", "wake"]);
-    const text = figuresOf(both, {});
-    expect(text).toContain("fedcba9876");
-    expect(text).toContain("2026-11-24, fedcba9876: another machine; Bun 1.4.5, cc 12;");
-    expect(text).toContain(
-      "Rows with a \\* are of an earlier run; 2026-11-22, 1234567890: a machine; Bun 1.4.5, cc 12.\n",
-    );
-    expect(text).toContain("| `codec:a` \\* 2026-11-22 |");
-    expect(text).toContain("| `wake` |");
-    expect(benchesNamed(withFigures(`${BEGIN}\n${END}`, text))).toEqual(["wake", "codec:a"]);
+    expect(objectionTo(both)).toContain("several runs");
     const third = joined(both, { ...again, at: "2026-11-25T10:30:00.000Z", rows: [row("peers", "1 MiB")] });
     expect(third.settings).toMatchObject({
       "codec:a": { at: recording.at, machine: "a machine" },
@@ -70,8 +63,8 @@ describe("the documented figures", () => {
     expect(third.settings).not.toHaveProperty("peers");
     expect(Object.keys(third.settings!.wake!)).not.toContain("rows");
     expect(settingOf(third, "peers")).toMatchObject({ at: "2026-11-25T10:30:00.000Z" });
-    expect(figuresOf(joined(both, { ...recording, rows: both.rows }), {})).not.toContain("earlier");
-    expect(figuresOf(joined(undefined, again), {})).not.toContain("earlier");
+    expect(objectionTo(joined(both, { ...recording, rows: both.rows }))).toBeUndefined();
+    expect(objectionTo(joined(undefined, again))).toBeUndefined();
   });
 
   test("an interrupted run is merged with the last run, and is partial until every bench has completed", () => {
@@ -118,7 +111,7 @@ describe("the documented figures", () => {
     expect(named.length).toBeGreaterThan(5);
     const all = allBenches();
     expect(named.filter(bench => !all.includes(bench))).toEqual([]);
-    const gone = withFigures(readme, figuresOf({ ...recording, rows: [row("gone", "x", { goal: "y" })] }, {}));
+    const gone = withFigures(readme, figuresOf({ ...recording, rows: [row("gone", "x", { goal: "y" })] }));
     expect(benchesNamed(gone)).toEqual(["gone"]);
   });
 });
