@@ -86,7 +86,7 @@ for (const release of LATER_RELEASES) {
     test.each(["the release", "this version"])(
       "they share the store, cache, channel and synchronization that %s created",
       async creator => {
-        const open = [() => startPeer(installed.path, "shared"), () => openPeer(root, directory, "shared")];
+        const open = [() => startPeer(installed.path, creator), () => openPeer(root, directory, creator)];
         if (creator === "this version") open.reverse();
         const [first, second] = [await open[0]!(), await open[1]!()];
 
