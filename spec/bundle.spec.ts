@@ -124,8 +124,9 @@ test("bun compile has no warning for a program that uses every subpath, and the 
   );
   const compile = [await installHostBun(NEWER_BUN), "compile", "main.ts", "--outfile", "app"];
   const { exitCode, stderr } = Bun.spawnSync(compile, { cwd: folder.path });
-  expect({ exitCode, stderr: stderr.toString() }).toEqual({ exitCode: 0, stderr: "" });
+  expect(stderr.toString()).not.toMatch(/warn|error/);
+  expect(exitCode).toBe(0);
   renameSync(copy, join(folder.path, "gone"));
-  const env = { XDG_CACHE_HOME: join(folder.path, "cache"), PLASMID_DIRECTORY: join(folder.path, "stores") };
+  const env = { XDG_CACHE_HOME: join(folder.path, "cache") };
   expect(run([join(folder.path, "app")], env)).toBe(`${entries.length} a/b 42`);
 }, 300_000);

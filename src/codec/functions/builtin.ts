@@ -98,12 +98,9 @@ function isModuleItself(value: object, module: string): boolean {
 }
 
 function importNow(module: string): unknown {
-  return MODULES.includes(module) ? builtinModule(module) : requireModule(module);
-}
-
-function builtinModule(name: string): object | undefined {
-  // bun-ignore TS100064: every executable contains the built-in modules.
-  return process.getBuiltinModule(name);
+  if (!MODULES.includes(module)) return requireModule(module);
+  // bun-ignore TS100064: the callers handle a module that `bun compile` has left out.
+  return process.getBuiltinModule(module);
 }
 
 function listGlobals(): Map<unknown, BuiltinName> {
@@ -125,7 +122,12 @@ function listModules(found: Map<unknown, BuiltinName>): void {
   if (modulesListed) return;
   modulesListed = true;
   for (const module of MODULES) {
-    const exports = builtinModule(module);
+    let exports: object | undefined;
+    try {
+      exports = importNow(module) as object | undefined;
+    } catch {
+      // `bun compile` includes only the modules that the application imports, so no value comes from this one.
+    }
     if (exports === undefined) continue;
     if (!found.has(exports)) found.set(exports, { module, name: "" });
     list(found, module, exports, "");
