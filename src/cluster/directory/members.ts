@@ -1,9 +1,7 @@
+import { timeouts } from "../../timeouts.ts";
 import type { ClusterNode } from "./node.ts";
 
-/** A node that has not renewed its entry for this long is dead. The directory's own clock measures it. */
-export const LIFE_MS = 3000;
-/** The time between two renewals. */
-export const RENEWAL_MS = 1000;
+export const { nodeLifeMs: LIFE_MS, renewalMs: RENEWAL_MS } = timeouts;
 /** After a longer silence, entries may have expired although their nodes live. */
 export const SILENCE_MS = LIFE_MS - 1.2 * RENEWAL_MS;
 /** The time between two attempts to reach the directory. */

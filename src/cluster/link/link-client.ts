@@ -1,4 +1,5 @@
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../errors.ts";
+import { timeouts } from "../../timeouts.ts";
 import { ChannelClient, ChannelLost } from "./channel-client.ts";
 import { LinkError } from "./link-error.ts";
 import { newNonce } from "./link-server.ts";
@@ -23,7 +24,6 @@ import {
 
 /** The default time for an answer. */
 const ANSWER_MS = 10_000;
-const HELLO_MS = 5000;
 /** The server forgets a session after an hour without a request. */
 const IDLE_MS = 1_800_000;
 /** A node of an earlier release has no channels. */
@@ -245,7 +245,7 @@ export class LinkClient implements Disposable {
 
   #hello(): Promise<ClientSession> {
     const { node, secret, peer, version = PROTOCOL_VERSION } = this.#options;
-    const signal = AbortSignal.timeout(HELLO_MS);
+    const signal = AbortSignal.timeout(timeouts.loginMs);
     return this.#reach(signal, undefined, async () => {
       const hello = { version, node, nonce: newNonce() };
       const body = encodeMessage({ ...hello, proof: proveHello(secret, hello) });

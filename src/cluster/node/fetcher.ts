@@ -14,6 +14,7 @@ import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
+import { timeouts } from "../../timeouts.ts";
 import { Admission } from "./admission.ts";
 import type { Copies } from "./copies.ts";
 import type { HeldReferences } from "./held-references.ts";
@@ -39,14 +40,7 @@ const BATCH = 256;
 /** Messages to one node that have no answer yet. */
 const MESSAGES = 4;
 
-/** How long a node that the directory lists may be silent. */
-const SILENCE_MS = 5000;
-
-/** The time for an answer. */
-const ANSWER_MS = 2500;
-
-/** How long a fetched object waits for space, and how long it does so before it lets others have their turn. */
-const SPACE_MS = 10_000;
+/** How long a fetched object waits for space before it lets others have their turn. */
 const TURN_MS = 500;
 
 /** The first pause, and the longest ones, before an object is asked for again: one without bytes so far, and one whose node is silent. */
@@ -253,7 +247,7 @@ export class Fetcher {
     );
     const at = this.#held.next();
     const message = { refs: isHome ? refs : withoutSlots(refs), at };
-    const options = { timeoutMs: ANSWER_MS, signal: this.#stop.signal };
+    const options = { timeoutMs: timeouts.fetchAnswerMs, signal: this.#stop.signal };
     try {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);
       const checked = checkObjectAnswers(answers, batch.length);
@@ -346,7 +340,7 @@ export class Fetcher {
   async #receive(wanted: Wanted, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
     const { inband, buffers } = answer;
     const bytes = buffers.reduce((sum, length) => sum + length, inband);
-    const end = performance.now() + SPACE_MS;
+    const end = performance.now() + timeouts.fetchSpaceMs;
     for (;;) {
       // What nobody waits for takes only free space.
       const left = wanted.priority > 1 ? Math.max(0, end - performance.now()) : 0;
@@ -453,7 +447,7 @@ export class Fetcher {
     wanted.silentSince ??= performance.now();
     if (this.#peers.hasEnded(wanted.home, wanted.silentSince))
       throw new ObjectLostError("the object's node has ended, and no other node has a copy");
-    if (performance.now() - wanted.silentSince >= SILENCE_MS)
+    if (performance.now() - wanted.silentSince >= timeouts.fetchSilenceMs)
       throw wanted.silence ?? new NodeUnavailableError("the object's node does not answer");
   }
 

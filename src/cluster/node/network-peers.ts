@@ -1,17 +1,12 @@
 import { AbortedError, NodeUnavailableError } from "../../errors.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
+import { timeouts } from "../../timeouts.ts";
 import type { Directory } from "../directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkClient, type LinkOptions } from "../link/link-client.ts";
 import type { Download, Peers } from "./peers.ts";
 import { streamedDownload } from "./streamed-download.ts";
-
-/**
- * A node that has left the directory for so long does not come back: its objects are lost, and it needs none. So a server has at least 3 s for
- * a restart, and a node's end counts after 5 s at most.
- */
-export const GONE_MS = 1000;
 
 /** The default time for an answer. */
 const ANSWER_MS = 10_000;
@@ -69,7 +64,7 @@ export class NetworkPeers implements Peers {
     // A node that has just joined is not in this node's list yet.
     const left = this.#left.get(node) ?? this.#firstMiss(node, now) + RENEWAL_MS;
     // After a failure of the directory, all nodes may still be about to register.
-    return now - Math.max(left, this.#directory.steadySince + LIFE_MS) >= GONE_MS;
+    return now - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
   }
 
   /** When the node was first looked for in vain. */

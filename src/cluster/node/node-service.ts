@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import { Store } from "../../store/store.ts";
+import { timeouts } from "../../timeouts.ts";
 import { Directory } from "../directory/directory.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkServer, type SignedRequest } from "../link/link-server.ts";
@@ -22,7 +23,7 @@ import {
   REF_WORDS,
   refsOf,
 } from "./messages.ts";
-import { GONE_MS, NetworkPeers } from "./network-peers.ts";
+import { NetworkPeers } from "./network-peers.ts";
 import { ObjectReader } from "./object-reader.ts";
 import { PayloadSender } from "./payload-sender.ts";
 import { PublishedNames } from "./published-names.ts";
@@ -378,13 +379,13 @@ export class NodeService {
       if ((this.#heard.get(node) ?? 0) > since) return this.#forgetLater(node, performance.now());
       this.#forget(node);
     };
-    setTimeout(forget, GONE_MS);
+    setTimeout(forget, timeouts.nodeGoneMs);
   }
 
   // A node without the directory can still ask for objects after it has left. Nobody reports its end then.
   #forgetUnlisted(): void {
     for (const [node, heardAt] of this.#heard)
-      if (performance.now() - heardAt >= GONE_MS && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
+      if (performance.now() - heardAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
   }
 
   #forget(node: string): void {

@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { timeouts } from "../../timeouts.ts";
 
 /** The name of this package in imports. A bundle leaves it out: a worker has one copy, which knows the tasks. */
 const PACKAGE = "plasmid-store";
@@ -20,9 +21,6 @@ const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
 
 /** Finds the name of the package to which a file belongs. */
 const PACKAGE_OF = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//;
-
-/** For so long a version is taken for the present one. */
-const FRESH_MS = 1000;
 
 /** A module finds its tasks by its own path, so it keeps that in a bundle. */
 function withOwnPath(text: string, path: string): string {
@@ -59,7 +57,7 @@ export class ModuleTexts {
   versionOf(module: string): string {
     const known = this.#versions.get(module);
     const now = performance.now();
-    if (known !== undefined && now - known.at < FRESH_MS) return known.version;
+    if (known !== undefined && now - known.at < timeouts.moduleVersionMs) return known.version;
     const texts = textsOf(module);
     for (const [path, text] of texts) {
       const hash = Bun.hash(text);

@@ -1,6 +1,7 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
+import { timeouts } from "../../timeouts.ts";
 import { freeParameters } from "../parameters.ts";
 
 /** How long a result waits for space. */
@@ -11,9 +12,6 @@ const SLOW_READER_MS = 600_000;
 
 /** A shorter wait for space is not worth a message. */
 const SHORT_MS = 20;
-
-/** A task that may run again keeps its parameters for so long while its result waits. After that, they may be what fills the store. */
-const KEPT_MS = 5000;
 
 /** The list of parameters of a function that has returned. */
 export interface UsedParameters {
@@ -42,7 +40,8 @@ async function noticed<T>(store: Store, work: Promise<T>, used?: UsedParameters)
   let timer = setTimeout(() => {
     isLong = true;
     if (++waiting === 1) react(true);
-    if (used !== undefined) timer = setTimeout(() => freeParameters(store, used.args), used.isNeeded ? KEPT_MS : 0);
+    if (used !== undefined)
+      timer = setTimeout(() => freeParameters(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
   }, SHORT_MS);
   try {
     return await work;

@@ -1,0 +1,12 @@
+import type { Timeouts } from "../../src/timeouts.ts";
+
+/** The environment of a process that uses other timeouts than the defaults. */
+export function timeoutsEnv(timeouts: Partial<Timeouts>): Record<string, string> {
+  return { PLASMID_TEST_TIMEOUTS: JSON.stringify(timeouts) };
+}
+
+/** Gives other timeouts to the workers that this process starts, until the end of the block. */
+export function workerTimeouts(timeouts: Partial<Timeouts>): Disposable {
+  Object.assign(process.env, timeoutsEnv(timeouts));
+  return { [Symbol.dispose]: () => void delete process.env.PLASMID_TEST_TIMEOUTS };
+}
