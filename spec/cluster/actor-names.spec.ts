@@ -3,9 +3,14 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { DirectoryUnavailableError, InvalidArgumentError } from "../../src/errors.ts";
 import { ActorDiedError, type ConnectedPool, Pool } from "../../src/tasks/index.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
+import { until } from "../support/until.ts";
 import { Counter } from "../tasks/defined.ts";
-import { failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { FAST_DEATH, failureOf, TestCluster, type TestNode } from "./cluster.ts";
+
+const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
 const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec")];
 
@@ -20,7 +25,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     return await (await Counter.lookup(name)).add(0);
   };
   beforeAll(async () => {
-    cluster = await TestCluster.start(2, OPTIONS, { isSeparated: true });
+    cluster = await TestCluster.start(2, OPTIONS, { isSeparated: true, timeouts });
     [a, b] = cluster.nodes as [TestNode, TestNode];
   }, 60_000);
   afterAll(async () => {

@@ -1,10 +1,14 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { LIFE_MS } from "../../src/cluster/directory/members.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
 import { hoursAhead, ShiftedClock } from "../support/shifted-clock.ts";
+import { until } from "../support/until.ts";
 import type { Calls } from "./clock-program.ts";
-import { TestCluster, type TestNode, until } from "./cluster.ts";
+import { FAST_DEATH, pinsOf, TestCluster, type TestNode } from "./cluster.ts";
+
+const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
 /** A program of a node, in a process with this clock. It takes one call at a time. */
 function startProgram(node: TestNode, clock: ShiftedClock) {
@@ -27,11 +31,6 @@ function startProgram(node: TestNode, clock: ShiftedClock) {
   };
 }
 
-/** The pins of an object: its exports, and the one for all other nodes. */
-function pinsOf({ store }: TestNode, text: string): number {
-  return store.holders(store.parse(text)).filter(({ kind }) => kind === "pin").length;
-}
-
 for (const [direction, hours] of [
   ["back", -5],
   ["forward", 5],
@@ -40,9 +39,9 @@ for (const [direction, hours] of [
     `a node keeps working when the clock of its server and its program is set ${direction}`,
     async () => {
       using clock = new ShiftedClock();
-      await using cluster = await TestCluster.start(1);
+      await using cluster = await TestCluster.start(1, undefined, { timeouts });
       const [other] = cluster.nodes as [TestNode];
-      const shifted = await cluster.add(["--capacity", "64MiB"], clock.launcher);
+      const shifted = await cluster.add(["--capacity", "64MiB"], { launcher: clock.launcher });
       await using program = startProgram(shifted, clock);
       const exchange = async (name: string) => {
         await other.store.putAsync("there", { name: `other ${name}`, pin: "name", anywhere: true });
@@ -62,13 +61,13 @@ for (const [direction, hours] of [
       await program.call("keep", kept);
       await until(() => pinsOf(other, kept) === 1);
       const registered = await fences();
-      const [long, short] = [await program.call("export", 600_000), await program.call("export", LIFE_MS)];
+      const [long, short] = [await program.call("export", 600_000), await program.call("export", timeouts.nodeLifeMs)];
 
       clock.shift(hours);
       expect(hoursAhead(await program.call("now"))).toBe(hours);
       await exchange("after");
       // Without renewals, entries and references would end in this time.
-      await Bun.sleep(LIFE_MS + 200);
+      await Bun.sleep(timeouts.nodeLifeMs + 200);
 
       expect(await fences()).toEqual(registered);
       expect(pinsOf(other, kept)).toBe(1);

@@ -1,10 +1,14 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
+import { ObjectRef } from "../../src/object/ref.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
+import { DEFAULT_TIMEOUTS, type Timeouts } from "../../src/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { DirectoryServer } from "../support/directory.ts";
 import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";
+import { timeoutsEnv } from "../support/timeouts.ts";
+import { until } from "../support/until.ts";
 import { LinkProxy } from "./link-proxy.ts";
 
 /** The secret of the test's cluster. */
@@ -12,6 +16,20 @@ export const SECRET = "only-known-in-this-test";
 
 /** Time limits are longer by this much, because processes of a busy machine wait for a processor. */
 export const BUSY_MS = 2000;
+
+/**
+ * For specs that wait for the death of a node: it is gone after 2.5 s instead of 5 s. Renewals are more frequent, so a
+ * living server on a busy machine can still be late by almost as much as with the defaults.
+ */
+export const FAST_DEATH: Timeouts = { ...DEFAULT_TIMEOUTS, nodeLifeMs: 2000, renewalMs: 200, nodeGoneMs: 300 };
+
+/** The longest time from the death of a node until the other nodes drop its references. */
+export function deathMs({ nodeLifeMs, renewalMs, nodeGoneMs }: Timeouts): number {
+  return nodeLifeMs + renewalMs + nodeGoneMs;
+}
+
+/** The options of a node whose store is cheap to fill. */
+export const SMALL_STORE = ["--capacity", "16MiB"];
 
 /** The directory has a host of its own, so this port is always free. */
 const DIRECTORY_PORT = "6379";
@@ -22,6 +40,17 @@ interface Surroundings {
   readonly host?: Host | undefined;
   /** The words before the server's command. */
   readonly launcher?: readonly string[] | undefined;
+  readonly timeouts?: Partial<Timeouts> | undefined;
+}
+
+type OwnSurroundings = Pick<Surroundings, "launcher" | "timeouts">;
+
+interface ClusterOptions {
+  /** The nodes reach each other through proxies of the test. */
+  readonly isProxied?: boolean;
+  /** Each server has its own network namespace, if this process can create one. The test then cannot reach its TCP port. */
+  readonly isSeparated?: boolean;
+  readonly timeouts?: Partial<Timeouts>;
 }
 
 /** A node: a server in a process of its own, and this process as its program. */
@@ -32,6 +61,7 @@ export class TestNode implements AsyncDisposable {
   readonly #directory: { readonly url: string };
   readonly #launcher: readonly string[];
   readonly #options: readonly string[];
+  readonly #env: Record<string, string>;
   /** Through which the other nodes reach this one. */
   readonly proxy: LinkProxy | undefined;
   /** The network namespace of the server; undefined on loopback. */
@@ -40,9 +70,10 @@ export class TestNode implements AsyncDisposable {
   constructor(
     directory: { readonly url: string },
     options: readonly string[],
-    { proxy, host, launcher = [] }: Surroundings = {},
+    { proxy, host, launcher = [], timeouts = {} }: Surroundings = {},
   ) {
     this.#launcher = [...(host?.launcher ?? []), ...launcher];
+    this.#env = timeoutsEnv(timeouts);
     this.host = host;
     this.#directory = directory;
     this.#options = options;
@@ -63,7 +94,7 @@ export class TestNode implements AsyncDisposable {
     const listen = ["--listen", ...address, "--token-file", tokens];
     const advertised = this.proxy === undefined ? [] : ["--advertise", this.proxy.address];
     const cluster = ["--cluster", this.#directory.url, ...advertised, ...this.#options];
-    this.server = await ServeProcess.start(this.folder.path, [...listen, ...cluster], {}, this.#launcher);
+    this.server = await ServeProcess.start(this.folder.path, [...listen, ...cluster], this.#env, this.#launcher);
     if (!this.server.log.includes(" ready ")) throw new Error(`the server does not start: ${this.server.log}`);
     if (this.proxy !== undefined) this.proxy.target = Number(/127\.0\.0\.1:(\d+)/.exec(this.server.log)![1]);
   }
@@ -92,34 +123,28 @@ export class TestCluster implements AsyncDisposable {
   readonly nodes: TestNode[] = [];
   /** Connects the nodes and the directory; undefined on loopback. */
   readonly network: TestNetwork | undefined;
+  readonly #options: ClusterOptions;
 
-  private constructor(network: TestNetwork | undefined) {
+  private constructor(network: TestNetwork | undefined, options: ClusterOptions) {
+    this.#options = options;
     this.network = network;
     this.directory = new DirectoryServer(network?.hub.launcher);
   }
 
-  /**
-   * - `isProxied`: the nodes reach each other through proxies of the test.
-   * - `isSeparated`: each server has its own network namespace, if this process can make one. The test then cannot reach its TCP port.
-   */
   static async start(
     count: number,
     options: readonly string[] = ["--capacity", "64MiB"],
-    { isProxied = false, isSeparated = false } = {},
+    clusterOptions: ClusterOptions = {},
   ): Promise<TestCluster> {
-    const network = isSeparated && hasNamespaces() ? new TestNetwork() : undefined;
-    const cluster = new TestCluster(network);
+    const network = clusterOptions.isSeparated && hasNamespaces() ? new TestNetwork() : undefined;
+    const cluster = new TestCluster(network, clusterOptions);
     try {
       const tcp = network && ["--bind", network.hub.address, "--port", DIRECTORY_PORT, "--protected-mode", "no"];
       await cluster.directory.start(tcp);
-      for (let i = 0; i < count; i++) {
-        const host = network?.add();
-        const proxy = isProxied ? await LinkProxy.start(host) : undefined;
-        cluster.#addNode([...options, "--node-name", `n${i}`], { host, proxy });
-      }
+      for (let i = 0; i < count; i++) await cluster.#addNode([...options, "--node-name", `n${i}`]);
       await Promise.all(cluster.nodes.map(node => node.start()));
       for (const node of cluster.nodes) await node.connect();
-      for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === count);
+      await cluster.untilComplete();
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
       throw error;
@@ -127,9 +152,15 @@ export class TestCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Starts another node. `launcher`: the words before the command of its server. */
-  async add(options: readonly string[], launcher?: readonly string[]): Promise<TestNode> {
-    const node = this.#addNode(options, { host: this.network?.add(), launcher });
+  /** Waits until each node lists all nodes. */
+  async untilComplete(): Promise<void> {
+    for (const { connection } of this.nodes)
+      await until(async () => (await connection.nodes()).length === this.nodes.length);
+  }
+
+  /** Starts another node. Its timeouts take precedence over those of the cluster. */
+  async add(options: readonly string[], own: OwnSurroundings = {}): Promise<TestNode> {
+    const node = await this.#addNode(options, own);
     await node.start();
     await node.connect();
     return node;
@@ -141,10 +172,13 @@ export class TestCluster implements AsyncDisposable {
     this.network?.[Symbol.dispose]();
   }
 
-  #addNode(options: readonly string[], surroundings: Surroundings): TestNode {
+  async #addNode(options: readonly string[], own: OwnSurroundings = {}): Promise<TestNode> {
+    const host = this.network?.add();
+    const proxy = this.#options.isProxied ? await LinkProxy.start(host) : undefined;
     // Over the network, a node whose link is down also loses the directory.
     const url = this.network ? `redis://${this.network.hub.address}:${DIRECTORY_PORT}` : this.directory.url;
-    const node = new TestNode({ url }, options, surroundings);
+    const timeouts = { ...this.#options.timeouts, ...own.timeouts };
+    const node = new TestNode({ url }, options, { host, proxy, launcher: own.launcher, timeouts });
     this.nodes.push(node);
     return node;
   }
@@ -155,13 +189,32 @@ export async function reportOf(node: TestNode): Promise<HostReport> {
   return (await (await node.server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
 }
 
-/** Waits until a condition holds, and returns the milliseconds that it took. @throws after 10 s */
-export async function until(holds: () => boolean | Promise<boolean>): Promise<number> {
-  const start = performance.now();
-  for (; !(await holds()); await Bun.sleep(10)) {
-    if (performance.now() > start + 10_000) throw new Error(`this does not become true: ${holds}`);
-  }
-  return performance.now() - start;
+/** The process of a node's first worker. */
+export async function workerOf(node: TestNode): Promise<number> {
+  return (await reportOf(node)).workers[0]!.pid;
+}
+
+/** Makes a store evict its unreferenced objects, by putting twice its capacity. */
+export function evictUnreferenced({ store }: TestNode): void {
+  Bun.gc(true);
+  const filler = new Uint8Array(2 ** 20);
+  for (let left = 2 * store.stats().capacity; left > 0; left -= filler.length) store.put(filler)[Symbol.dispose]();
+}
+
+/** The pins of an object in its home store: its exports, and the one for all other nodes. */
+export function pinsOf({ store }: TestNode, text: string): number {
+  // A ref from `store.parse` would keep the object alive.
+  const pins = store.holders(ObjectRef.parse(text)).filter(({ kind }) => kind === "pin");
+  return pins.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** An export that expires soon, but only after a few rounds in which other nodes report their references. */
+export const BRIEF_EXPORT = { ttlMs: 500 };
+
+/** Waits until the `BRIEF_EXPORT` of each object has expired, and only the pin for other nodes is left. */
+export async function untilOnlyOthersPin(home: TestNode, ...texts: string[]): Promise<void> {
+  await Bun.sleep(BRIEF_EXPORT.ttlMs + 50);
+  await until(() => texts.every(text => pinsOf(home, text) === 1));
 }
 
 /** The error with which work fails, and the milliseconds until then. */

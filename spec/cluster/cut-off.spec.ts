@@ -1,51 +1,62 @@
-import { describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError, NodeUnavailableError, ObjectLostError } from "../../src/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
 import { hasNamespaces } from "../support/network.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { until } from "../support/until.ts";
+import {
+  BUSY_MS,
+  deathMs,
+  evictUnreferenced,
+  FAST_DEATH,
+  failureOf,
+  pinsOf,
+  SMALL_STORE,
+  TestCluster,
+  type TestNode,
+} from "./cluster.ts";
 
-describe.skipIf(withoutDirectory).concurrent("a node that was cut off until it counted as dead", () => {
+const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
+
+describe.skipIf(withoutDirectory)("a node that was cut off until it counted as dead", () => {
+  let cluster: TestCluster;
+  beforeAll(async () => {
+    cluster = await TestCluster.start(3, SMALL_STORE, { isSeparated: true, timeouts });
+  }, 60_000);
+  afterAll(() => cluster[Symbol.asyncDispose]());
+
   test("still has its own objects, and its references to other nodes become valid again", async () => {
-    await using cluster = await TestCluster.start(2, undefined, { isSeparated: true });
     const [a, b] = cluster.nodes as [TestNode, TestNode];
     const own = b.store.put("own");
     const text = String(own);
     // The name keeps the object until the other node returns.
-    const there = b.store.parse(String(a.store.put("kept", { name: "kept", pin: "name" })));
-    await Bun.sleep(500);
+    const kept = String(a.store.put("kept", { name: "kept", pin: "name" }));
+    const namePins = pinsOf(a, kept);
+    const isPinnedForOthers = () => pinsOf(a, kept) > namePins;
+    const there = b.store.parse(kept);
+    await until(isPinnedForOthers);
 
     b.server.child.kill("SIGSTOP");
     const { error } = await failureOf(a.store.get(a.store.parse(text)));
     expect(error).toBeInstanceOf(ObjectLostError);
     expect((error as Error).message).toContain(`no other node has a copy (object ${text} in store`);
-    await Bun.sleep(1500);
+    await until(() => !isPinnedForOthers());
     b.server.child.kill("SIGCONT");
 
-    await until(async () => (await a.connection.nodes()).length === 2);
+    await until(async () => (await a.connection.nodes()).length === 3);
     expect(await a.store.get(a.store.parse(text))).toBe("own");
     expect(await b.store.get(own)).toBe("own");
-    await Bun.sleep(1000);
+    await until(isPinnedForOthers);
     a.store.put("other", { name: "kept", replace: true });
-    Bun.gc(true);
-    for (let i = 0; i < 80; i++) a.store.put(new Uint8Array(1_000_000));
+    evictUnreferenced(a);
     expect(await b.store.get(there)).toBe("kept");
-  }, 30_000);
-
-  test("serves its objects from the moment of its return, before the others' next renewal", async () => {
-    await using cluster = await TestCluster.start(2);
-    const [a, b] = cluster.nodes as [TestNode, TestNode];
-    const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
-    b.server.child.kill("SIGSTOP");
-    expect((await failureOf(a.store.get(a.store.parse(texts[0]!)))).error).toBeInstanceOf(ObjectLostError);
-    b.server.child.kill("SIGCONT");
-    await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 2);
-    expect(await a.store.get(a.store.parse(texts[1]!))).toBe("after");
   }, 30_000);
 
   test.skipIf(!hasNamespaces())(
     "keeps working on its side of a split network, and joins again afterwards",
     async () => {
-      await using cluster = await TestCluster.start(3, undefined, { isSeparated: true });
+      await cluster.untilComplete();
       const [a, b, alone] = cluster.nodes as [TestNode, TestNode, TestNode];
       const textOf = (node: TestNode, value: string) => String(node.store.put(value, { pin: true }));
       const get = async (node: TestNode, text: string) => await node.store.get(node.store.parse(text));
@@ -68,7 +79,7 @@ describe.skipIf(withoutDirectory).concurrent("a node that was cut off until it c
       expect(lost.error).toBeInstanceOf(ObjectLostError);
       expect(unreached.error).toBeInstanceOf(NodeUnavailableError);
       expect(unpublished.error).toBeInstanceOf(DirectoryUnavailableError);
-      expect(lost.ms).toBeLessThan(5000 + BUSY_MS);
+      expect(lost.ms).toBeLessThan(deathMs(timeouts) + BUSY_MS);
       expect(await get(b, ofMany)).toBe("of the many");
       expect(await alone.store.get([copy, alone.store.put(1)])).toEqual(["copy", 1]);
       await publish(b, "contested", "of the many");
@@ -82,4 +93,16 @@ describe.skipIf(withoutDirectory).concurrent("a node that was cut off until it c
     },
     60_000,
   );
+
+  test("serves its objects from the moment of its return, before the others' next renewal", async () => {
+    // With frequent renewals, the next one would hide a fault.
+    await using cluster = await TestCluster.start(2, SMALL_STORE);
+    const [a, b] = cluster.nodes as [TestNode, TestNode];
+    const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
+    b.server.child.kill("SIGSTOP");
+    expect((await failureOf(a.store.get(a.store.parse(texts[0]!)))).error).toBeInstanceOf(ObjectLostError);
+    b.server.child.kill("SIGCONT");
+    await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 2);
+    expect(await a.store.get(a.store.parse(texts[1]!))).toBe("after");
+  }, 30_000);
 });

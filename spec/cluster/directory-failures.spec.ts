@@ -1,14 +1,28 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError } from "../../src/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { scaled } from "../support/long.ts";
+import { until } from "../support/until.ts";
+import {
+  BUSY_MS,
+  deathMs,
+  evictUnreferenced,
+  FAST_DEATH,
+  failureOf,
+  SMALL_STORE,
+  TestCluster,
+  type TestNode,
+} from "./cluster.ts";
+
+const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
 describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
   let cluster: TestCluster;
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(2, undefined, { isSeparated: true });
+    cluster = await TestCluster.start(2, SMALL_STORE, { isSeparated: true, timeouts });
     [a, b] = cluster.nodes as [TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -30,6 +44,7 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
       expect(error).toBeInstanceOf(DirectoryUnavailableError);
       expect(ms).toBeLessThan(2000 + BUSY_MS);
     }
+    a.store.free(large);
   }
 
   test("keep working while the directory is frozen", async () => {
@@ -37,7 +52,7 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
     try {
       await expectWork();
       // This is longer than an entry lives, but no node considers the others dead.
-      await Bun.sleep(3000);
+      await Bun.sleep(timeouts.nodeLifeMs);
       await expectWork();
       expect(await b.connection.nodes()).toHaveLength(2);
     } finally {
@@ -69,8 +84,8 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
     expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
     await until(async () => (await failureOf(b.connection.get("kept", { anywhere: true }))).error === undefined);
     expect(await b.connection.get("kept", { anywhere: true })).toBe("found");
-    await Bun.sleep(5000);
-    for (let i = 0; i < 80; i++) a.store.put(new Uint8Array(1_000_000));
+    await Bun.sleep(deathMs(timeouts));
+    evictUnreferenced(a);
     expect(await b.store.get(held)).toBe("held");
   }, 40_000);
 });

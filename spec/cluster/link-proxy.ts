@@ -23,6 +23,8 @@ export class LinkProxy implements Disposable {
   passed = 0;
   /** New connections are reset. */
   isRefusing = false;
+  /** The number of connections that were refused. */
+  refused = 0;
   readonly #place: Place;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -73,6 +75,7 @@ export class LinkProxy implements Disposable {
 
   #join(client: Socket): void {
     if (this.isRefusing) {
+      this.refused++;
       client.on("error", () => undefined);
       client.resetAndDestroy();
       return;

@@ -13,7 +13,8 @@ import type { WaitOptions } from "../../src/store/wait/wait-options.ts";
 import { output } from "../cli/plasmid.ts";
 import { TestFolder } from "../server/serve.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { TestCluster, type TestNode, until } from "./cluster.ts";
+import { until } from "../support/until.ts";
+import { evictUnreferenced, TestCluster, type TestNode } from "./cluster.ts";
 
 function signalAfter(ms: number, reason: unknown): AbortSignal {
   const controller = new AbortController();
@@ -26,9 +27,9 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(2);
+    cluster = await TestCluster.start(3, ["--capacity", "32MiB"]);
     [a, b] = cluster.nodes as [TestNode, TestNode];
-  });
+  }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   test("a small object arrives with all of its values", async () => {
@@ -81,8 +82,9 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     await b.store.get(there);
     await Bun.sleep(500);
     a.store.unpin(a.store.parse(text));
-    for (let i = 0; i < 200; i++) a.store.put(new Uint8Array(1_000_000));
+    evictUnreferenced(a);
     expect(a.store.contains(a.store.parse(text))).toBe(true);
+    expect(b.store.contains(there)).toBe(true);
   });
 
   test("an object that its home node frees is freed on all nodes within a second", async () => {
@@ -96,17 +98,17 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   });
 
   test("a node that has fetched a large object sends it to other nodes", async () => {
-    await using three = await TestCluster.start(3);
-    const [home, early, late] = three.nodes.map(({ store }) => store);
+    const [home, early, late] = cluster.nodes.map(({ store }) => store);
     const sent = async () =>
-      Number(/cluster_sent_bytes_total (\d+)/.exec(await (await three.nodes[1]!.server.fetch("/metrics")).text())![1]);
+      Number(/cluster_sent_bytes_total (\d+)/.exec(await (await b.server.fetch("/metrics")).text())![1]);
+    const before = await sent();
     await until(async () => {
       const value = new Uint8Array(5 << 20).fill(7);
       const ref = home!.put(value);
       await early!.get(early!.parse(String(ref)));
       expect(Buffer.compare(await late!.get(late!.parse<Uint8Array>(String(ref))), value)).toBe(0);
       home!.free(ref);
-      return (await sent()) >= value.length;
+      return (await sent()) - before >= value.length;
     });
   });
 
@@ -159,8 +161,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     // Nothing keeps this object alive.
     await a.store.putAsync(1, { name: "cached", anywhere: true });
     await until(() => {
-      Bun.gc(true);
-      for (let i = 0; i < 80; i++) a.store.put(new Uint8Array(1_000_000));
+      evictUnreferenced(a);
       return !a.store.contains("cached");
     });
     await until(() => b.store.putAsync(2, { name: "cached", anywhere: true }).then(Boolean, () => false));

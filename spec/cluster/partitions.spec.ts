@@ -1,24 +1,25 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { FreedError, NodeUnavailableError } from "../../src/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { scaled } from "../support/long.ts";
+import { until } from "../support/until.ts";
+import { BUSY_MS, evictUnreferenced, failureOf, pinsOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
+
+const timeouts = scaled({ ...DEFAULT_TIMEOUTS, fetchAnswerMs: 1000, fetchSilenceMs: 2000 }, DEFAULT_TIMEOUTS);
 
 describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
   let cluster: TestCluster;
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(2, undefined, { isProxied: true, isSeparated: true });
+    cluster = await TestCluster.start(2, SMALL_STORE, { isProxied: true, isSeparated: true, timeouts });
     [a, b] = cluster.nodes as [TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
   afterEach(() => {
     for (const { proxy } of cluster.nodes) proxy!.free();
   });
-
-  const press = (node: TestNode) => {
-    for (let i = 0; i < 80; i++) node.store.put(new Uint8Array(1_000_000));
-  };
 
   for (const [name, cut] of [
     ["requests", { replies: false }],
@@ -29,12 +30,12 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
       const [first, second] = [a.store.put("first"), a.store.put("second", { pin: true })];
       const held = b.store.parse(String(first));
       const back = a.store.parse(b.store.put("back").export({ ttlMs: 1000 }));
-      await Bun.sleep(500);
+      await until(() => pinsOf(a, String(first)) === 1);
       a.proxy!.hold(cut);
       const text = String(second);
       const { error, ms } = await failureOf(b.store.get(b.store.parse(text)));
       expect(error).toBeInstanceOf(NodeUnavailableError);
-      expect(ms).toBeLessThan(5000 + BUSY_MS);
+      expect(ms).toBeLessThan(timeouts.fetchSilenceMs + BUSY_MS);
       // The other direction still works, and so does each store.
       expect(await a.store.get(back)).toBe("back");
       expect(await b.store.get(b.store.put(1))).toBe(1);
@@ -50,7 +51,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
         ),
       );
       expect(again).toBeLessThan(1000 + BUSY_MS);
-      press(a);
+      evictUnreferenced(a);
       expect(await b.store.get(held)).toBe("first");
       expect((await failureOf(b.store.get(late))).error).toBeInstanceOf(FreedError);
     }, 40_000);
@@ -64,7 +65,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
     b.proxy!.isRefusing = true;
     b.proxy!.reset();
     a.store.free(ref);
-    await Bun.sleep(1000);
+    await until(() => b.proxy!.refused >= 3);
     expect(b.store.contains(there)).toBe(true);
     b.proxy!.free();
     const ms = await until(() => !b.store.contains(there));

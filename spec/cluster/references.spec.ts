@@ -2,11 +2,26 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { FreedError } from "../../src/errors.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { BUSY_MS, failureOf, SECRET, TestCluster, type TestNode, until } from "./cluster.ts";
+import { scaled } from "../support/long.ts";
+import { until } from "../support/until.ts";
+import {
+  BRIEF_EXPORT,
+  BUSY_MS,
+  deathMs,
+  evictUnreferenced,
+  FAST_DEATH,
+  failureOf,
+  pinsOf,
+  SECRET,
+  SMALL_STORE,
+  TestCluster,
+  type TestNode,
+  untilOnlyOthersPin,
+} from "./cluster.ts";
 
-/** An export that expires soon, so that afterwards only its readers keep the object alive. */
-const SOON = { ttlMs: 1000 };
+const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
 describe.skipIf(withoutDirectory)("references between nodes", () => {
   let cluster: TestCluster;
@@ -14,7 +29,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   let b: TestNode;
   let c: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(3);
+    cluster = await TestCluster.start(3, SMALL_STORE, { timeouts });
     [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
   }, 30_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -25,9 +40,12 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     const [, id, slot] = /^plasmid:(\w{32})@(\d+)/.exec(text)!;
     return Int32Array.of(Number(slot), ...id!.match(/.{8}/g)!.map(word => Number.parseInt(word, 16) | 0));
   };
-  /** Fills a store, so that it evicts unreferenced objects. */
-  const press = (node: TestNode) => {
-    for (let i = 0; i < 80; i++) node.store.put(new Uint8Array(1_000_000));
+  const untilEvicted = async (node: TestNode, text: string) => {
+    await until(() => !lives(node, text) || pinsOf(node, text) === 0);
+    await until(() => {
+      evictUnreferenced(node);
+      return !lives(node, text);
+    });
   };
 
   test("a container, a pin and an export of another node each keep an object alive", async () => {
@@ -38,18 +56,15 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       [text => b.store.parse(text).export({ ttlMs: 3000 }), () => undefined],
     ];
     for (const [keep, release] of keepers) {
-      const text = a.store.put(new Uint8Array(1000).fill(9)).export(SOON);
+      const text = a.store.put(new Uint8Array(1000).fill(9)).export(BRIEF_EXPORT);
       keep(text);
       Bun.gc(true);
-      await Bun.sleep(1500);
-      press(a);
+      await untilOnlyOthersPin(a, text);
+      evictUnreferenced(a);
       expect(lives(a, text)).toBe(true);
       release(text);
       Bun.gc(true);
-      await until(() => {
-        press(a);
-        return !lives(a, text);
-      });
+      await untilEvicted(a, text);
     }
   }, 30_000);
 
@@ -92,13 +107,16 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   }, 20_000);
 
   test("an object passed on between nodes survives the death of the node in the middle", async () => {
-    const direct = a.store.put("direct").export(SOON);
-    const inside = a.store.put("inside").export(SOON);
+    const direct = a.store.put("direct").export(BRIEF_EXPORT);
+    const inside = a.store.put("inside").export(BRIEF_EXPORT);
+    // Only the node in the middle needs this one, so its pin shows when the home has dropped that node's references.
+    const witness = a.store.put("witness").export(BRIEF_EXPORT);
     const kept = (() => {
+      b.store.pin(b.store.parse(witness));
       const box = b.store.put({ list: [b.store.parse(inside)] }, { pin: true });
       return [b.store.parse(direct).export({ ttlMs: 2000 }), String(box)] as const;
     })();
-    await Bun.sleep(1500);
+    await untilOnlyOthersPin(a, direct, inside, witness);
     const there = c.store.parse(kept[0]!.split("!")[0]!);
     const box = await c.store.get(c.store.parse<{ list: ObjectRef[] }>(kept[1]!));
     await b.kill();
@@ -106,27 +124,31 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     // The node counts as dead, and objects that only it needed are gone.
     const start = performance.now();
     await until(async () => (await a.connection.nodes()).length === 2);
-    await Bun.sleep(2000);
-    press(a);
+    await until(() => pinsOf(a, witness) === 0);
+    evictUnreferenced(a);
     expect(await c.store.get(there)).toBe("direct");
     expect(await c.store.get(box.list[0]!)).toBe("inside");
     expect(performance.now() - start).toBeLessThan(10_000);
   }, 20_000);
 
   test("an object that only a killed node needed is freed within 5 s", async () => {
-    const text = a.store.put(new Uint8Array(1000)).export(SOON);
+    const text = a.store.put(new Uint8Array(1000)).export(BRIEF_EXPORT);
     const there = c.store.parse(text);
-    await Bun.sleep(1500);
-    press(a);
+    await untilOnlyOthersPin(a, text);
+    evictUnreferenced(a);
     expect(lives(a, text)).toBe(true);
-    const start = performance.now();
-    await c.kill();
-    await until(() => {
-      press(a);
-      return !lives(a, text);
+    // On a busy machine a renewal can be late, which would shorten the time until the entry expires.
+    const { nodeLifeMs, renewalMs, nodeGoneMs } = timeouts;
+    const key = `plasmid:main:node:${(await c.connection.nodes())[0]!.id}`;
+    let start = 0;
+    await until(async () => {
+      start = performance.now();
+      return ((await cluster.directory.command("PTTL", key)) as number) >= nodeLifeMs - renewalMs;
     });
-    expect(performance.now() - start).toBeLessThan(5000 + BUSY_MS);
-    expect(performance.now() - start).toBeGreaterThan(2900);
+    await c.kill();
+    await untilEvicted(a, text);
+    expect(performance.now() - start).toBeLessThan(deathMs(timeouts) + BUSY_MS);
+    expect(performance.now() - start).toBeGreaterThan(nodeLifeMs - renewalMs + nodeGoneMs - 100);
     expect(String(there)).toBe(text.split("!")[0]!);
   }, 20_000);
 });

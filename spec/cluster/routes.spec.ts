@@ -1,10 +1,10 @@
-import { describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { idText } from "../../src/object/ref.ts";
 import { TestServer } from "../server/client.ts";
 import { expectDescribed, OPERATIONS, operationOf } from "../server/described.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { SECRET, TestCluster } from "./cluster.ts";
+import { SECRET, TestCluster, type TestNode } from "./cluster.ts";
 
 const CLUSTER = OPERATIONS.map(({ operationId }) => operationId).filter(id => id.includes("v1-cluster"));
 const NONE = new Uint32Array(0);
@@ -19,9 +19,15 @@ test("a server without a cluster answers each cluster path with ERR_PLASMID_NO_C
 });
 
 describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
+  let cluster: TestCluster;
+  let node: TestNode;
+  beforeAll(async () => {
+    cluster = await TestCluster.start(1, ["--capacity", "64MiB", "--workers", "1"]);
+    [node] = cluster.nodes as [TestNode];
+  }, 60_000);
+  afterAll(() => cluster[Symbol.asyncDispose]());
+
   test("every operation answers as the OpenAPI document describes", async () => {
-    await using cluster = await TestCluster.start(1, ["--capacity", "64MiB", "--workers", "1"]);
-    const [node] = cluster.nodes as [(typeof cluster.nodes)[0]];
     const ref = node.store.put("text", { pin: true });
     const asked = new Set<string>();
     const ask = async (method: string, path: string, body?: unknown) => {
@@ -89,8 +95,6 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
   });
 
   test("the routes for nodes refuse unsigned requests", async () => {
-    await using cluster = await TestCluster.start(1);
-    const [node] = cluster.nodes as [(typeof cluster.nodes)[0]];
     for (const name of ["objects", "references", "freed", "channel"]) {
       const response = await node.server.fetch(`/v1/cluster/${name}`, { method: "POST", body: "x" });
       expect({ name, status: response.status }).toEqual({ name, status: 401 });

@@ -1,28 +1,33 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { LIFE_MS } from "../../src/cluster/directory/members.ts";
-import { GONE_MS } from "../../src/cluster/node/network-peers.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../src/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { until } from "../support/until.ts";
+import { BRIEF_EXPORT, BUSY_MS, failureOf, TestCluster, type TestNode, untilOnlyOthersPin } from "./cluster.ts";
+
+// These tests check the default timeouts: a server must be able to restart within them.
+let cluster: TestCluster;
+let a: TestNode;
+let b: TestNode;
+/** Its server is never killed. */
+let c: TestNode;
+let startedAt: number;
+beforeAll(async () => {
+  if (withoutDirectory) return;
+  cluster = await TestCluster.start(3, undefined, { isSeparated: true });
+  [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
+  startedAt = performance.now();
+}, 60_000);
+afterAll(() => cluster?.[Symbol.asyncDispose]());
 
 describe.skipIf(withoutDirectory)("a killed server of a node", () => {
-  let cluster: TestCluster;
-  let a: TestNode;
-  let b: TestNode;
-  let c: TestNode;
-  beforeAll(async () => {
-    cluster = await TestCluster.start(3, undefined, { isSeparated: true });
-    [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
-  }, 30_000);
-  afterAll(() => cluster[Symbol.asyncDispose]());
-
   test("leaves its programs a working store, and no object is lost after its restart", async () => {
     // Afterwards, only the other node keeps each object.
-    const held = b.store.parse(a.store.put("of a").export({ ttlMs: 1000 }));
-    const received = a.store.parse(b.store.put("of b").export({ ttlMs: 1000 }));
-    await Bun.sleep(1500);
+    const [ofA, ofB] = [a.store.put("of a").export(BRIEF_EXPORT), b.store.put("of b").export(BRIEF_EXPORT)];
+    const [held, received] = [b.store.parse(ofA), a.store.parse(ofB)];
+    await Promise.all([untilOnlyOthersPin(a, ofA), untilOnlyOthersPin(b, ofB)]);
     await b.kill();
 
     expect(await b.store.get(b.store.put([1, 2]))).toEqual([1, 2]);
@@ -79,13 +84,12 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
 test.skipIf(withoutDirectory)(
   "an object of a node that has just joined can be fetched",
   async () => {
-    await using cluster = await TestCluster.start(1);
-    const [old] = cluster.nodes as [TestNode];
-    // After this pause, the directory has answered for long enough that a missing node counts as gone.
-    await Bun.sleep(LIFE_MS + GONE_MS + 200);
+    // The directory must have answered for long enough that a missing node counts as gone. Usually it has by now.
+    const { nodeLifeMs, nodeGoneMs } = DEFAULT_TIMEOUTS;
+    await until(() => performance.now() - startedAt > nodeLifeMs + nodeGoneMs + 200);
     const fresh = await cluster.add([]);
     const ref = fresh.store.put("new");
-    expect(await old.store.get(old.store.parse(String(ref)))).toBe("new");
+    expect(await c.store.get(c.store.parse(String(ref)))).toBe("new");
   },
   60_000,
 );
@@ -93,12 +97,12 @@ test.skipIf(withoutDirectory)(
 test.skipIf(withoutDirectory)(
   "a node with another secret receives no objects, and its log gives the reason",
   async () => {
-    await using cluster = await TestCluster.start(1);
-    const [old] = cluster.nodes as [TestNode];
-    const tokens = join(old.folder.path, "other-tokens");
+    const tokens = join(c.folder.path, "other-tokens");
     writeFileSync(tokens, "write another-secret-of-this-test\n", { mode: 0o600 });
-    const stranger = await cluster.add(["--capacity", "64MiB", "--token-file", tokens]);
-    const text = String(old.store.put("private", { pin: true }));
+    const stranger = await cluster.add(["--capacity", "64MiB", "--token-file", tokens], {
+      timeouts: { fetchSilenceMs: 1000 },
+    });
+    const text = String(c.store.put("private", { pin: true }));
     const { error } = await failureOf(stranger.store.get(stranger.store.parse(text)));
     expect(error).toBeInstanceOf(NodeUnavailableError);
     expect((error as Error).message).toContain("the server's log says why");

@@ -1,12 +1,14 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { endProcesses } from "../store/process.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
+import { testSeed } from "../support/random.ts";
 import { Soak } from "./soak.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
-const SECONDS = Number(process.env.PLASMID_CLUSTER_SOAK_SECONDS ?? (process.env.PLASMID_TEST_QUICK ? 8 : 30));
+const SECONDS = Number(process.env.PLASMID_CLUSTER_SOAK_SECONDS ?? scaled(8, 30));
 /** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_CLUSTER_SOAK_SEED ?? Date.now() % 1_000_000);
+const SEED = Number(process.env.PLASMID_CLUSTER_SOAK_SEED ?? testSeed(Date.now() % 1_000_000));
 
 afterEach(endProcesses);
 

@@ -5,12 +5,15 @@ import { ObjectLostError } from "../../src/errors.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { TestCluster, type TestNode, until } from "./cluster.ts";
+import { until } from "../support/until.ts";
+import { TestCluster, type TestNode } from "./cluster.ts";
 
 const MIB = 2 ** 20;
 
 function pattern(length: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (i * 7 + (i >> 12)) & 255);
+  const bytes = new Uint8Array(length);
+  for (let i = 0; i < length; i++) bytes[i] = i * 7 + (i >> 12);
+  return bytes;
 }
 
 describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
@@ -23,7 +26,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
     cluster = await TestCluster.start(1);
     other = cluster.nodes[0]!;
     home = await cluster.add(["--capacity", "16MiB", "--spill", disk.path]);
-    await until(async () => (await other.connection.nodes()).length === 2);
+    await cluster.untilComplete();
   }, 30_000);
   afterAll(async () => {
     await cluster[Symbol.asyncDispose]();

@@ -1,4 +1,5 @@
 /** Rare orders of messages about tasks. The test plays the other node and the host, so nothing depends on timing. */
+
 import { expect, test } from "bun:test";
 import { NodeUnavailableError } from "../../src/errors.ts";
 import { AwayTasks } from "../../src/server/tasks/away-tasks.ts";
@@ -7,7 +8,7 @@ import { Line } from "../../src/server/tasks/line.ts";
 import { Offers } from "../../src/server/tasks/offers.ts";
 import { type CallsOf, type SentCall, TaskPath } from "../../src/server/tasks/task-messages.ts";
 import type { Job } from "../../src/tasks/host/job.ts";
-import { until } from "./cluster.ts";
+import { until } from "../support/until.ts";
 
 const OTHER = "other";
 const RESULT = `plasmid:${"1".repeat(32)}@1`;

@@ -1,14 +1,20 @@
 /** A program sees the same on a cluster as on one machine: the order of its tasks, their lines, and the end of its actors. */
+
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import type { ObjectRef } from "../../src/index.ts";
 import { type ConnectedPool, Pool, WorkerDiedError } from "../../src/tasks/index.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "../tasks/defined.ts";
-import { failureOf, reportOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { FAST_DEATH, failureOf, reportOf, TestCluster, type TestNode } from "./cluster.ts";
+
+const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
 const OPTIONS = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
 
@@ -19,10 +25,10 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
   const connect = (options = {}) => Pool.connect("main", { directory: home.folder.path, ...options });
   const elsewhere = <T>(value: T) => pool.store.parse<T>(String(other.store.put(value, { pin: true })));
   beforeAll(async () => {
-    cluster = await TestCluster.start(1, [...OPTIONS, "--resources", "home=1"]);
+    cluster = await TestCluster.start(1, [...OPTIONS, "--resources", "home=1"], { timeouts });
     [home] = cluster.nodes as [TestNode];
     other = await cluster.add([...OPTIONS, "--resources", "other=1"]);
-    for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === 2);
+    await cluster.untilComplete();
     pool = await connect();
   }, 60_000);
   afterAll(async () => {
@@ -118,9 +124,11 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
   }, 40_000);
 
   test("runs a task again that the other node has cancelled while this one counted as dead", async () => {
-    const result = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(3000);
-    const queued = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(3000);
-    const last = tasks.patiently.with({ pool, resources: { other: 1 } }).submit(1);
+    using folder = temporaryFolder("again");
+    const gate = join(folder.path, "gate");
+    const on = { pool, resources: { other: 1 } };
+    const [result, queued] = ["running", "queued"].map(value => tasks.gatedAgain.with(on).submit(gate, value));
+    const last = tasks.patiently.with(on).submit(1);
     await until(async () => (await reportOf(other)).tasks.length === 3);
     home.server.child.kill("SIGSTOP");
     try {
@@ -129,7 +137,8 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     } finally {
       home.server.child.kill("SIGCONT");
     }
-    expect(await pool.store.get([result, queued, last])).toEqual([3000, 3000, 1]);
+    writeFileSync(gate, "");
+    expect(await pool.store.get<unknown>([result!, queued!, last])).toEqual(["running", "queued", 1]);
     expect(await other.store.get(other.store.parse(String(last)))).toBe(1);
   }, 40_000);
 });

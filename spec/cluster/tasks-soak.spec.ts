@@ -4,14 +4,14 @@ import { root } from "../../scripts/paths.ts";
 import { NodeUnavailableError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { type ConnectedPool, Pool, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { type Random, randomFrom } from "../support/random.ts";
+import { type Random, randomFrom, testSeed } from "../support/random.ts";
 import * as tasks from "../tasks/defined.ts";
 import { TestCluster, type TestNode } from "./cluster.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 10);
 /** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? Date.now() % 1_000_000);
+const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? testSeed(Date.now() % 1_000_000));
 /** Every result arrives sooner than this, even though nodes die. */
 const LONG_MS = 30_000;
 const PROGRAMS = 6;

@@ -1,17 +1,21 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { NodeUnavailableError, StoreFullError, TimedOutError } from "../../src/errors.ts";
+import { NodeUnavailableError } from "../../src/errors.ts";
 import { CHUNK_BYTES } from "../../src/native/layout.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
 import { hasNamespaces } from "../support/network.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode, until } from "./cluster.ts";
+import { until } from "../support/until.ts";
+import { BUSY_MS, failureOf, TestCluster, type TestNode } from "./cluster.ts";
 import type { LinkProxy } from "./link-proxy.ts";
 
 const MIB = 1 << 20;
 
 /** Returns bytes that differ between offsets, so that the test notices misplaced parts. */
 function pattern(bytes: number): Uint8Array {
-  return new Uint8Array(Uint32Array.from({ length: bytes / 4 }, (_, i) => Math.imul(i, 0x9e3779b1)).buffer);
+  const words = new Uint32Array(bytes / 4);
+  for (let i = 0; i < words.length; i++) words[i] = Math.imul(i, 0x9e3779b1);
+  return new Uint8Array(words.buffer);
 }
 
 describe.skipIf(withoutDirectory)("a large transfer", () => {
@@ -149,7 +153,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
   }, 20_000);
 
   test("completes from a copy when its holder is killed in any chunk", async () => {
-    const short = value.subarray(0, 3 * CHUNK_BYTES);
+    const short = value.subarray(0, scaled(2, 3) * CHUNK_BYTES);
     for (let offset = CHUNK_BYTES / 2; offset < short.length; offset += CHUNK_BYTES) {
       const ref = a.store.put(short, { pin: true });
       await b.store.get(b.store.parse(String(ref)));
@@ -168,69 +172,4 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
       a.store.free(ref);
     }
   }, 40_000);
-});
-
-describe.skipIf(withoutDirectory)("a full destination", () => {
-  let cluster: TestCluster;
-  let a: TestNode;
-  let b: TestNode;
-  beforeAll(async () => {
-    cluster = await TestCluster.start(1, undefined, { isProxied: true, isSeparated: true });
-    a = cluster.nodes[0]!;
-    b = await cluster.add(["--capacity", "16MiB"]);
-  }, 30_000);
-  afterAll(() => cluster[Symbol.asyncDispose]());
-
-  const made: ObjectRef[] = [];
-  /** Puts an object into the first node's store, and returns its ref for the second node. */
-  const there = (bytes: number) => {
-    const ref = a.store.put(new Uint8Array(bytes).fill(5), { pin: true });
-    made.push(ref);
-    return b.store.parse<Uint8Array>(String(ref));
-  };
-  afterEach(() => {
-    for (const ref of made.splice(0)) a.store.free(ref);
-  });
-
-  test("makes a reader wait for space, and reports the full store after 10 s", async () => {
-    const lease = b.store.lease(b.store.put(new Uint8Array(10 * MIB)));
-    const wanted = there(8 * MIB);
-    expect((await failureOf(b.store.get(wanted, { timeoutMs: 500 }))).error).toBeInstanceOf(TimedOutError);
-    const { error, ms } = await failureOf(b.store.get(wanted));
-    expect(error).toBeInstanceOf(StoreFullError);
-    expect((error as Error).message).toMatch(/^Store "main" is full\. Drop refs/);
-    expect(ms).toBeLessThan(10_000 + BUSY_MS);
-    // For a moment, other reads fail with the same error.
-    await Bun.sleep(300);
-    const got = b.store.get(wanted);
-    // Small objects do not wait behind the large one.
-    expect(await b.store.get(there(1000))).toHaveLength(1000);
-    const start = performance.now();
-    lease.release();
-    expect(await got).toHaveLength(8 * MIB);
-    expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
-  }, 30_000);
-
-  test("immediately refuses an object that can never fit, and accepts smaller ones", async () => {
-    Bun.gc(true);
-    const wanted = [there(20 * MIB), there(1000), there(3 * MIB), there(3 * MIB)] as const;
-    const large = failureOf(b.store.get(wanted[0]));
-    for (const ref of wanted.slice(1)) expect((await b.store.get(ref))[0]).toBe(5);
-    const { error, ms } = await large;
-    expect(error).toBeInstanceOf(StoreFullError);
-    expect(ms).toBeLessThan(1000 + BUSY_MS);
-  }, 20_000);
-
-  test("fetches objects for readers before prefetched objects", async () => {
-    const early = Array.from({ length: 12 }, () => there(3 * MIB));
-    const late = there(3 * MIB);
-    a.proxy!.bytesPerSecond = 30 * MIB;
-    const before = a.proxy!.passed;
-    b.connection.prefetch(early);
-    await until(() => a.proxy!.passed > before + MIB);
-    expect(await b.store.get(late)).toHaveLength(3 * MIB);
-    // Only prefetches that had already started came first.
-    expect(a.proxy!.passed - before).toBeLessThan(5 * 3 * MIB);
-    expect(await b.store.get(early[0]!)).toHaveLength(3 * MIB);
-  }, 20_000);
 });

@@ -6,7 +6,7 @@ import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { Store } from "../../src/index.ts";
 import { type Body, bodyOf } from "../../src/server/http/forms.ts";
-import { until } from "../cluster/cluster.ts";
+import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";
 
 const OBJECTS = "/v1/stores/main/objects";

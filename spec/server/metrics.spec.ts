@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import dashboard from "../../deploy/grafana.json";
 import { Store } from "../../src/index.ts";
-import { TestCluster, until } from "../cluster/cluster.ts";
+import { TestCluster } from "../cluster/cluster.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";
 
 const PROMTOOL = Bun.which("promtool");

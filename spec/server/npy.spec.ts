@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { fromNpy, type Tensor, toNpy } from "../../src/tensor/index.ts";
-import { until } from "../cluster/cluster.ts";
+import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";
 
 const OBJECTS = "/v1/stores/main/objects";

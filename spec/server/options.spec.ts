@@ -2,9 +2,10 @@ import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Pool } from "../../src/tasks/index.ts";
-import { TestCluster, TestNode, until } from "../cluster/cluster.ts";
-import { selfSigned } from "../support/certificate.ts";
+import { TestCluster, TestNode } from "../cluster/cluster.ts";
+import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
+import { until } from "../support/until.ts";
 import { pidOf } from "../tasks/defined.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
@@ -49,34 +50,42 @@ describe.skipIf(withoutDirectory)("the options of a node", () => {
     expect(new Set(keys.map(key => key.split(":")[1]))).toEqual(new Set(["red", "blue"]));
   }, 30_000);
 
-  test("--cluster-ca makes a node trust the certificate of another node", async () => {
-    await using cluster = await TestCluster.start(0);
-    const { key, certificate } = selfSigned(cluster.directory.folder);
-    const tls = [...CAPACITY, "--tls-cert", certificate, "--tls-key", key];
-    const [owner, trusting, doubting] = await Promise.all([
-      cluster.add([...tls, "--node-name", "owner", "--cluster-ca", certificate]),
-      cluster.add([...tls, "--node-name", "trusting", "--cluster-ca", certificate]),
-      cluster.add([...tls, "--node-name", "doubting"]),
-    ]);
-    for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === 3);
-    const text = owner.store.put("far", { pin: true }).export();
-    const get = ({ store }: TestNode, timeoutMs: number) => store.get(store.parse(text), { timeoutMs });
-    expect(await get(doubting, 500).catch(error => error)).toBeInstanceOf(Error);
-    expect(await get(trusting, 20_000)).toBe("far");
-  }, 30_000);
+  test.skipIf(withoutOpenssl)(
+    "--cluster-ca makes a node trust the certificate of another node",
+    async () => {
+      await using cluster = await TestCluster.start(0);
+      const { key, certificate } = selfSigned(cluster.directory.folder);
+      const tls = [...CAPACITY, "--tls-cert", certificate, "--tls-key", key];
+      const [owner, trusting, doubting] = await Promise.all([
+        cluster.add([...tls, "--node-name", "owner", "--cluster-ca", certificate]),
+        cluster.add([...tls, "--node-name", "trusting", "--cluster-ca", certificate]),
+        cluster.add([...tls, "--node-name", "doubting"]),
+      ]);
+      for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === 3);
+      const text = owner.store.put("far", { pin: true }).export();
+      const get = ({ store }: TestNode, timeoutMs: number) => store.get(store.parse(text), { timeoutMs });
+      expect(await get(doubting, 500).catch(error => error)).toBeInstanceOf(Error);
+      expect(await get(trusting, 20_000)).toBe("far");
+    },
+    30_000,
+  );
 
-  test("--cluster-ca makes a node trust the certificate of the directory", async () => {
-    await using directory = await startDirectory();
-    const { key, certificate } = selfSigned(directory.folder);
-    const files = ["--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no"];
-    const options = [
-      ...CAPACITY,
-      "--cluster",
-      `rediss://localhost:${await directory.startOnPort("--tls-port", ...files)}`,
-    ];
-    await using trusting = new TestNode(directory, [...options, "--cluster-ca", certificate]);
-    await trusting.start();
-    await using doubting = new TestNode(directory, options);
-    expect(await doubting.start().catch(String)).toContain("directory");
-  }, 30_000);
+  test.skipIf(withoutOpenssl)(
+    "--cluster-ca makes a node trust the certificate of the directory",
+    async () => {
+      await using directory = await startDirectory();
+      const { key, certificate } = selfSigned(directory.folder);
+      const files = ["--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no"];
+      const options = [
+        ...CAPACITY,
+        "--cluster",
+        `rediss://localhost:${await directory.startOnPort("--tls-port", ...files)}`,
+      ];
+      await using trusting = new TestNode(directory, [...options, "--cluster-ca", certificate]);
+      await trusting.start();
+      await using doubting = new TestNode(directory, options);
+      expect(await doubting.start().catch(String)).toContain("directory");
+    },
+    30_000,
+  );
 });

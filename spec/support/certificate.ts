@@ -1,6 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
+/** Skips tests that need a certificate. */
+export const withoutOpenssl = Bun.which("openssl") === null;
+
 /** Makes a certificate for this machine's own names, which only those trust who know its text. */
 export function selfSigned(folder: string): { key: string; certificate: string; text: string } {
   const [key, certificate] = [join(folder, "key.pem"), join(folder, "certificate.pem")];

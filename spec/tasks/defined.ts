@@ -168,7 +168,11 @@ export const largeValues = task(import.meta, "largeValues", function* (count: nu
   }
 });
 /** Its result is as large as its parameter. */
-export const next = task(import.meta, "next", (bytes: Uint8Array) => bytes.map(byte => byte + 1));
+export const next = task(import.meta, "next", (bytes: Uint8Array) => {
+  const result = new Uint8Array(bytes.length);
+  for (let i = 0; i < bytes.length; i++) result[i] = bytes[i]! + 1;
+  return result;
+});
 export const nextAgain = task(import.meta, "nextAgain", (bytes: Uint8Array) => next.run(bytes), { idempotent: true });
 /** Reads its parameter between two large values. */
 export const nextTwo = task(import.meta, "nextTwo", function* (bytes: Uint8Array) {
@@ -225,12 +229,25 @@ export const patiently = task(
   },
   { idempotent: true },
 );
+/** Returns its value when a file exists. It ignores its signal. */
+export const gated = task(import.meta, "gated", async (file: string, value: string) => {
+  while (!existsSync(file)) await Bun.sleep(10);
+  return value;
+});
+export const gatedAgain = task(import.meta, "gatedAgain", (file: string, value: string) => gated.run(file, value), {
+  idempotent: true,
+});
+/** Blocks its thread until a file exists, without using a processor. */
+export const gatedSync = task(import.meta, "gatedSync", (file: string) => {
+  while (!existsSync(file)) Bun.sleepSync(10);
+});
 /** Blocks its thread until the next task is done. */
 export const blocking = task(import.meta, "blocking", (levels: number): number =>
   levels === 0 ? 0 : 1 + (Pool.current.store.getSync(blocking.submit(levels - 1), { timeoutMs: 20_000 }) as number),
 );
+/** Never returns to the event loop, like an endless computation, but leaves the processor to other tests. */
 export const spin = task(import.meta, "spin", () => {
-  for (;;);
+  for (;;) Bun.sleepSync(10);
 });
 export const contextName = task(import.meta, "contextName", async function* () {
   yield taskContext()?.task;

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError } from "../../../src/errors.ts";
-import { selfSigned } from "../../support/certificate.ts";
+import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { join, until } from "./join.ts";
+import { until } from "../../support/until.ts";
+import { join } from "./join.ts";
 
 /** The user of a cluster needs exactly these commands and keys. */
 const COMMANDS =
@@ -42,7 +43,7 @@ describe.skipIf(withoutDirectory)("access to the directory", () => {
     expect(error.message).toContain("does not permit the commands that a cluster needs: see its ACL (NOPERM)");
   });
 
-  test("a TLS connection needs a certificate that the node trusts", async () => {
+  test.skipIf(withoutOpenssl)("a TLS connection needs a certificate that the node trusts", async () => {
     await using server = await startDirectory();
     const { key, certificate, text } = selfSigned(server.folder);
     const files = ["--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no"];

@@ -4,7 +4,8 @@ import { REPLY_MS, type Script } from "../../../src/cluster/directory/connection
 import * as scripts from "../../../src/cluster/directory/scripts.ts";
 import { DirectoryUnavailableError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { join, someNode, until } from "./join.ts";
+import { until } from "../../support/until.ts";
+import { join, someNode } from "./join.ts";
 
 type Moment = "request" | "reply";
 

@@ -1,11 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
-import { LIFE_MS } from "../../../src/cluster/directory/members.ts";
+import { LIFE_MS, RENEWAL_MS } from "../../../src/cluster/directory/members.ts";
 import { writeNode } from "../../../src/cluster/directory/node.ts";
 import { DirectoryUnavailableError } from "../../../src/errors.ts";
 import { DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
-import { join, someNode, until } from "./join.ts";
+import { until } from "../../support/until.ts";
+import { join, someNode } from "./join.ts";
 
 /** All calls that need the directory. */
 const calls: Record<string, (directory: Directory) => Promise<unknown>> = {
@@ -43,16 +44,16 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       expect(a.isAvailable).toBe(false);
       b.addCopies(["2"]);
       expect(await b.unpublish("nothing")).toBe(false);
-      await Bun.sleep(4000); // All entries expire.
+      await Bun.sleep(LIFE_MS + RENEWAL_MS); // All entries expire.
       expect(a.nodes()).toHaveLength(2);
       await end(server);
-      await until(() => a.isAvailable && b.isAvailable, 1000);
+      expect(await until(() => a.isAvailable && b.isAvailable)).toBeLessThan(1000);
       expect(await a.lookUp("name")).toBe("ref");
       // The failed call may have reached the directory, but it has no effect.
       expect(await a.lookUp("new")).toBeUndefined();
       expect(await a.holders("1")).toHaveLength(1);
       expect(await a.holders("2")).toHaveLength(1);
-      await Bun.sleep(4000);
+      await Bun.sleep(LIFE_MS + RENEWAL_MS);
       expect(a.nodes()).toHaveLength(2);
       expect(left).toEqual([]);
     });

@@ -20,13 +20,3 @@ export function someNode(changes: Partial<ClusterNode> = {}): ClusterNode {
 export function join(url: string, options: Partial<DirectoryOptions> = {}): Promise<Directory> {
   return Directory.connect({ url, cluster: "tests", node: someNode(), ...options });
 }
-
-/** Waits until a condition holds, and returns the milliseconds that it took. */
-export async function until(holds: () => unknown, timeoutMs = 10_000): Promise<number> {
-  const start = performance.now();
-  while (!(await holds())) {
-    if (performance.now() - start > timeoutMs) throw new Error(`not after ${timeoutMs} ms: ${holds}`);
-    await Bun.sleep(10);
-  }
-  return performance.now() - start;
-}

@@ -2,7 +2,8 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { AbortedError, BadNameError, NameTakenError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { join, until } from "./join.ts";
+import { until } from "../../support/until.ts";
+import { join } from "./join.ts";
 
 describe.skipIf(withoutDirectory)("names", () => {
   let server: DirectoryServer;

@@ -1,18 +1,14 @@
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { Directory } from "../../../src/cluster/directory/directory.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { join, someNode, until } from "./join.ts";
+import { until } from "../../support/until.ts";
+import { join, someNode } from "./join.ts";
 
-describe.skipIf(withoutDirectory)("nodes", () => {
-  let server: DirectoryServer;
-  beforeAll(async () => {
-    server = await startDirectory();
-  });
-  afterAll(() => server[Symbol.asyncDispose]());
-
+describe.skipIf(withoutDirectory).concurrent("nodes", () => {
   /** Joins from a separate process, which a test can kill. */
-  const joinFromProcess = async (node = someNode(), code = "") => {
+  const joinFromProcess = async (server: DirectoryServer, code: string) => {
+    const node = someNode();
     const program = `
       import { Directory } from ${JSON.stringify(require.resolve("../../../src/cluster/directory/directory.ts"))};
       const directory = await Directory.connect(${JSON.stringify({ url: server.url, cluster: "tests", node })});
@@ -24,6 +20,7 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   };
 
   test("nodes see each other join, change and leave", async () => {
+    await using server = await startDirectory();
     const events: string[] = [];
     await using a = await join(server.url, {
       onJoined: ({ name }) => events.push(`+${name}`),
@@ -37,16 +34,16 @@ describe.skipIf(withoutDirectory)("nodes", () => {
     b.update({ used: 4096 });
     await until(() => a.nodes()[1]!.used === 4096);
     expect(events).toEqual(["+b"]);
-    await Bun.sleep(2000); // A node that joins gives the others 3 s to register.
     await b.close();
     await until(() => a.nodes().length === 1);
     expect(events).toEqual(["+b", "-b"]);
   });
 
   test("a killed node is removed within 5 s, together with its names and copies", async () => {
+    await using server = await startDirectory();
     await using a = await join(server.url);
     const { node, child } = await joinFromProcess(
-      someNode(),
+      server,
       `await directory.publish("of the dead", "old"); directory.addCopies(["1"]); await directory.lookUp("x");`,
     );
     await until(() => a.nodes().length === 2);
@@ -62,9 +59,10 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   });
 
   test("a stopped node returns with its names, except those that other nodes have published in the meantime", async () => {
+    await using server = await startDirectory();
     await using a = await join(server.url);
     const { child } = await joinFromProcess(
-      someNode(),
+      server,
       `await directory.publish("taken", "old"); await directory.publish("kept", "old");`,
     );
     await until(() => a.nodes().length === 2);
@@ -79,6 +77,7 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   });
 
   test("a restarted server replaces the previous server of its node", async () => {
+    await using server = await startDirectory();
     const events: string[] = [];
     const cluster = "restarts";
     await using a = await join(server.url, {
@@ -101,6 +100,7 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   });
 
   test("clusters with different names do not see each other", async () => {
+    await using server = await startDirectory();
     await using a = await join(server.url, { cluster: "one" });
     await using b = await join(server.url, { cluster: "two" });
     await a.publish("name", "ref");
@@ -109,6 +109,7 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   });
 
   test("an invalid record in the directory is ignored", async () => {
+    await using server = await startDirectory();
     await server.command("SADD", "plasmid:tests:nodes", "x", "y");
     await server.command("HSET", "plasmid:tests:node:x", "record", "{");
     await server.command(
@@ -123,6 +124,7 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   });
 
   test("an address may contain the default port or an IPv6 address", async () => {
+    await using server = await startDirectory();
     for (const address of ["http://10.0.0.1:80", "https://node:443", "https://[::1]:7420", "http://Node-1:7420"]) {
       await using a = await join(server.url, { node: someNode({ address }) });
       expect(a.nodes()[0]!.address).toBe(address);
@@ -130,6 +132,7 @@ describe.skipIf(withoutDirectory)("nodes", () => {
   });
 
   test("invalid options are refused", async () => {
+    await using server = await startDirectory();
     const options = { url: server.url, cluster: "tests", node: someNode() };
     for (const wrong of [
       { cluster: "a:b" },

@@ -1,9 +1,13 @@
 import { expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { join, someNode, until } from "./join.ts";
+import { scaled } from "../../support/long.ts";
+import { testSeed } from "../../support/random.ts";
+import { until } from "../../support/until.ts";
+import { join, someNode } from "./join.ts";
 
-const RUN_MS = process.env.PLASMID_TEST_QUICK === undefined ? 20_000 : 6000;
+const RUN_MS = scaled(6000, 20_000);
+const SEED = testSeed(Math.floor(Math.random() * 2 ** 31));
 const NAMES = Array.from({ length: 12 }, (_, i) => `name ${i}`);
 
 /** Returns the same sequence of numbers for the same seed (mulberry32). */
@@ -74,41 +78,49 @@ const disturbances: ((server: DirectoryServer, ms: number) => Promise<unknown>)[
   },
 ];
 
-test.skipIf(withoutDirectory)("the directory has exactly its nodes' entries after random failures", async () => {
-  const seed = Number(process.env.PLASMID_TEST_SEED ?? Math.floor(Math.random() * 2 ** 31));
-  const choose = randomNumbers(seed);
-  await using server = await startDirectory();
-  const nodes = ["a", "b", "c", "d"].map(digit => new ModelNode(digit.repeat(16)));
-  for (const node of nodes) await node.join(server.url);
-  const end = performance.now() + RUN_MS;
-  const work = nodes.map(async node => {
-    while (performance.now() < end) {
-      await node.step(choose).catch(error => expect(error.code).toMatch(/NAME_TAKEN|DIRECTORY_UNAVAILABLE/));
-      await Bun.sleep(choose(20));
-    }
-  });
-  while (performance.now() < end) {
-    await disturbances[choose(disturbances.length)]!(server, choose(3500));
-    await Bun.sleep(choose(1500));
-  }
-  await Promise.all(work);
+/** Waits until each node has renewed its entry, and the others have received it with a renewal of their own. */
+async function untilRenewed(nodes: readonly ModelNode[], used: number): Promise<void> {
+  for (const { directory } of nodes) directory.update({ used });
+  await until(() => nodes.every(({ directory }) => directory.nodes().every(node => node.used === used)));
+}
 
-  const expected = () => NAMES.map(name => nodes.map(node => node.names.get(name)).filter(ref => ref !== undefined));
-  const found = (directory: Directory) => Promise.all(NAMES.map(name => directory.lookUp(name)));
-  await until(() => nodes.every(({ directory }) => directory.isAvailable && directory.nodes().length === nodes.length));
-  await Bun.sleep(2500); // Lost names and changes of copies arrive with the next renewal.
-  for (const { directory, left } of nodes) {
-    expect({ seed, left }).toEqual({ seed, left: [] });
-    const refs = (await found(directory)).map(ref => (ref === undefined ? [] : [ref]));
-    expect({ seed, refs }).toEqual({ seed, refs: expected() });
-  }
-  for (const name of NAMES) {
-    const holders = (await nodes[0]!.directory.holders(name)).map(({ id }) => id).sort();
-    expect({ seed, holders }).toEqual({
-      seed,
-      holders: nodes.filter(node => node.copies.has(name)).map(({ id }) => id),
+test.skipIf(withoutDirectory)(
+  `the directory has exactly its nodes' entries after random failures (PLASMID_TEST_SEED=${SEED})`,
+  async () => {
+    const choose = randomNumbers(SEED);
+    await using server = await startDirectory();
+    const nodes = ["a", "b", "c", "d"].map(digit => new ModelNode(digit.repeat(16)));
+    for (const node of nodes) await node.join(server.url);
+    const end = performance.now() + RUN_MS;
+    const work = nodes.map(async node => {
+      while (performance.now() < end) {
+        await node.step(choose).catch(error => expect(error.code).toMatch(/NAME_TAKEN|DIRECTORY_UNAVAILABLE/));
+        await Bun.sleep(choose(20));
+      }
     });
-  }
-  await Promise.all(nodes.map(({ directory }) => directory.close()));
-  expect(await server.command("KEYS", "*")).toEqual([]);
-});
+    while (performance.now() < end) {
+      await disturbances[choose(disturbances.length)]!(server, choose(3500));
+      await Bun.sleep(choose(1500));
+    }
+    await Promise.all(work);
+
+    const expected = () => NAMES.map(name => nodes.map(node => node.names.get(name)).filter(ref => ref !== undefined));
+    const found = (directory: Directory) => Promise.all(NAMES.map(name => directory.lookUp(name)));
+    await until(() =>
+      nodes.every(({ directory }) => directory.isAvailable && directory.nodes().length === nodes.length),
+    );
+    // Lost names and changes of copies arrive with the next renewal.
+    for (const used of [1, 2]) await untilRenewed(nodes, used);
+    for (const { directory, left } of nodes) {
+      expect(left).toEqual([]);
+      const refs = (await found(directory)).map(ref => (ref === undefined ? [] : [ref]));
+      expect(refs).toEqual(expected());
+    }
+    for (const name of NAMES) {
+      const holders = (await nodes[0]!.directory.holders(name)).map(({ id }) => id).sort();
+      expect(holders).toEqual(nodes.filter(node => node.copies.has(name)).map(({ id }) => id));
+    }
+    await Promise.all(nodes.map(({ directory }) => directory.close()));
+    expect(await server.command("KEYS", "*")).toEqual([]);
+  },
+);

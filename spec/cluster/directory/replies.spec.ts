@@ -1,8 +1,10 @@
-import { afterEach, beforeEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
+import { LIFE_MS, RENEWAL_MS } from "../../../src/cluster/directory/members.ts";
 import { DirectoryUnavailableError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { join, until } from "./join.ts";
+import { until } from "../../support/until.ts";
+import { join } from "./join.ts";
 
 /** Calls until a call fails, and returns the error message. The first call may outlast a short failure. */
 async function refusal(call: () => Promise<unknown>): Promise<string> {
@@ -18,20 +20,16 @@ async function refusal(call: () => Promise<unknown>): Promise<string> {
   return (error as Error).message;
 }
 
-describe.skipIf(withoutDirectory)("error replies of the directory server", () => {
-  let server: DirectoryServer;
-  let a: Directory;
-  beforeEach(async () => {
-    server = await startDirectory();
-    a = await join(server.url);
-    await a.publish("name", "ref");
-  });
-  afterEach(async () => {
-    await a.close();
-    await server[Symbol.asyncDispose]();
-  });
+async function joinWithName(server: DirectoryServer): Promise<Directory> {
+  const node = await join(server.url);
+  await node.publish("name", "ref");
+  return node;
+}
 
+describe.skipIf(withoutDirectory).concurrent("error replies of the directory server", () => {
   test("NOSCRIPT: the node sends the script again", async () => {
+    await using server = await startDirectory();
+    await using a = await joinWithName(server);
     await server.command("SCRIPT", "FLUSH");
     expect(await a.lookUp("name")).toBe("ref");
     await a.publish("other", "ref");
@@ -39,6 +37,8 @@ describe.skipIf(withoutDirectory)("error replies of the directory server", () =>
   });
 
   test("READONLY: the node waits until the server is a primary", async () => {
+    await using server = await startDirectory();
+    await using a = await joinWithName(server);
     await using primary = await startDirectory();
     const port = await primary.startOnPort("--port");
     await server.command("REPLICAOF", "127.0.0.1", String(port));
@@ -49,21 +49,25 @@ describe.skipIf(withoutDirectory)("error replies of the directory server", () =>
   });
 
   test("LOADING: the node waits until the server has loaded its data", async () => {
+    await using server = await startDirectory();
+    await using a = await joinWithName(server);
     await server.command("EVAL", "for i = 1, 2000 do redis.call('SET', 'other:' .. i, i) end", "0");
     await server.command("SAVE");
     await server.kill();
     // The server sleeps for each key, and serves clients after each kilobyte.
     await server.start(["--key-load-delay", "2000", "--loading-process-events-interval-bytes", "1024"]);
     expect(await refusal(() => a.lookUp("name"))).toContain("is still loading its data (LOADING)");
-    await until(() => a.isAvailable, 20_000);
+    await until(() => a.isAvailable);
     expect(await a.lookUp("name")).toBe("ref");
   });
 
   test("OOM: a full server refuses new names, but the node stays registered", async () => {
+    await using server = await startDirectory();
+    await using a = await joinWithName(server);
     await server.command("CONFIG", "SET", "maxmemory", "1");
     expect(await refusal(() => a.publish("new", "ref"))).toContain("has reached its maxmemory (OOM)");
     a.update({ used: 1 });
-    await Bun.sleep(4000);
+    await Bun.sleep(LIFE_MS + RENEWAL_MS);
     expect(a.isAvailable).toBe(true);
     expect(await a.lookUp("name")).toBe("ref");
     await server.command("CONFIG", "SET", "maxmemory", "0");
@@ -71,6 +75,8 @@ describe.skipIf(withoutDirectory)("error replies of the directory server", () =>
   });
 
   test("WRONGTYPE: the error says that another program uses the keys", async () => {
+    await using server = await startDirectory();
+    await using a = await joinWithName(server);
     await server.command("SET", "plasmid:tests:nodes", "x");
     expect(await refusal(() => a.lookUp("name"))).toContain("has keys of another program under the prefix");
     await server.command("DEL", "plasmid:tests:nodes");
@@ -79,6 +85,8 @@ describe.skipIf(withoutDirectory)("error replies of the directory server", () =>
   });
 
   test("NOAUTH and WRONGPASS: the error explains the cause and contains no password", async () => {
+    await using server = await startDirectory();
+    await using a = await joinWithName(server);
     const port = await server.startOnPort("--port");
     await until(async () => (await a.lookUp("name")) === "ref");
     await server.command("CONFIG", "SET", "requirepass", "right");

@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { FrameKind, FrameReader, frameOf } from "../../../src/cluster/link/frames.ts";
 import { LinkClient } from "../../../src/cluster/link/link-client.ts";
 import { LinkError } from "../../../src/cluster/link/link-error.ts";
-import { selfSigned } from "../../support/certificate.ts";
+import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import { until } from "../cluster.ts";
+import { until } from "../../support/until.ts";
 import { GUEST, LinkNode, SECRET } from "./link-node.ts";
 
 /** Sends messages until the client uses a channel. */
@@ -63,7 +63,7 @@ test("a message gets its answer even if the channel ends, and a new channel foll
   await openChannel(home, client);
 });
 
-test("a channel works with TLS", async () => {
+test.skipIf(withoutOpenssl)("a channel works with TLS", async () => {
   using folder = temporaryFolder("channel");
   const { key, text: cert } = selfSigned(folder.path);
   await using home = await LinkNode.start({}, { tls: { key: readFileSync(key, "utf8"), cert } });

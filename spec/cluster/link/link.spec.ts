@@ -8,8 +8,9 @@ import { HELLO_PATH } from "../../../src/cluster/link/protocol.ts";
 import { Sessions } from "../../../src/cluster/link/sessions.ts";
 import { DecodeError, encode } from "../../../src/codec/index.ts";
 import { AbortedError, NodeUnavailableError } from "../../../src/errors.ts";
-import { selfSigned } from "../../support/certificate.ts";
+import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { timeoutsEnv } from "../../support/timeouts.ts";
 import { GUEST, HOME, LinkNode, SECRET } from "./link-node.ts";
 
 const failure = (work: Promise<unknown>) =>
@@ -265,6 +266,7 @@ describe("connections", () => {
     const silent = createServer(() => connections++);
     let connections = 0;
     await new Promise<void>(resolve => silent.listen(0, "127.0.0.1", resolve));
+    const loginMs = 700;
     const address = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
     const client = JSON.stringify(require.resolve("../../../src/cluster/link/link-client.ts"));
     const program = `
@@ -275,8 +277,9 @@ describe("connections", () => {
         console.log(await call.catch(error => error.name));
       // The login continues, and fails after the request has ended.
       console.log(await link.request("POST", "/echo", 1, { timeoutMs: 50 }).catch(error => error.name));
-      await Bun.sleep(5500);`;
-    const child = Bun.spawn([process.execPath, "-e", program], { stdio: ["ignore", "pipe", "pipe"] });
+      await Bun.sleep(${loginMs + 200});`;
+    const env = { ...process.env, ...timeoutsEnv({ loginMs }) };
+    const child = Bun.spawn([process.execPath, "-e", program], { env, stdio: ["ignore", "pipe", "pipe"] });
     const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
     expect([output, errors, await child.exited]).toEqual(["AbortedError\nAbortedError\nNodeUnavailableError\n", "", 0]);
     expect(connections).toBe(1);
@@ -324,7 +327,7 @@ describe("connections", () => {
     expect(requests).toEqual([]);
   });
 
-  test("a TLS connection works only with a certificate that the node trusts", async () => {
+  test.skipIf(withoutOpenssl)("a TLS connection works only with a certificate that the node trusts", async () => {
     using folder = temporaryFolder("link");
     const { key, text } = selfSigned(folder.path);
     await using home = await LinkNode.start({}, { tls: { key: readFileSync(key, "utf8"), cert: text } });

@@ -1,0 +1,12 @@
+/** Only a hang takes this long, even on a busy machine. */
+const HANG_MS = 30_000;
+
+/** Waits until a condition holds, and returns the milliseconds that it took. Long waits poll less often. */
+export async function until(holds: () => boolean | Promise<boolean>): Promise<number> {
+  const start = performance.now();
+  for (let pauseMs = 5; !(await holds()); pauseMs = Math.min(pauseMs * 1.2, 100)) {
+    await Bun.sleep(pauseMs);
+    if (performance.now() > start + HANG_MS) throw new Error(`this does not become true: ${holds}`);
+  }
+  return performance.now() - start;
+}
