@@ -14,8 +14,7 @@ interface Refused {
 }
 
 test("a full store refuses a body with the reason and still serves its objects", async () => {
-  using folder = new TestFolder();
-  await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB"]);
+  await using server = await TestServer.start({ capacity: "16MiB" });
   const put = (name: string, bytes: number) =>
     server.fetch(`${OBJECTS}/${name}?pin`, { method: "PUT", body: new Uint8Array(bytes).fill(7) });
   for (let i = 0; i < 3; i++) expect((await put(`n${i}`, 4 * MIB)).status).toBe(201);
@@ -42,9 +41,8 @@ test("a client that reads only after it has sent its whole body gets the reason 
 }, 30_000);
 
 test("a body waits for space while the server answers other requests", async () => {
-  using folder = new TestFolder();
-  await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB"]);
-  using store = Store.open("main", { directory: folder.path });
+  await using server = await TestServer.start({ capacity: "16MiB" });
+  using store = Store.open("main", { directory: server.directory });
   store.put(new Uint8Array(12 * MIB), { name: "old", pin: true });
   const putting = server.fetch(`${OBJECTS}/new`, { method: "PUT", body: new Uint8Array(8 * MIB).fill(7) });
   await Bun.sleep(300);

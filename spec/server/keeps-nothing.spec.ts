@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { connect } from "node:net";
 import { register } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 import { requestAndStall } from "./slow-client.ts";
 
@@ -82,9 +83,10 @@ test("the server holds no object after its response", async () => {
 
 test("objects that are put over HTTP without a pin are evicted when the store is full", async () => {
   using folder = new TestFolder();
-  await using server = await ServeProcess.start(folder.path, ["--capacity", "32MiB"]);
+  const capacity = scaled(8, 32) * MIB;
+  await using server = await ServeProcess.start(folder.path, ["--capacity", `${capacity}`]);
   using store = Store.open("main", { directory: folder.path });
-  const body = new Uint8Array(4 * MIB);
+  const body = new Uint8Array(capacity / 8);
   for (let i = 0; i < 30; i++) {
     expect((await server.fetch(`${OBJECTS}/n${i}`, { method: "PUT", body })).status).toBe(201);
   }

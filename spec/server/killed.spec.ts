@@ -2,10 +2,11 @@ import { afterEach, expect, test } from "bun:test";
 import { Store } from "../../src/index.ts";
 import { collected } from "../store/fresh.ts";
 import { type Body, endProcesses, startProcess } from "../store/process.ts";
+import { scaled } from "../support/long.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
 /** The number of kills. `verify:soak` sets 200. */
-const KILLS = Number(process.env.PLASMID_SERVER_KILLS ?? 10);
+const KILLS = Number(process.env.PLASMID_SERVER_KILLS ?? scaled(3, 10));
 const NAMES = 200;
 /** The values need more capacity than this, so the server spills all the time. */
 const ARGS = ["--capacity", "24MiB", "--spill-from", "50%", "--spill-to", "30%"];
@@ -51,7 +52,7 @@ const program: Body<[string, number, number]> = async ({ plasmid, say, hear }, d
       })();
       lease?.use(value => {
         const first = value[0]!;
-        if (value.length !== 1000 + first * 1000 || value.some(each => each !== first)) report.wrong++;
+        if (value.length !== 1000 + first * 1000 || !Buffer.alloc(value.length, first).equals(value)) report.wrong++;
         report.reads++;
       });
     }
@@ -73,9 +74,9 @@ async function load(server: ServeProcess, killed: AbortSignal, answered: () => v
         : server.fetch(`/v1/stores/main/objects/value%2F${i % NAMES}`));
       const value = new Uint8Array(await response.arrayBuffer());
       if (response.status === 200) {
-        expect({ value: value.length, wrong: value.filter(each => each !== value[0]).length }).toEqual({
+        expect({ value: value.length, isIntact: Buffer.alloc(value.length, value[0]).equals(value) }).toEqual({
           value: 1000 + value[0]! * 1000,
-          wrong: 0,
+          isIntact: true,
         });
       } else expect([201, 404]).toContain(response.status);
     } catch (error) {

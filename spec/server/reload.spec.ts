@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
-import { selfSigned } from "../support/certificate.ts";
+import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
 const TOKENS = ["a-token-of-this-test", "another-token-of-this-test"] as const;
@@ -23,40 +23,48 @@ async function start(folder: string) {
   return { server, tokens, old, next, ask, reload };
 }
 
-test("SIGHUP replaces the certificate and the tokens without interrupting running responses", async () => {
-  using folder = new TestFolder();
-  await Bun.write(`${folder.path}/next/.keep`, "");
-  const { server, tokens, old, next, ask, reload } = await start(folder.path);
-  await using _ = server;
-  const object = "/v1/stores/main/objects/large";
-  const body = new Uint8Array(16_000_000).fill(7);
-  expect((await ask(object, old.text, TOKENS[0], { method: "PUT", body })).status).toBe(201);
-  const running = await ask(object, old.text, TOKENS[0]);
+test.skipIf(withoutOpenssl)(
+  "SIGHUP replaces the certificate and the tokens without interrupting running responses",
+  async () => {
+    using folder = new TestFolder();
+    await Bun.write(`${folder.path}/next/.keep`, "");
+    const { server, tokens, old, next, ask, reload } = await start(folder.path);
+    await using _ = server;
+    const object = "/v1/stores/main/objects/large";
+    const body = new Uint8Array(16_000_000).fill(7);
+    expect((await ask(object, old.text, TOKENS[0], { method: "PUT", body })).status).toBe(201);
+    const running = await ask(object, old.text, TOKENS[0]);
 
-  writeFileSync(tokens, `write ${TOKENS[1]}\n`);
-  copyFileSync(next.certificate, old.certificate);
-  copyFileSync(next.key, old.key);
-  await reload(" reloaded");
-  expect((await ask("/v1/stores", next.text, TOKENS[1])).status).toBe(200);
-  expect((await ask("/v1/stores", next.text, TOKENS[0])).status).toBe(401);
-  await expect(ask("/v1/stores", old.text, TOKENS[1])).rejects.toThrow();
-  expect(Bun.hash(await running.bytes())).toBe(Bun.hash(body));
+    writeFileSync(tokens, `write ${TOKENS[1]}\n`);
+    copyFileSync(next.certificate, old.certificate);
+    copyFileSync(next.key, old.key);
+    await reload(" reloaded");
+    expect((await ask("/v1/stores", next.text, TOKENS[1])).status).toBe(200);
+    expect((await ask("/v1/stores", next.text, TOKENS[0])).status).toBe(401);
+    await expect(ask("/v1/stores", old.text, TOKENS[1])).rejects.toThrow();
+    expect(Bun.hash(await running.bytes())).toBe(Bun.hash(body));
 
-  server.child.kill("SIGTERM");
-  expect(await server.child.exited).toBe(0);
-}, 30_000);
+    server.child.kill("SIGTERM");
+    expect(await server.child.exited).toBe(0);
+  },
+  30_000,
+);
 
-test("SIGHUP changes nothing if the certificate does not match its key", async () => {
-  using folder = new TestFolder();
-  await Bun.write(`${folder.path}/next/.keep`, "");
-  const { server, tokens, old, next, ask, reload } = await start(folder.path);
-  await using _ = server;
-  writeFileSync(tokens, `write ${TOKENS[1]}\n`);
-  copyFileSync(next.key, old.key);
-  await reload("not reloaded");
-  expect(server.log).toContain(`${old.key} is not the key of ${old.certificate}`);
-  expect((await ask("/v1/stores", old.text, TOKENS[0])).status).toBe(200);
-}, 30_000);
+test.skipIf(withoutOpenssl)(
+  "SIGHUP changes nothing if the certificate does not match its key",
+  async () => {
+    using folder = new TestFolder();
+    await Bun.write(`${folder.path}/next/.keep`, "");
+    const { server, tokens, old, next, ask, reload } = await start(folder.path);
+    await using _ = server;
+    writeFileSync(tokens, `write ${TOKENS[1]}\n`);
+    copyFileSync(next.key, old.key);
+    await reload("not reloaded");
+    expect(server.log).toContain(`${old.key} is not the key of ${old.certificate}`);
+    expect((await ask("/v1/stores", old.text, TOKENS[0])).status).toBe(200);
+  },
+  30_000,
+);
 
 test("SIGHUP applies new options of the file, and the log names those that need a restart", async () => {
   using folder = new TestFolder();

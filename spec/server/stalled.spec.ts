@@ -7,17 +7,23 @@ import { Store } from "../../src/index.ts";
 import { Budget } from "../../src/server/budget.ts";
 import { sendLongJson } from "../../src/server/http/send.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";
+import { scaled } from "../support/long.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 import { readRest, requestAndStall, stallAt } from "./slow-client.ts";
 
 const MIB = 2 ** 20;
-const LARGE = 256 * MIB;
+const LARGE = scaled(32, 256) * MIB;
 const CLIENTS = 50;
 
 test("50 stalled clients use little memory, and a freed object is still sent completely", async () => {
   using folder = new TestFolder();
-  await using server = await ServeProcess.start(folder.path, ["--capacity", "400MiB", "--stall-timeout", "600"]);
+  await using server = await ServeProcess.start(folder.path, [
+    "--capacity",
+    `${(LARGE * 25) / 16}`,
+    "--stall-timeout",
+    "600",
+  ]);
   using store = Store.open("main", { directory: folder.path });
   const draft = store.allocate(Uint8Array, LARGE, { name: "large", pin: true });
   draft.view.fill(7);
@@ -32,7 +38,7 @@ test("50 stalled clients use little memory, and a freed object is still sent com
 
   store.free("large");
   // These objects need more than the free space. They would overwrite the freed object if its space could be reused.
-  for (let i = 0; i < 50; i++) store.put(new Uint8Array(8 * MIB).fill(9));
+  for (let i = 0; i < 50; i++) store.put(new Uint8Array(LARGE / 32).fill(9));
   for (const { socket } of clients.splice(2)) socket.destroy();
   for (const client of clients) expect(await readRest(client, 7)).toEqual({ bytes: LARGE, wrong: 0 });
 }, 120_000);

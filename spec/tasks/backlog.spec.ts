@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { type ObjectRef, Store } from "../../src/index.ts";
 import { Pool, TaskCancelledError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { workerTimeouts } from "../support/timeouts.ts";
 import {
   add,
   busy,
@@ -23,7 +25,8 @@ import {
 
 cleanUpAfterEach();
 
-const COUNT = 5000;
+/** More than twice the number from which the queue packs its calls. */
+const COUNT = scaled(2500, 5000);
 
 const open = (name: string) => Pool.open(name, { workers: 1, capacity: "32MiB", lifetime: "last-close", directory });
 
@@ -50,7 +53,7 @@ test("tasks that a worker returns behind a long task keep their order", async ()
   const file = join(folder.path, "order");
   await using pool = await open("given-back");
   let last = note.submit(file, "0 ");
-  for (let i = 1; i < 6000; i++) {
+  for (let i = 1; i < scaled(1800, 6000); i++) {
     // The host takes tasks back from a worker that is silent for 10 ms, and the worker continues at the same moment.
     if (i % 60 === 0) busy.submit(10 + (i % 7) / 4);
     last = note.submit(file, `${i} `);
@@ -95,7 +98,7 @@ test("a closing pool cancels all waiting tasks", async () => {
 }, 20_000);
 
 test("parameters wait for space in a store that cannot hold all of them", async () => {
-  const lengths = Array.from({ length: 60 }, (_, i) => (i % 3 === 0 ? 100 : 3_000_000 + i));
+  const lengths = Array.from({ length: scaled(24, 60) }, (_, i) => (i % 3 === 0 ? 100 : 3_000_000 + i));
   await using pool = await open("large");
   const arrays = lengths.values().map(length => new Uint8Array(length));
   expect(await pool.map(lengthOf, arrays)).toEqual(lengths);
@@ -108,7 +111,10 @@ test.each([0, 2])(
   "the results of map may be larger than the store, with %d workers",
   async workers => {
     await using pool = await Pool.open("mapped", { workers, capacity: "8MiB", lifetime: "last-close", directory });
-    const lengths = [5_000_000, ...Array.from({ length: 40 }, (_, i) => (i % 5 === 0 ? 100 : 1_000_000 + i))];
+    const lengths = [
+      5_000_000,
+      ...Array.from({ length: scaled(20, 40) }, (_, i) => (i % 5 === 0 ? 100 : 1_000_000 + i)),
+    ];
     const results = await pool.map(zeros, lengths);
     expect(results.map(bytes => [bytes.length, bytes.at(-1)])).toEqual(lengths.map(length => [length, 0]));
   },
@@ -133,7 +139,7 @@ test("a worker pauses while too many results wait for space in the store", async
   using folder = temporaryFolder("unstored");
   const file = join(folder.path, "begun");
   await using pool = await open("unstored");
-  const refs = Array.from({ length: 50 }, () => largeResult.submit(file));
+  const refs = Array.from({ length: scaled(30, 50) }, () => largeResult.submit(file));
   let read = 0;
   for (let ref = refs.shift(); ref !== undefined; ref = refs.shift()) {
     expect((await pool.get(ref)).length).toBe(3_000_000);
@@ -153,6 +159,7 @@ test("a result can take the space of its task's parameters", async () => {
 }, 30_000);
 
 test("the result of an idempotent task can take the space of its parameters after a while", async () => {
+  using _ = workerTimeouts(scaled({ keptArgumentsMs: 200 }, {}));
   await using pool = await open("own-space-at-last");
   const others = [pool.store.put(large(1)), pool.store.put(large(2))];
   expect((await pool.get(nextAgain.submit(large(0)), { timeoutMs: 20_000 })).at(-1)).toBe(1);

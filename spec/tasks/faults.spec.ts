@@ -1,19 +1,26 @@
-import { expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { ActorDiedError, Pool, type PoolOptions, TaskCancelledError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "./defined.ts";
 import { one, settingOf } from "./half-imported.ts";
 import { unreached } from "./never-imported.ts";
 import { Owner } from "./ref-tasks.ts";
 
-cleanUpAfterEach();
-
 const open = (name: string, options: PoolOptions = {}) =>
   Pool.open(name, { workers: 1, capacity: "16MiB", lifetime: "last-close", directory, ...options });
+
+/** For the tests that need no pool of their own. */
+let pool: Pool;
+beforeAll(async () => {
+  pool = await open("faults");
+});
+afterAll(() => pool.close());
+cleanUpAfterEach();
 
 async function valuesOf<T>(pool: Pool, stream: ReturnType<typeof tasks.numbers.submit>): Promise<T[]> {
   const values: T[] = [];
@@ -43,6 +50,7 @@ test("an actor can submit tasks to a pool without workers", async () => {
 
 test("a pool can close while a task computes endlessly", async () => {
   const pool = await open("computes");
+  await pool.get(tasks.add.submit(1, 2));
   const result = tasks.spin.submit();
   await Bun.sleep(300);
   await pool.close();
@@ -50,7 +58,6 @@ test("a pool can close while a task computes endlessly", async () => {
 }, 20_000);
 
 test("create() rejects if the actor's process dies in the constructor", async () => {
-  await using _pool = await open("stillborn");
   await expect(tasks.Stillborn.create()).rejects.toThrow(ActorDiedError);
   await tasks.Stillborn.create({ restarts: 1 }).catch(() => undefined);
 });
@@ -62,12 +69,10 @@ test("a worker is replaced after its last task even if that task runs again", as
 }, 30_000);
 
 test("the body of a generator has the context of its task", async () => {
-  await using pool = await open("context");
   expect(await valuesOf<string>(pool, tasks.contextName.submit() as never)).toEqual(["contextName"]);
 });
 
 test("a cancelled generator ends while it waits for its reader", async () => {
-  await using pool = await open("gate");
   const stream = tasks.numbers.submit(1000);
   const first = await stream[Symbol.asyncIterator]().next();
   await pool.get(first.value!);
@@ -79,14 +84,12 @@ test("a cancelled generator ends while it waits for its reader", async () => {
 
 test("a generator is not repeated, because its reader may already have values", async () => {
   using folder = temporaryFolder("once");
-  await using pool = await open("once");
   const stream = tasks.dyingOnce.submit(join(folder.path, "a"));
   await expect(valuesOf(pool, stream as never)).rejects.toThrow(WorkerDiedError);
   await valuesOf(pool, stream as never).catch(() => undefined);
 });
 
 test("cancelling a freed result has no effect", async () => {
-  await using pool = await open("freed");
   expect(await pool.get(tasks.cancelFreed.submit())).toBe("ok");
   expect(await pool.get(tasks.add.submit(1, 1))).toBe(2);
 });
@@ -105,19 +108,25 @@ test.each([
 });
 
 test("a task reports why its module could not be imported completely", async () => {
-  await using pool = await open("half");
   expect(await pool.get(one.submit())).toBe(1);
   for (let i = 0; i < 2; i++) await expect(pool.get(settingOf.submit())).rejects.toThrow(/there are no settings/);
 });
 
 test("a task continues after the reader of its output has gone", async () => {
-  const program = [process.execPath, join(import.meta.dir, "prints.ts"), `prints-${process.pid}`, directory];
+  // Several times what a pipe holds.
+  const lines = scaled(10_000, 100_000);
+  const program = [
+    process.execPath,
+    join(import.meta.dir, "prints.ts"),
+    `prints-${process.pid}`,
+    directory,
+    `${lines}`,
+  ];
   const child = Bun.spawn(["sh", "-c", '"$@" | head -n 1', "sh", ...program], { stdio: ["ignore", "pipe", "pipe"] });
-  expect(await child.stderr.text()).toBe("100000\n");
+  expect(await child.stderr.text()).toBe(`${lines}\n`);
 }, 20_000);
 
 test("an infinite or very long time limit does not cancel a task", async () => {
-  await using pool = await open("limit");
   const slow = [Number.POSITIVE_INFINITY, 30 * 86_400_000].map(timeoutMs => tasks.sleep.with({ timeoutMs }).submit(5));
   expect(await pool.store.get(slow)).toEqual([5, 5]);
   expect(() => tasks.sleep.with({ timeoutMs: Number.NaN }).submit(5)).toThrow(/timeoutMs/);
@@ -142,7 +151,6 @@ test("a cancelled task that ignores its signal does not delay the next one in a 
 }, 10_000);
 
 test("an actor finishes its calls before it ends", async () => {
-  await using pool = await open("block");
   const results = await (async () => {
     await using counter = await tasks.Counter.create();
     return [counter.call.add(1), counter.call.slowly(2)];
@@ -161,7 +169,6 @@ test("a closing pool waits for the last calls of an actor that is already ending
 });
 
 test("a task whose module never finishes loading can be cancelled", async () => {
-  await using pool = await open("import");
   const late = unreached.with({ timeoutMs: 100 }).submit();
   const error = await pool.get(late).catch(error => error);
   expect([TaskCancelledError, WorkerDiedError]).toContain(error.constructor);
@@ -169,7 +176,6 @@ test("a task whose module never finishes loading can be cancelled", async () => 
 }, 20_000);
 
 test("a task that closes its worker's store or sends messages does not harm other tasks", async () => {
-  await using pool = await open("shared", { workers: 1 });
   expect(await pool.get(tasks.leaveStore.submit())).toBe(pool.store.name);
   expect(await pool.get(tasks.add.submit(1, 2), { timeoutMs: 10_000 })).toBe(3);
 }, 20_000);

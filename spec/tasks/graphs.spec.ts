@@ -4,8 +4,10 @@ import { join } from "node:path";
 import fc from "fast-check";
 import type { ObjectRef } from "../../src/index.ts";
 import { Pool, TaskCancelledError, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
-import { cleanUpAfterEach, collected, directory, repetitions } from "../store/fresh.ts";
+import { cleanUpAfterEach, collected, directory } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { testSeed } from "../support/random.ts";
 import * as tasks from "./defined.ts";
 import { graphs, type Outcome, outcomesOf, type Step } from "./graph.ts";
 import { counting, pair, simple, stream, total } from "./graph-tasks.ts";
@@ -66,9 +68,9 @@ function checkRuns(file: string, outcomes: readonly Outcome[]): void {
 }
 
 test.each([
-  ["two workers", 2, false, 100],
-  ["workers that die", 2, true, 20],
-  ["no workers", 0, false, 100],
+  ["two workers", 2, false, scaled(30, 100)],
+  ["workers that die", 2, true, scaled(5, 20)],
+  ["no workers", 0, false, scaled(30, 100)],
 ])(
   "a random graph of tasks with %s returns the values of a sequential run",
   async (_, workers, deaths, times) => {
@@ -82,7 +84,7 @@ test.each([
       await checkResults(pool, submitAll(pool, steps, file), outcomes);
       checkRuns(file, outcomes);
     });
-    await fc.assert(property, { numRuns: repetitions(times), interruptAfterTimeLimit: 60_000 });
+    await fc.assert(property, { seed: testSeed(Date.now()), numRuns: times, interruptAfterTimeLimit: 60_000 });
     // Each worker drops its refs at a garbage collection.
     for (let i = 0; i < workers * 4; i++) await pool.get(tasks.collect.submit());
     await collected(() => heldCount(pool.store) < FEW, 200);

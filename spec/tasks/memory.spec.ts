@@ -2,14 +2,15 @@ import { expect, test } from "bun:test";
 import { ownBytes } from "../../scripts/own-bytes.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { add, Counter, collect, fail, pidOf } from "./defined.ts";
 
 cleanUpAfterEach();
 
 /** The number of tasks. `verify:soak` sets 1,000,000. */
-const TASKS = Number(process.env.PLASMID_TASKS_MEMORY_COUNT ?? 100_000);
+const TASKS = Number(process.env.PLASMID_TASKS_MEMORY_COUNT ?? scaled(40_000, 100_000));
 const AT_ONCE = 1000;
-/** This leaves space for garbage that is not collected yet. A leak of 300 bytes in each task exceeds it even in the shorter test. */
+/** This leaves space for garbage that is not collected yet. A leak of 700 bytes in each task exceeds it with 40,000 tasks, and one of 300 bytes with 100,000. */
 const MOST_GROWTH = 20_000_000;
 
 test(`${TASKS} tasks do not increase the memory use of the program and its workers`, async () => {

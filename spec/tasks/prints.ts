@@ -7,7 +7,7 @@ const print = task(import.meta, "print", (lines: number) => {
 });
 
 if (import.meta.main) {
-  const [name, directory] = process.argv.slice(2) as [string, string];
+  const [name, directory, lines] = process.argv.slice(2) as [string, string, string];
   await using pool = await Pool.open(name, { workers: 1, capacity: "16MiB", lifetime: "last-close", directory });
-  console.error(await pool.get(print.submit(100_000)));
+  console.error(await pool.get(print.submit(Number(lines))));
 }

@@ -6,15 +6,23 @@ import { FreedError } from "../../src/errors.ts";
 import type { ObjectRef } from "../../src/index.ts";
 import { Pool, TaskCancelledError, TaskError, task, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "./defined.ts";
 
 cleanUpAfterEach();
 
+const CAPACITY_MIB = scaled(24, 64);
+
 describe.each([2, 0])("a pool with %d workers", workers => {
   let pool: Pool;
   beforeAll(async () => {
-    pool = await Pool.open(`results-${workers}`, { workers, capacity: "64MiB", lifetime: "last-close", directory });
+    pool = await Pool.open(`results-${workers}`, {
+      workers,
+      capacity: CAPACITY_MIB * 2 ** 20,
+      lifetime: "last-close",
+      directory,
+    });
   });
   afterAll(() => pool.close());
 
@@ -52,9 +60,10 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("delivers more values of a generator than the store can hold", async () => {
+    const frames = scaled(11, 30);
     let count = 0;
-    for await (const ref of tasks.frames.submit(30)) expect((await pool.get(ref))[0]).toBe(count++);
-    expect(count).toBe(30);
+    for await (const ref of tasks.frames.submit(frames)) expect((await pool.get(ref))[0]).toBe(count++);
+    expect(count).toBe(frames);
   }, 30_000);
 
   test("delivers the values of a generator while it runs, and the generator stays at most 32 ahead", async () => {
@@ -148,7 +157,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("throws an error without its cause if the cause does not fit into the store", async () => {
-    const error = await pool.get(tasks.throwLarge.submit(80_000_000)).catch(error => error);
+    const error = await pool.get(tasks.throwLarge.submit(CAPACITY_MIB * 1_250_000)).catch(error => error);
     expect(error).toBeInstanceOf(TaskError);
     expect(error.message).toMatch(/Error: large$/);
   }, 20_000);
@@ -229,13 +238,13 @@ test("a trace contains the latest task", async () => {
 test("the parameters of a task leave the store after the task, although its result stays", async () => {
   await using small = await Pool.open("small", { workers: 2, capacity: "32MiB", lifetime: "last-close", directory });
   // Each parameter takes a quarter of the store.
-  const sums = Array.from({ length: 20 }, (_, i) => tasks.sum.submit(tasks.fill.submit(1_000_000, i)));
+  const sums = Array.from({ length: scaled(10, 20) }, (_, i) => tasks.sum.submit(tasks.fill.submit(1_000_000, i)));
   expect(await small.store.get(sums, { timeoutMs: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
 }, 20_000);
 
 test("tasks that free space run first in a full store", async () => {
   await using small = await Pool.open("order", { workers: 2, capacity: "32MiB", lifetime: "last-close", directory });
-  const filled = Array.from({ length: 20 }, (_, i) => tasks.fill.submit(1_000_000, i));
+  const filled = Array.from({ length: scaled(10, 20) }, (_, i) => tasks.fill.submit(1_000_000, i));
   const sums = filled.map(ref => tasks.sum.submit(ref));
   filled.length = 0;
   expect(await small.store.get(sums, { timeoutMs: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));

@@ -1,7 +1,10 @@
 import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { InvalidArgumentError } from "../../src/errors.ts";
 import { Pool, type PoolOptions, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { temporaryFolder } from "../support/program.ts";
 import * as tasks from "./defined.ts";
 import { unreachable } from "./ends-its-process.ts";
 
@@ -47,8 +50,11 @@ test("tasks share the amount of a named resource", async () => {
   await using pool = await open("resources", { workers: 2, resources: { gpu: 1 } });
   const refs = [1, 2, 3].map(() => tasks.span.with({ resources: { gpu: 1 } }).submit(10));
   expect(mostAtOnce(await pool.store.get(refs))).toBe(1);
-  const halves = [1, 2].map(() => tasks.span.with({ resources: { gpu: 0.5 } }).submit(1000));
-  expect(mostAtOnce(await pool.store.get(halves))).toBe(2); // long enough for the start of a second worker
+  // Neither task ends before the other one has started.
+  using folder = temporaryFolder("halves");
+  const meeting = { file: join(folder.path, "pids"), count: 2 };
+  const halves = [1, 2].map(() => tasks.meet.with({ resources: { gpu: 0.5 } }).submit(meeting));
+  expect(new Set(await pool.store.get(halves, { timeoutMs: 30_000 })).size).toBe(2);
   expect(() => tasks.span.with({ resources: { tpu: 1 } }).submit(1)).toThrow(/the pool has 0/);
 });
 
@@ -74,10 +80,14 @@ test("short tasks do not wait behind a long one while another worker is idle", a
   await using pool = await open("long", { workers: 2 });
   // Workers get many short tasks at once.
   for (let i = 0; i < 5; i++) await pool.store.get(Array.from({ length: 500 }, () => tasks.add.submit(i, 1)));
-  const long = tasks.busy.submit(3000);
+  using folder = temporaryFolder("long");
+  const gate = join(folder.path, "gate");
+  const long = tasks.gatedSync.submit(gate);
   const short = Array.from({ length: 60 }, () => tasks.add.submit(1, 2));
-  const first = await pool.store.wait([long, ...short], { count: 60 });
+  const first = await pool.store.wait([long, ...short], { count: 60, timeoutMs: 30_000 });
   expect(first.pending).toEqual([long]);
+  writeFileSync(gate, "");
+  await pool.get(long);
 });
 
 test("a tree of nested tasks finishes among thousands of other tasks", async () => {

@@ -17,10 +17,13 @@ import {
 } from "../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { timeoutsEnv } from "../support/timeouts.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
 
 const MODULES = join(root, "spec", "tasks");
 const ARGS = ["--capacity", "64MiB", "--workers", "2", "--modules", MODULES, "--resources", "gpu=1"];
+const ONE_WORKER = ["--capacity", "16MiB", "--workers", "1", "--modules", MODULES];
 
 let folder: TestFolder;
 let server: ServeProcess;
@@ -40,6 +43,26 @@ afterAll(async () => {
 function startClient(work: string): Bun.Subprocess<"ignore", "pipe", "inherit"> {
   const program = [process.execPath, join(MODULES, "client.ts"), folder.path, work];
   return Bun.spawn(program, { stdio: ["ignore", "pipe", "inherit"] });
+}
+
+async function reportOf(from: ServeProcess): Promise<HostReport> {
+  return (await (await from.fetch("/v1/stores/main/tasks")).json()) as HostReport;
+}
+
+/** Starts a task that runs until `finish` is called. Returns when it is the only one that the server runs. */
+async function startGated(on = server, via = pool) {
+  const files = temporaryFolder("gate");
+  const gate = join(files.path, "gate");
+  const result = tasks.gated.with({ pool: via }).submit(gate, "finished");
+  await until(async () => {
+    const { tasks: open } = await reportOf(on);
+    return open.length === 1 && open[0]!.task === "gated" && open[0]!.state === "running";
+  });
+  const finish = () => {
+    writeFileSync(gate, "");
+    return via.get(result);
+  };
+  return { ...files, finish };
 }
 
 test("a program runs tasks in the workers of a server", async () => {
@@ -104,8 +127,7 @@ test("actors are shared by name and end with their program unless they are detac
   await gone();
   await expect(tasks.Counter.lookup("inner")).rejects.toThrow(/No actor/);
   // The actor with the endless call has neither a name nor a proxy.
-  const report = async () => (await (await server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
-  while ((await report()).actors.some(({ calls }) => calls > 0)) await Bun.sleep(10);
+  await until(async () => (await reportOf(server)).actors.every(({ calls }) => calls === 0));
   await using owner = (await pool.store.get("handed-on")) as ActorProxy<InstanceType<typeof tasks.Owner.type>>;
   expect(await owner.add(1)).toBe(8);
 }, 20_000);
@@ -199,16 +221,15 @@ test("the `queue` option limits the number of a program's tasks", async () => {
 
 test("the report of a server lists its tasks, workers and actors", async () => {
   await using _counter = await tasks.Counter.create({ name: "listed" });
-  const running = tasks.sleep.submit(300);
-  await Bun.sleep(50);
-  const report = (await (await server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
-  expect(report.tasks).toContainEqual({ task: "sleep", state: "running", pid: expect.any(Number) });
+  using running = await startGated();
+  const report = await reportOf(server);
+  expect(report.tasks).toContainEqual({ task: "gated", state: "running", pid: expect.any(Number) });
   expect(report.actors).toContainEqual(expect.objectContaining({ type: "Counter", name: "listed" }));
   expect(report.workers).toHaveLength(2);
-  await pool.get(running);
-  await Bun.sleep(20);
+  await running.finish();
+  await until(async () => (await reportOf(server)).running === 0);
   const trace = (await (await server.fetch("/v1/stores/main/tasks/trace")).json()) as TraceEvent[];
-  expect(trace.at(-1)).toMatchObject({ name: "sleep" });
+  expect(trace.at(-1)).toMatchObject({ name: "gated" });
   expect(await pool.trace()).toEqual(expect.arrayContaining(trace));
 });
 
@@ -218,18 +239,17 @@ test("a blocked thread gets the result of a task that it has just submitted", as
 
 test("the commands `tasks` and `actors` list the tasks and actors of a server", async () => {
   await using _counter = await tasks.Counter.create({ name: "shown" });
-  const running = tasks.sleep.submit(2000);
-  await Bun.sleep(50);
+  using running = await startGated();
   const run = (...args: string[]) => {
     const program = [process.execPath, join(root, "src", "cli", "main.ts"), ...args, "--directory", folder.path];
     return Bun.spawn(program, { stdio: ["ignore", "pipe", "inherit"] }).stdout.text();
   };
   const [text, json, actors] = await Promise.all([run("tasks"), run("tasks", "--json"), run("actors")]);
   expect(text).toMatch(/^0 waiting, 1 running, \d+ done/);
-  expect(text).toMatch(/^sleep +running +\d+$/m);
-  expect(JSON.parse(json)).toMatchObject({ running: 1, tasks: [{ task: "sleep" }] });
+  expect(text).toMatch(/^gated +running +\d+$/m);
+  expect(JSON.parse(json)).toMatchObject({ running: 1, tasks: [{ task: "gated" }] });
   expect(actors).toMatch(/^Counter +shown +\d+ +0 +0$/m);
-  await pool.get(running);
+  await running.finish();
 });
 
 test("without a server, `plasmid tasks` says that it shows only the pool of a server", async () => {
@@ -245,13 +265,15 @@ test("an edited module runs in new workers", async () => {
   const text = (value: number) => `import { task } from ${JSON.stringify(join(root, "src/tasks/index.ts"))};
 export const version = task(import.meta, "version", () => ${value});`;
   writeFileSync(module, text(1));
-  await using edited = await ServeProcess.start(stores.path, [...ARGS.slice(0, 4), "--modules", own.path]);
+  const moduleVersionMs = 100;
+  const args = ["--capacity", "16MiB", "--workers", "1", "--modules", own.path];
+  await using edited = await ServeProcess.start(stores.path, args, timeoutsEnv({ moduleVersionMs }));
   await using connected = await Pool.connect("main", { directory: stores.path });
   const version = task({ path: module } as ImportMeta, "version", () => 0).with({ pool: connected });
   expect(edited.log).toContain(" ready ");
   expect(await connected.get(version.submit())).toBe(1);
   writeFileSync(module, text(2));
-  await Bun.sleep(1100);
+  await Bun.sleep(moduleVersionMs * 1.1);
   expect(await connected.get(version.submit())).toBe(2);
 }, 20_000);
 
@@ -266,24 +288,24 @@ test("an invalid message ends only its own connection", async () => {
 
 test("a stopping server finishes running tasks, and a killed server loses them", async () => {
   using own = new TestFolder();
-  const [options, args] = [{ directory: own.path }, ["--capacity", "16MiB", "--workers", "1", "--modules", MODULES]];
-  await using first = await ServeProcess.start(own.path, args);
+  const options = { directory: own.path };
+  await using first = await ServeProcess.start(own.path, ONE_WORKER);
   const connected = await Pool.connect("main", options);
   const on = tasks.sleep.with({ pool: connected });
-  await connected.get(on.submit(1));
-  const [running, waiting] = [on.submit(500), on.submit(400)];
-  await Bun.sleep(100);
+  using running = await startGated(first, connected);
+  const waiting = on.submit(400);
+  await until(async () => (await reportOf(first)).waiting === 1);
   first.child.kill("SIGTERM");
-  expect(await connected.get(running)).toBe(500);
+  await first.logged(" stopping ");
+  expect(await running.finish()).toBe("finished");
   await expect(connected.get(waiting)).rejects.toThrow(/cancelled/);
   expect(await first.child.exited).toBe(0);
   expect(() => on.submit(1)).toThrow(NodeUnavailableError);
   await connected.close();
-  await using second = await ServeProcess.start(own.path, args);
+  await using second = await ServeProcess.start(own.path, ONE_WORKER);
   await using again = await Pool.connect("main", options);
-  const lost = tasks.sleep.with({ pool: again }).submit(5000);
-  const report = async () => (await (await second.fetch("/v1/stores/main/tasks")).json()) as HostReport;
-  while ((await report()).running === 0) await Bun.sleep(10);
+  const lost = tasks.stubborn.with({ pool: again }).submit();
+  await until(async () => (await reportOf(second)).running > 0);
   second.child.kill("SIGKILL");
   const { message } = await again.get(lost).catch(error => error);
   expect(message).toMatch(/^The process that was to make the object has ended .+ Submit the task again\.$/);
@@ -291,8 +313,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
 
 test("a killed server also fails the requests that it has not read, and all later ones", async () => {
   using own = new TestFolder();
-  const args = ["--capacity", "16MiB", "--workers", "1", "--modules", MODULES];
-  await using stopped = await ServeProcess.start(own.path, args);
+  await using stopped = await ServeProcess.start(own.path, ONE_WORKER);
   await using connected = await Pool.connect("main", { directory: own.path });
   await using counter = await tasks.Counter.create();
   const controller = new AbortController();
@@ -312,7 +333,7 @@ test("a killed server also fails the requests that it has not read, and all late
 
 test("an actor's block can end after its server was killed", async () => {
   using own = new TestFolder();
-  await using killed = await ServeProcess.start(own.path, ARGS);
+  await using killed = await ServeProcess.start(own.path, ONE_WORKER);
   await using connected = await Pool.connect("main", { directory: own.path });
   await using _counter = await tasks.Counter.create();
   killed.child.kill("SIGKILL");

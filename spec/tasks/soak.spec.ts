@@ -6,13 +6,13 @@ import { Store } from "../../src/index.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
-import { type Random, randomFrom } from "../support/random.ts";
+import { type Random, randomFrom, testSeed } from "../support/random.ts";
 import { heldCount } from "./kept.ts";
 
 /** The seconds that each test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 10);
 /** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? Date.now() % 1_000_000);
+const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? testSeed(Date.now() % 1_000_000));
 /** Within this time, the store notices dead processes, and the actors of dead programs end. */
 const END_MS = 20_000;
 
