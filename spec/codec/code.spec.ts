@@ -8,6 +8,7 @@ import fc from "fast-check";
 import { root } from "../../scripts/paths.ts";
 import { forgetClasses } from "../../src/codec/functions/class-ids.ts";
 import { capture, DecodeError, Decoder, decode, encode, register, scope } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
 
 /** Encodes and decodes a value as if in another process, which does not know its classes. */
@@ -794,7 +795,7 @@ test("a message with one changed byte gives a DecodeError or a value, and the de
         expect(error).toBeInstanceOf(DecodeError);
       }
     }),
-    { numRuns: 3000 },
+    { numRuns: scaled(500, 3000) },
   );
   forgetClasses();
   const [up2, , child2] = decoder.decode(bytes) as [() => number, unknown, Child];

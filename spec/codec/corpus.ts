@@ -61,7 +61,7 @@ export async function corpus(): Promise<Uint8Array[]> {
 
 /** A xorshift generator: the same numbers in every run. */
 export function generator(seed: number): () => number {
-  let state = seed;
+  let state = seed || 1; // a state of 0 would stay 0
   return () => {
     state ^= state << 13;
     state ^= state >>> 17;

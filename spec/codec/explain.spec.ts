@@ -12,6 +12,7 @@ import {
 } from "../../src/codec/index.ts";
 import { treeLines } from "../../src/codec/inspect/print-tree.ts";
 import { type Part, readTree } from "../../src/codec/inspect/tree.ts";
+import { scaled } from "../support/long.ts";
 
 const whole = { depth: Number.POSITIVE_INFINITY, items: Number.POSITIVE_INFINITY };
 
@@ -148,7 +149,7 @@ describe("the tree of a message", () => {
           expect(error).toBeInstanceOf(DecodeError);
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(300, 2000) },
     );
     expect(() => readTree(Uint8Array.fromHex("82a16101a16293c0"), whole)).toThrow("(byte 8, at $.b[1])");
   });

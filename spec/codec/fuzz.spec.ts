@@ -1,12 +1,13 @@
 import { describe, expect, test } from "bun:test";
 import * as constants from "../../src/codec/core/constants.ts";
 import { DecodeError, Decoder, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
+import { testSeed } from "../support/random.ts";
 import { BUFFERS, corpus, generator, INTERESTING, REFERENCES, SHARED } from "./corpus.ts";
 import { expectSame } from "./same.ts";
 
-/** PLASMID_TEST_QUICK asks for a short run. */
-const MUTANTS = process.env.PLASMID_TEST_QUICK === undefined ? 1_000_000 : 50_000;
-const SEED = Number(process.env.PLASMID_FUZZ_SEED ?? 0x9e3779b9);
+const MUTANTS = scaled(30_000, 1_000_000);
+const SEED = testSeed(0x9e3779b9);
 const UNUSED_TYPE = 126;
 
 const GOOD = {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
 import { graph } from "./arbitraries.ts";
 import { expectSame } from "./same.ts";
 import { holed } from "./values.ts";
@@ -78,7 +79,7 @@ describe("object identity", () => {
         expectSame(ROUND(value), value);
         expectSame(value, build());
       }),
-      { numRuns: 3000 },
+      { numRuns: scaled(200, 3000) },
     );
   }, 120_000);
 
@@ -98,7 +99,7 @@ describe("object identity", () => {
         const records = Array.from({ length: 70 }, (_, id) => ({ id, part: value[id % value.length], value }));
         expectSame(ROUND(records), records);
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(20, 300) },
     );
   }, 120_000);
 
@@ -128,7 +129,8 @@ describe("object identity", () => {
 });
 
 describe("nesting depth", () => {
-  const LEVELS = 100_000;
+  // Recursion with even the smallest frames overflows the stack at about 27,000 levels.
+  const LEVELS = scaled(40_000, 100_000);
 
   function nest(wrap: (inner: unknown) => unknown, levels = LEVELS): unknown {
     let value: unknown = "core";

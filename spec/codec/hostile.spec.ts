@@ -1,6 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { DecodeError, Decoder, decode, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
+import { seeded } from "../support/random.ts";
 import { graph } from "./arbitraries.ts";
 import { be32 } from "./bytes.ts";
 import { BUFFERS, corpus, generator, INTERESTING, REFERENCES, SHARED } from "./corpus.ts";
@@ -94,11 +96,16 @@ describe("hostile bytes", () => {
   });
 
   test("a message with any one byte changed decodes or throws a DecodeError", () => {
+    // The short tier tries the extremes, the off-by-one values and a sample that shifts with each position.
+    const stride = scaled(64, 1);
+    let position = 0;
     for (const message of CORPUS) {
       const bytes = message.slice(0);
       for (let at = 0; at < bytes.length; at++) {
         const was = bytes[at]!;
-        for (let byte = 0; byte < 256; byte++) {
+        const values = new Set([0, 0xff, (was + 1) & 0xff, (was - 1) & 0xff]);
+        for (let byte = position++ % stride; byte < 256; byte += stride) values.add(byte);
+        for (const byte of values) {
           bytes[at] = byte;
           survives(bytes);
         }
@@ -118,45 +125,56 @@ describe("hostile bytes", () => {
     expectStillGood();
   });
 
-  test("a deeply nested message with random changes decodes or throws a DecodeError", () => {
-    const random = generator(31);
-    for (let round = 0; round < 20_000; round++) {
-      const bytes = DEEP.slice();
-      bytes[random() % bytes.length] = random();
-      bytes[random() % bytes.length] = INTERESTING[random() % INTERESTING.length]!;
-      survives(bytes);
-    }
-    expectStillGood();
-  }, 120_000);
-
-  test("random bytes decode or throw a DecodeError", () => {
-    const random = generator(7);
-    for (let round = 0; round < 100_000; round++) {
-      const bytes = new Uint8Array(1 + (random() % 40));
-      for (let i = 0; i < bytes.length; i++)
-        bytes[i] = random() % 3 === 0 ? INTERESTING[random() % INTERESTING.length]! : random();
-      survives(bytes);
-    }
-    expectStillGood();
-  });
-
-  test("a value that decodes from a changed message survives another round trip", () => {
-    const random = generator(99);
-    // A class decides which data it writes: a Ring drops unknown properties. Blobs are written asynchronously.
-    const isOwn = (message: Buffer) => !message.includes("spec.Ring") && !message.includes("text/plain");
-    const own = CORPUS.filter(message => isOwn(Buffer.from(message)));
-    for (let round = 0; round < 20_000; round++) {
-      const bytes = own[random() % own.length]!.slice();
-      bytes[random() % bytes.length] = random();
-      let value: unknown;
-      try {
-        value = decode(bytes, { references: [1] });
-      } catch {
-        continue;
+  test(
+    "a deeply nested message with random changes decodes or throws a DecodeError",
+    seeded(31, seed => {
+      const random = generator(seed);
+      for (let round = 0; round < scaled(1000, 20_000); round++) {
+        const bytes = DEEP.slice();
+        bytes[random() % bytes.length] = random();
+        bytes[random() % bytes.length] = INTERESTING[random() % INTERESTING.length]!;
+        survives(bytes);
       }
-      expectSame(decode(encode(value)), value, { flags: true });
-    }
-  }, 120_000);
+      expectStillGood();
+    }),
+    120_000,
+  );
+
+  test(
+    "random bytes decode or throw a DecodeError",
+    seeded(7, seed => {
+      const random = generator(seed);
+      for (let round = 0; round < scaled(10_000, 100_000); round++) {
+        const bytes = new Uint8Array(1 + (random() % 40));
+        for (let i = 0; i < bytes.length; i++)
+          bytes[i] = random() % 3 === 0 ? INTERESTING[random() % INTERESTING.length]! : random();
+        survives(bytes);
+      }
+      expectStillGood();
+    }),
+  );
+
+  test(
+    "a value that decodes from a changed message survives another round trip",
+    seeded(99, seed => {
+      const random = generator(seed);
+      // A class decides which data it writes: a Ring drops unknown properties. Blobs are written asynchronously.
+      const isOwn = (message: Buffer) => !message.includes("spec.Ring") && !message.includes("text/plain");
+      const own = CORPUS.filter(message => isOwn(Buffer.from(message)));
+      for (let round = 0; round < scaled(3000, 20_000); round++) {
+        const bytes = own[random() % own.length]!.slice();
+        bytes[random() % bytes.length] = random();
+        let value: unknown;
+        try {
+          value = decode(bytes, { references: [1] });
+        } catch {
+          continue;
+        }
+        expectSame(decode(encode(value)), value, { flags: true });
+      }
+    }),
+    120_000,
+  );
 
   test("any message is refused when cut off, and a changed byte causes no error other than a DecodeError", () => {
     const some = fc.tuple(
@@ -174,7 +192,7 @@ describe("hostile bytes", () => {
         bytes[at % bytes.length] = byte;
         survives(bytes);
       }),
-      { numRuns: 1000 },
+      { numRuns: scaled(100, 1000) },
     );
     expectStillGood();
   }, 120_000);
@@ -255,8 +273,8 @@ describe("memory stays in proportion to the message", () => {
     expect(encode(value).length).toBeLessThan(bytes.length * 2);
   });
 
-  test("a million nested containers decode, and are refused when cut off", () => {
-    const levels = 1_000_000;
+  test(`${scaled("100,000", "a million")} nested containers decode, and are refused when cut off`, () => {
+    const levels = scaled(100_000, 1_000_000);
     for (const open of [[0x91], [0x81, 0xa1, 0x6b], [0x81, 0x01]]) {
       const bytes = new Uint8Array(levels * open.length + 1).map((_, i) => open[i % open.length]!);
       bytes[levels * open.length] = 0xc0;

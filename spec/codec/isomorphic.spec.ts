@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { scaled } from "../support/long.ts";
 import { graph } from "./arbitraries.ts";
 import { difference } from "./isomorphic.ts";
 import { holed } from "./values.ts";
@@ -160,7 +161,7 @@ describe("the comparison of graphs", () => {
         const moved = build(edges.with(at, { from: edge.from, to }));
         expect(difference(build(), moved) === null).toBe(to % nodes === edge.to % nodes);
       }),
-      { numRuns: 1000 },
+      { numRuns: scaled(100, 1000) },
     );
   });
 });

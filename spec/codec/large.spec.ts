@@ -1,10 +1,12 @@
 import { expect, test } from "bun:test";
 import { freemem } from "node:os";
+import { scaled } from "../support/long.ts";
 import { runText } from "../support/program.ts";
 
 // Each test runs in a process of its own, because the garbage collector lets garbage grow in a process that has held so much.
 
 const GIB = 2 ** 30;
+const STRING_MB = scaled(50, 500);
 
 const programs: [string, number, string][] = [
   [
@@ -15,11 +17,11 @@ const programs: [string, number, string][] = [
      if (back.length !== value.length || !back.every((one, i) => one === value[i])) throw new Error("another array");`,
   ],
   [
-    "a string of 500 MB survives a round trip",
-    6,
-    `const value = "0123456789".repeat(50_000_000);
+    `a string of ${STRING_MB} MB survives a round trip`,
+    scaled(1, 6),
+    `const value = "0123456789".repeat(${STRING_MB * 100_000});
      const bytes = encode(value);
-     if (bytes.length !== 500_000_005 || decode(bytes) !== value) throw new Error("another text");`,
+     if (bytes.length !== ${STRING_MB * 1e6 + 5} || decode(bytes) !== value) throw new Error("another text");`,
   ],
 ];
 

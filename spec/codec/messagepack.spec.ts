@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import * as msgpack from "@msgpack/msgpack";
 import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 import { plain } from "./values.ts";
 
@@ -12,21 +13,21 @@ describe("plain data is encoded as plain MessagePack", () => {
   test("the bytes are equal to those of @msgpack/msgpack", () => {
     fc.assert(
       fc.property(plain, value => expect(encode(value).toHex()).toBe(msgpack.encode(value).toHex())),
-      { numRuns: 2000 },
+      { numRuns: scaled(200, 2000) },
     );
   });
 
   test("@msgpack/msgpack decodes messages of this codec", () => {
     fc.assert(
       fc.property(plain, value => expectSame(msgpack.decode(encode(value)), value, { buffers: true })),
-      { numRuns: 1000 },
+      { numRuns: scaled(100, 1000) },
     );
   });
 
   test("this codec decodes messages of @msgpack/msgpack", () => {
     fc.assert(
       fc.property(plain, value => expectSame(decode(msgpack.encode(value)), value)),
-      { numRuns: 1000 },
+      { numRuns: scaled(100, 1000) },
     );
   });
 

@@ -1,6 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { DecodeError, Decoder, decode, encode } from "../../src/codec/index.ts";
+import { codePoint } from "../support/code-point.ts";
+import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 
 const MIN = 64;
@@ -25,7 +27,7 @@ function roundTrip(value: unknown, packed = true): Uint8Array {
 }
 
 const number = fc.oneof(fc.double(), fc.integer(), fc.constantFrom(-0, Number.NaN, 2 ** 53, -(2 ** 31), 2 ** 31));
-const text = fc.oneof(fc.string({ maxLength: 8 }), fc.string({ unit: "binary", maxLength: 5 }));
+const text = fc.oneof(fc.string({ maxLength: 8 }), fc.string({ unit: codePoint, maxLength: 5 }));
 const scalar = fc.oneof(number, text, fc.boolean(), fc.constant(null), fc.constant(undefined), fc.bigInt());
 /** Arrays of one type of value, which can be packed, and sometimes with a value of another type. */
 const column = fc.oneof(
@@ -77,7 +79,7 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
           for (const value of [records, large, [records, records]]) expectSame(decode(encode(value)), value);
         },
       ),
-      { numRuns: 50 },
+      { numRuns: scaled(10, 50) },
     );
   });
 
@@ -92,7 +94,7 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
           expectSame(decode(encode(value)), value);
         }
       }),
-      { numRuns: 50 },
+      { numRuns: scaled(10, 50) },
     );
     roundTrip(list(MIN, i => (i === 0 ? [] : [[i], [[i, "a"]]])));
     roundTrip(
@@ -166,7 +168,7 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
     const long = fc.array(fc.string({ unit: "grapheme", maxLength: 40 }), { minLength: 500, maxLength: 700 });
     fc.assert(
       fc.property(long, texts => expectSame(decode(encode(texts)), texts)),
-      { numRuns: 20 },
+      { numRuns: scaled(3, 20) },
     );
   });
 

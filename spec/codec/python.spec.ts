@@ -1,25 +1,28 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
+import { findPython } from "../support/python.ts";
+import { seeded, testSeed } from "../support/random.ts";
 import { graph } from "./arbitraries.ts";
 import { corpus, generator, INTERESTING } from "./corpus.ts";
 import { type Description, describeValue } from "./describe.ts";
 import { freshVectors, keptVectors, type Vector } from "./vectors.ts";
 
-const python = Bun.which("python3");
+const python = findPython();
 
 /** Returns the answers of the Python decoder. */
 function ask(questions: readonly (Pick<Vector, "bytes" | "buffers"> | string)[]): Description[] {
   const script = new URL("./python/describe.py", import.meta.url).pathname;
   const stdin = Buffer.from(questions.map(question => `${JSON.stringify(question)}\n`).join(""));
-  const { exitCode, stdout, stderr } = Bun.spawnSync([python ?? "python3", script], { stdin });
+  const { exitCode, stdout, stderr } = Bun.spawnSync([python!, script], { stdin });
   expect({ exitCode, stderr: stderr.toString() }).toEqual({ exitCode: 0, stderr: "" });
   const lines = stdout.toString().trim().split("\n");
   expect(lines.length).toBe(questions.length);
   return lines.map(line => JSON.parse(line) as Description);
 }
 
-describe.skipIf(python === null)("a Python decoder written from docs/format.md", () => {
+describe.skipIf(python === undefined)("a Python decoder written from docs/format.md", () => {
   test("reads all stored and current vectors, and refuses those with code", () => {
     const vectors = [...keptVectors(), ...freshVectors()];
     const answers = ask(vectors);
@@ -29,10 +32,11 @@ describe.skipIf(python === null)("a Python decoder written from docs/format.md",
     }
   });
 
-  test("reads 500 random graphs as the codec does", () => {
-    const seed = Number(process.env.PLASMID_FUZZ_SEED ?? 7);
+  const graphs = scaled(100, 500);
+  test(`reads ${graphs} random graphs as the codec does`, () => {
+    const seed = testSeed(7);
     const messages = fc
-      .sample(graph, { numRuns: 500, seed })
+      .sample(graph, { numRuns: graphs, seed })
       .map(({ build }) => encode(build(), { errorStacks: false }));
     const answers = ask(messages.map(bytes => bytes.toHex()));
     for (const [i, bytes] of messages.entries()) {
@@ -40,19 +44,23 @@ describe.skipIf(python === null)("a Python decoder written from docs/format.md",
     }
   });
 
-  test("answers each of 3,000 changed messages with a value or an error", async () => {
-    const random = generator(5);
-    const messages = await corpus();
-    const mutants = Array.from({ length: 3000 }, () => {
-      const bytes = messages[random() % messages.length]!.slice(0, 2000);
-      bytes[random() % bytes.length] = INTERESTING[random() % INTERESTING.length]!;
-      bytes[random() % bytes.length] = random();
-      return bytes.toHex();
-    });
-    const refused = ask(mutants).filter(answer => JSON.stringify(answer).startsWith('{"error"')).length;
-    expect(refused).toBeGreaterThan(500);
-    expect(refused).toBeLessThan(2900);
-  }, 20_000);
+  test(
+    "answers each of 3,000 changed messages with a value or an error",
+    seeded(5, async seed => {
+      const random = generator(seed);
+      const messages = await corpus();
+      const mutants = Array.from({ length: 3000 }, () => {
+        const bytes = messages[random() % messages.length]!.slice(0, 2000);
+        bytes[random() % bytes.length] = INTERESTING[random() % INTERESTING.length]!;
+        bytes[random() % bytes.length] = random();
+        return bytes.toHex();
+      });
+      const refused = ask(mutants).filter(answer => JSON.stringify(answer).startsWith('{"error"')).length;
+      expect(refused).toBeGreaterThan(500);
+      expect(refused).toBeLessThan(2900);
+    }),
+    20_000,
+  );
 
   test("refuses a message that is cut off, with an error of its own", () => {
     const cut = freshVectors().flatMap(({ bytes }) => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 import { anything, bigint, date, holed, number, text, view } from "./values.ts";
 
@@ -11,14 +12,14 @@ function expectRoundTrip(value: unknown): void {
 
 describe("round trips", () => {
   test("numbers keep every bit", () => {
-    fc.assert(fc.property(number, expectRoundTrip), { numRuns: 2000 });
+    fc.assert(fc.property(number, expectRoundTrip), { numRuns: scaled(300, 2000) });
     for (const value of [0, -0, 2 ** 53 - 1, 1 - 2 ** 53, 2 ** 53, 2 ** 63, 2 ** 64, -(2 ** 31), -(2 ** 31) - 1]) {
       expectRoundTrip(value);
     }
   });
 
   test("strings survive, including lone surrogates", () => {
-    fc.assert(fc.property(text, expectRoundTrip), { numRuns: 2000 });
+    fc.assert(fc.property(text, expectRoundTrip), { numRuns: scaled(300, 2000) });
     for (const value of [
       "",
       "\ud800",
@@ -41,19 +42,19 @@ describe("round trips", () => {
   });
 
   test("a BigInt of any size stays a BigInt", () => {
-    fc.assert(fc.property(bigint, expectRoundTrip), { numRuns: 2000 });
+    fc.assert(fc.property(bigint, expectRoundTrip), { numRuns: scaled(300, 2000) });
     for (const value of [0n, 1n, -1n, 2n ** 63n, -(2n ** 63n), -(2n ** 63n) - 1n, 2n ** 4096n, -(7n ** 5000n)]) {
       expectRoundTrip(value);
     }
   });
 
   test("any Date survives, including the extremes and invalid Dates", () => {
-    fc.assert(fc.property(date, expectRoundTrip), { numRuns: 2000 });
+    fc.assert(fc.property(date, expectRoundTrip), { numRuns: scaled(300, 2000) });
     expect((decode(encode(new Date(Number.NaN))) as Date).getTime()).toBeNaN();
   });
 
   test("views of every type keep their type and elements", () => {
-    fc.assert(fc.property(view, expectRoundTrip), { numRuns: 2000 });
+    fc.assert(fc.property(view, expectRoundTrip), { numRuns: scaled(300, 2000) });
     expect(decode(encode(Buffer.from("plasmid")))).toBeInstanceOf(Buffer);
   });
 
@@ -156,6 +157,6 @@ describe("round trips", () => {
   });
 
   test("any nested value survives", () => {
-    fc.assert(fc.property(anything, expectRoundTrip), { numRuns: 1000 });
+    fc.assert(fc.property(anything, expectRoundTrip), { numRuns: scaled(100, 1000) });
   }, 120_000);
 });

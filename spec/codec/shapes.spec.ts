@@ -7,6 +7,7 @@ import { MAX_KEYS } from "../../src/codec/jit/code.ts";
 import { objectReaders } from "../../src/codec/jit/object-reader.ts";
 import { objectWriters } from "../../src/codec/jit/object-writer.ts";
 import { ShapeProfiles, signatureOf } from "../../src/codec/jit/shape-profile.ts";
+import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 
 /** Compares the bytes with those of another library, because compiled code must write plain MessagePack, too. */
@@ -87,7 +88,7 @@ describe("the compiled code for objects of one shape", () => {
       fc.property(traffic, spells => {
         for (const [objects, times] of spells) for (let i = 0; i < times; i++) bothWays(objects[i % objects.length]);
       }),
-      { numRuns: 60 },
+      { numRuns: scaled(20, 60) },
     );
   });
 

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import * as msgpack from "@msgpack/msgpack";
 import fc from "fast-check";
 import { decode, EncodeError, encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";
 import { anything, holed, plain } from "./values.ts";
@@ -12,7 +13,7 @@ describe("the standard mode", () => {
   test("writes plain data with the same bytes as the default mode", () => {
     fc.assert(
       fc.property(plain, value => expect(standard(value).toHex()).toBe(encode(value).toHex())),
-      { numRuns: 1000 },
+      { numRuns: scaled(100, 1000) },
     );
   });
 
@@ -31,7 +32,7 @@ describe("the standard mode", () => {
         if (Buffer.from(bytes).includes("__proto__")) return;
         msgpack.decode(bytes, { extensionCodec: extensionCodec as never, mapKeyConverter: String });
       }),
-      { numRuns: 1000 },
+      { numRuns: scaled(100, 1000) },
     );
   });
 

@@ -1,8 +1,9 @@
 import fc from "fast-check";
+import { codePoint } from "../support/code-point.ts";
 
 /** Text of all kinds: ASCII and not, short and long, with lone surrogates too. */
 export const text = fc.oneof(
-  fc.string({ unit: "binary" }),
+  fc.string({ unit: codePoint }),
   fc.string({ unit: "grapheme", maxLength: 40 }),
   fc.string({ maxLength: 400 }),
   fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 20 }).map(units => String.fromCharCode(...units)),

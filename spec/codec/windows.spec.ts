@@ -1,11 +1,13 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { DecodeError, Decoder, decode, encode } from "../../src/codec/index.ts";
+import { codePoint } from "../support/code-point.ts";
+import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 
 // The decoder cuts the strings of a larger message from windows of that message.
 
-const text = fc.oneof(fc.string({ maxLength: 200 }), fc.string({ unit: "binary", maxLength: 40 }));
+const text = fc.oneof(fc.string({ maxLength: 200 }), fc.string({ unit: codePoint, maxLength: 40 }));
 
 test("strings of any length survive beside bytes of any length", () => {
   const part = fc.oneof(
@@ -18,6 +20,7 @@ test("strings of any length survive beside bytes of any length", () => {
     fc.property(fc.array(part, { minLength: 30, maxLength: 60 }), parts => {
       expectSame(decode(encode(parts)), parts);
     }),
+    { numRuns: scaled(30, 100) },
   );
 });
 

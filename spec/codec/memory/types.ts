@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { decode } from "../../../src/codec/index.ts";
 import { packedReaders } from "../../../src/codec/packed/containers.ts";
 import { compositeByCode, readerByCode } from "../../../src/codec/types/registry.ts";
+import { scaled } from "../../support/long.ts";
 import { extensions, plain, repeated, type Worst } from "../worst.ts";
 
 /**
@@ -13,7 +14,7 @@ import { extensions, plain, repeated, type Worst } from "../worst.ts";
 const MOST_BYTES = 256;
 /** An empty Headers object takes 4 µs and is encoded in 4 bytes. On a busy machine, it takes twice as long. Quadratic time is far above. */
 const MOST_US = 4;
-const MESSAGE_BYTES = 150_000;
+const MESSAGE_BYTES = scaled(20_000, 150_000);
 const ATTEMPTS = 10;
 
 const shared = [new SharedArrayBuffer(8)];

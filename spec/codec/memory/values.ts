@@ -1,6 +1,7 @@
 import { heapStats } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, EncodeError, Encoder, encode } from "../../../src/codec/index.ts";
+import { scaled } from "../../support/long.ts";
 import { samples } from "../samples.ts";
 
 const MIB = 1 << 20;
@@ -33,12 +34,12 @@ function expectFlat(run: () => void, rss = 64 * MIB): void {
 }
 
 describe("memory stays flat", () => {
-  test("over a million round trips", () => {
+  test(`over ${scaled("60,000", "a million")} round trips`, () => {
     const encoder = new Encoder();
     const decoder = new Decoder();
     let n = 0;
     expectFlat(() => {
-      for (let i = 0; i < 500_000; i++) {
+      for (let i = 0; i < scaled(30_000, 500_000); i++) {
         const value = { id: n++, name: `name ${n}`, at: new Date(n), [`key ${n % 5000}`]: [n, n / 3] };
         const back = (i % 2 === 0 ? decode(encode(value)) : decoder.decode(encoder.encode(value))) as typeof value;
         if (back.id !== value.id) throw new Error("another message");
@@ -46,10 +47,10 @@ describe("memory stays flat", () => {
     });
   }, 60_000);
 
-  test("over hundreds of round trips of every sample", () => {
+  test(`over ${scaled("dozens", "hundreds")} of round trips of every sample`, () => {
     const values = samples.map(({ make }) => make());
     expectFlat(() => {
-      for (let i = 0; i < 200; i++) for (const value of values) decode(encode([value, value]));
+      for (let i = 0; i < scaled(30, 200); i++) for (const value of values) decode(encode([value, value]));
     }, 128 * MIB);
   }, 60_000);
 
@@ -57,7 +58,7 @@ describe("memory stays flat", () => {
     const bad = [{ a: [1, () => 1] }, new WeakMap(), [{ deep: new Map([["k", Symbol("s")]]) }]];
     const bytes = encode({ a: [1, { b: "text" }], c: new Map([["k", new Set([1])]]) });
     expectFlat(() => {
-      for (let i = 0; i < 20_000; i++) {
+      for (let i = 0; i < scaled(6000, 20_000); i++) {
         expectThrow(() => encode(bad[i % bad.length]), EncodeError);
         expectThrow(() => decode(bytes.subarray(0, i % bytes.length)), DecodeError);
       }
@@ -67,7 +68,7 @@ describe("memory stays flat", () => {
   test("over shapes and keys that never repeat", () => {
     let n = 0;
     expectFlat(() => {
-      for (let i = 0; i < 300; i++) {
+      for (let i = 0; i < scaled(100, 300); i++) {
         const keys = Array.from({ length: 10 }, () => `key ${n++} ${"x".repeat(100)}`);
         const records = Array.from({ length: 70 }, () => Object.fromEntries(keys.map(key => [key, n])));
         decode(encode(records));
