@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
@@ -67,7 +68,7 @@ test("no waiter in another process or thread misses an object that is evicted ri
       say(String(await later));
     }
   };
-  const rounds = 50;
+  const rounds = scaled(12, 50);
   const store = freshStore({ capacity: "4MiB" });
   const children = [1, 2].map(() => startProcess(consume, store.name, directory, rounds));
   const workers = [1, 2].map(() => startWorker(consume, store.name, directory, rounds));

@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { runText, well } from "../support/program.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
@@ -44,7 +45,7 @@ test("the collector closes an abandoned Store once no ref and no view of it is l
   })();
   expect(descriptors()).toBeLessThan(before + 10);
   for (const _ of [0, 1]) {
-    expect(await collected(() => !exists(), 100)).toBe(false);
+    expect(await collected(() => !exists(), scaled(10, 100))).toBe(false);
     if (kept.length === 1) expect((kept[0] as Uint8Array)[99_999]).toBe(7);
     kept.shift();
   }
@@ -72,7 +73,7 @@ test("stores with named or pinned objects outlive their abandoned Store objects,
 
 test("repeated open, put, get and close leak no memory", async () => {
   const child = startProcess(
-    async ({ plasmid, say }, directory, name) => {
+    async ({ plasmid, say }, directory, name, measured) => {
       const { readFileSync } = await import("node:fs");
       const sizes = () => {
         const status = readFileSync("/proc/self/status", "utf8");
@@ -93,11 +94,12 @@ test("repeated open, put, get and close leak no memory", async () => {
       // The engine itself grows until it has compiled everything.
       await cycles(1000);
       const before = sizes();
-      await cycles(3000);
+      await cycles(measured);
       say(sizes().map((size, i) => size - before[i]!));
     },
     directory,
     freshName(),
+    scaled(500, 3000),
   );
   for (const grownMiB of await child.json<number[]>()) expect(grownMiB).toBeLessThan(10);
 }, 60_000);

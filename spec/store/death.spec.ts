@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { LockTimeoutError, ObjectLostError, Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
+import { seeded } from "../support/random.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore, withSegment } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
@@ -171,44 +173,48 @@ test("a stopped owner of the lock causes a timeout, is not reaped, and can conti
   store.check();
 });
 
-test("a store stays consistent when processes are killed at random moments", async () => {
-  const store = freshStore({ capacity: "8MiB" });
-  const kept = store.put("kept", { name: "kept", pin: true });
-  for (let turn = 0; turn < 12; turn++) {
-    const child = startProcess(
-      ({ plasmid, say }, name, directory, seed) => {
-        const store = plasmid.Store.open(name, { directory, mustExist: true });
-        say("working");
-        const refs: unknown[] = [];
-        for (let i = seed; ; i = (i * 1103515245 + 12345) % 2147483648) {
-          const value = i % 5 === 0 ? new Uint8Array(i % 100_000) : [i, refs[i % 50]].filter(Boolean);
-          try {
-            refs[i % 50] = store.put(value, { name: `n/${i % 20}`, replace: true });
-          } catch (error) {
-            // A contained object may have been freed by its name.
-            if (!(error instanceof plasmid.FreedError)) throw error;
-            refs[i % 50] = undefined;
+test(
+  "a store stays consistent when processes are killed at random moments",
+  seeded(1, async seed => {
+    const store = freshStore({ capacity: "8MiB" });
+    const kept = store.put("kept", { name: "kept", pin: true });
+    for (let turn = 0; turn < scaled(4, 12); turn++) {
+      const child = startProcess(
+        ({ plasmid, say }, name, directory, seed) => {
+          const store = plasmid.Store.open(name, { directory, mustExist: true });
+          say("working");
+          const refs: unknown[] = [];
+          for (let i = seed; ; i = (i * 1103515245 + 12345) % 2147483648) {
+            const value = i % 5 === 0 ? new Uint8Array(i % 100_000) : [i, refs[i % 50]].filter(Boolean);
+            try {
+              refs[i % 50] = store.put(value, { name: `n/${i % 20}`, replace: true });
+            } catch (error) {
+              // A contained object may have been freed by its name.
+              if (!(error instanceof plasmid.FreedError)) throw error;
+              refs[i % 50] = undefined;
+            }
+            if (i % 7 === 0) store.free(`n/${i % 20}`);
+            if (i % 11 === 0) store.allocate(Uint8Array, i % 50_000);
+            store.peek(`n/${(i >> 3) % 20}`);
           }
-          if (i % 7 === 0) store.free(`n/${i % 20}`);
-          if (i % 11 === 0) store.allocate(Uint8Array, i % 50_000);
-          store.peek(`n/${(i >> 3) % 20}`);
-        }
-      },
-      store.name,
-      directory,
-      turn * 7919 + 1,
-    );
-    await child.line();
-    await Bun.sleep(20 + turn * 9);
-    await child.kill();
-    store.put(turn);
-    store.check();
-    expect(store.peek(kept)).toBe("kept");
-  }
-  // plasmid_reap notices the dead client.
-  withSegment(store.name, segment => segment.core.plasmid_reap(segment.at));
-  expect(store.stats().clients).toBe(1);
-}, 60_000);
+        },
+        store.name,
+        directory,
+        turn * 7919 + seed,
+      );
+      await child.line();
+      await Bun.sleep(20 + turn * 9);
+      await child.kill();
+      store.put(turn);
+      store.check();
+      expect(store.peek(kept)).toBe("kept");
+    }
+    // plasmid_reap notices the dead client.
+    withSegment(store.name, segment => segment.core.plasmid_reap(segment.at));
+    expect(store.stats().clients).toBe(1);
+  }),
+  60_000,
+);
 
 test("the name that a draft reserved is free again after its process dies", async () => {
   const store = freshStore();

@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { testRoot } from "../../scripts/leftovers.ts";
 import { root } from "../../scripts/paths.ts";
 import { BadSegmentError, Store } from "../../src/index.ts";
+import { canChown, canMount } from "./privileges.ts";
 
 const base = mkdtempSync(join(testRoot(), "plasmid-folders-"));
 const uid = process.geteuid!();
@@ -46,10 +47,9 @@ function openIn(directory: string, before: string, first = ""): string {
   return stdout.toString().trim();
 }
 
-function mounted(path: string, type: string, mode: number): boolean {
-  const done = Bun.spawnSync(["mount", "-t", type, type, path]).exitCode === 0;
-  if (done) chmodSync(path, mode);
-  return done;
+function mount(path: string, type: string, mode: number): void {
+  expect(Bun.spawnSync(["mount", "-t", type, type, path]).exitCode).toBe(0);
+  chmodSync(path, mode);
 }
 
 test("missing parent folders are created, and only this user can access them", () => {
@@ -78,7 +78,7 @@ test("a folder that is a symbolic link is refused, and the error reports the lin
   expect(() => Store.open("x", { ...options, directory })).toThrow("is a symbolic link");
 });
 
-describe.skipIf(uid !== 0)("a store works in a mounted volume", () => {
+describe.if(canMount("tmpfs"))("a store works in a mounted volume", () => {
   for (const [type, mode] of [
     ["tmpfs", 0o777],
     ["tmpfs", 0o1777],
@@ -86,9 +86,9 @@ describe.skipIf(uid !== 0)("a store works in a mounted volume", () => {
     ["ramfs", 0o777],
     ["ramfs", 0o700],
   ] as const) {
-    test(`of type ${type} with mode ${mode.toString(8)}`, () => {
+    test.if(canMount(type))(`of type ${type} with mode ${mode.toString(8)}`, () => {
       const directory = folder(`${type}-${mode.toString(8)}`, 0o700);
-      if (!mounted(directory, type, mode)) return;
+      mount(directory, type, mode);
       const store = Store.open("x", { ...options, lifetime: "explicit", capacity: "8MiB", directory });
       const ref = store.put(new Uint8Array(3_000_000).fill(7));
       expect(store.peek(ref)![2_999_999]).toBe(7);
@@ -107,7 +107,7 @@ describe.skipIf(uid !== 0)("a store works in a mounted volume", () => {
   test("that is a bind mount of a folder in the same file system", () => {
     const source = folder("bind-source", 0o777);
     const directory = folder("bind target", 0o700);
-    if (Bun.spawnSync(["mount", "--bind", source, directory]).exitCode !== 0) return;
+    expect(Bun.spawnSync(["mount", "--bind", source, directory]).exitCode).toBe(0);
     using _ = Store.open("x", { ...options, directory });
     expect(readdirSync(source)).toEqual([`plasmid-${uid}`]);
   });
@@ -140,7 +140,7 @@ test("a folder that other users can read is locked with a file that only this us
   expect(Store.list({ directory })).toEqual(["x"]);
 });
 
-test.skipIf(uid !== 0)("the error for another user's folder names the user and the `directory` option", () => {
+test.if(canChown())("the error for another user's folder names the user and the `directory` option", () => {
   const directory = folder("theirs", 0o700);
   chownSync(directory, 65534, 65534);
   expect(() => Store.open("x", { ...options, directory })).toThrow(BadSegmentError);

@@ -10,6 +10,7 @@ import {
   StoreClosedError,
   StoreDestroyedError,
 } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 
@@ -91,7 +92,7 @@ test("a follower may skip versions, but gets the others in order, and always the
       store.close();
       writer.close();
     }),
-    { numRuns: repetitions(50) },
+    { numRuns: repetitions(scaled(15, 50)) },
   );
 });
 

@@ -11,7 +11,7 @@ export const directory = join(testRoot(), `plasmid-spec-${process.pid}`);
 
 /** Shrinks a count under PLASMID_TEST_QUICK, which is set for slow environments: the checked library and emulation. */
 export function repetitions(times: number): number {
-  return Math.max(10, process.env.PLASMID_TEST_QUICK ? Math.round(times / 50) : times);
+  return process.env.PLASMID_TEST_QUICK ? Math.min(times, Math.max(10, Math.round(times / 50))) : times;
 }
 
 let made = 0;

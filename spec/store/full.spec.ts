@@ -7,14 +7,15 @@ import {
   StoreFullError,
   TableFullError,
 } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
 cleanUpAfterEach();
 
-test("a store of 16 MiB accepts 10^7 puts in one synchronous loop", () => {
+test(`a store of 16 MiB accepts ${scaled("500,000", "10^7")} puts in one synchronous loop`, () => {
   const store = freshStore({ capacity: "16MiB" });
-  const puts = repetitions(10_000_000);
+  const puts = repetitions(scaled(500_000, 10_000_000));
   for (let i = 0; i < puts; i++) store.put(0);
   expect(store.stats().sealedTotal).toBe(puts);
   store.check();
@@ -42,7 +43,7 @@ test("a loop whose refs fill the table needs a full collection only now and then
 
 test("one synchronous loop can put values of many sizes whose total exceeds the capacity", () => {
   const store = freshStore({ capacity: "16MiB" });
-  for (let i = 0; i < repetitions(20_000); i++) {
+  for (let i = 0; i < repetitions(scaled(3000, 20_000)); i++) {
     const bytes = (i * 7919) % 100_000;
     const ref = store.put(new Uint8Array(bytes).fill(i));
     if (i % 10 === 0 && bytes > 0 && store.peek(ref)![bytes - 1] !== i % 256) throw new Error(`object ${i} is wrong`);

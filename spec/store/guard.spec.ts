@@ -1,11 +1,13 @@
 import { dlopen, ptr } from "bun:ffi";
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterAll, afterEach, beforeEach, expect, test } from "bun:test";
 import { randomFillSync } from "node:crypto";
 import { openSync, readFileSync, readSync, statSync } from "node:fs";
+import { constants } from "node:os";
 import { join } from "node:path";
 import { type ObjectRef, OutOfMemoryError, type Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
-import { startProcess, startWorker } from "./process.ts";
+import { type Child, startProcess, startWorker } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
 cleanUpAfterEach();
@@ -33,20 +35,23 @@ function ownMappings(store: Store): number {
   return lines.filter(line => line.includes(` ${ino} `) && line.includes(" rw-p ")).length;
 }
 
+/** The other process of `seenElsewhere`. It serves all tests, and maps the store anew for each request. */
+let observer: Child | undefined;
+afterAll(() => observer?.kill());
+
 /** Returns a hash of each object, as another process sees it. */
 async function seenElsewhere(store: Store, ...names: string[]): Promise<string[]> {
-  const child = startProcess(
-    ({ plasmid, say }, name: string, folder: string, objects: string[]) => {
-      using there = plasmid.Store.open(name, { directory: folder, mustExist: true });
-      say(objects.map(object => String(Bun.hash(there.peek(object) as Uint8Array))));
-    },
-    store.name,
-    directory,
-    names,
-  );
-  const hashes = await child.json<string[]>();
-  await child.exited;
-  return hashes;
+  observer ??= startProcess(async ({ plasmid, say, hear }, folder: string) => {
+    for (let line = await hear(); line !== undefined; line = await hear()) {
+      const [name, ...objects] = JSON.parse(line) as string[];
+      const there = plasmid.Store.open(name!, { directory: folder, mustExist: true });
+      const hashes = objects.map(object => there.lease<Uint8Array>(object).use(view => String(Bun.hash(view))));
+      there.close();
+      say(hashes);
+    }
+  }, directory).keep();
+  observer.send(JSON.stringify([store.name, ...names]));
+  return await observer.json<string[]>();
 }
 
 /** Runs a program in another process. Returns its output and how it ended. */
@@ -177,7 +182,7 @@ test("thousands of written pages of a view are one mapping, and their memory is 
   const store = freshStore({ capacity: "160MiB" });
   const bytes = 48 << 20;
   const draft = store.allocateUnsafe(Uint8Array, bytes, { name: "large" });
-  draft.view.fill(3);
+  const hash = Bun.hash(draft.view.fill(3));
   const ref = draft.seal();
   const pages = bytes / 4096;
   const rss = () => Number(readFileSync("/proc/self/status", "utf8").match(/RssAnon:\s+(\d+)/)![1]);
@@ -193,7 +198,7 @@ test("thousands of written pages of a view are one mapping, and their memory is 
     if (view[at] !== (i & 127) || view[at + 1] !== 3) wrong++;
   }
   expect(wrong).toBe(0);
-  expect(store.peek(ref)!.every(byte => byte === 3)).toBe(true);
+  expect(Bun.hash(store.peek(ref)!)).toBe(hash);
   view = undefined;
   expect(await collected(() => ownMappings(store) === 0)).toBe(true);
   expect(rss() - before).toBeLessThan((bytes / 1024) * 0.3);
@@ -300,8 +305,8 @@ test("repeated reads, writes and releases of views leak no memory", () => {
   expect(cycle()).toBe(true);
   const before = mappings();
   let good = 0;
-  for (let i = 0; i < repetitions(10_000); i++) if (cycle()) good++;
-  expect(good).toBe(repetitions(10_000));
+  for (let i = 0; i < repetitions(scaled(1000, 10_000)); i++) if (cycle()) good++;
+  expect(good).toBe(repetitions(scaled(1000, 10_000)));
   expect(ownMappings(store)).toBe(0);
   expect(Math.abs(mappings() - before)).toBeLessThan(100); // the runtime adds and removes mappings of its own
   expect(store.stats()).toMatchObject({ leases: 0 });
@@ -360,7 +365,7 @@ for (const [where, step] of [
 
 test("when two threads write to their views of the same objects at once, no write is lost", async () => {
   const store = freshStore();
-  const objects = 60;
+  const objects = scaled(20, 60);
   const refs = Array.from({ length: objects }, (_, i) => store.put(new Int32Array(COUNT), { name: `o${i}` }));
   const worker = startWorker(
     async ({ plasmid, say, hear }, name: string, folder: string, count: number) => {
@@ -578,9 +583,13 @@ test("a write through a view completes after the program has stopped listening t
   store.put(new Float64Array(10_000).fill(7), { name: "rows" });
   // Meanwhile, the core replaces the runtime's handler. The runtime then restores the core's handler without its flags.
   const { out } = await ran(`${opened(store.name)}
+    const { dlopen } = require("bun:ffi");
+    const { sigaction } = dlopen(${JSON.stringify(LIBC)}, { sigaction: { args: ["i32", "ptr", "ptr"] } }).symbols;
+    const handler = (action = new BigUint64Array(32)) => (sigaction(${constants.signals.SIGSEGV}, null, action), action[0]);
+    const coreHandler = handler();
     const listener = () => {};
     process.on("SIGSEGV", listener);
-    await Bun.sleep(1_000);
+    while (handler() !== coreHandler) await Bun.sleep(10);
     process.off("SIGSEGV", listener);
     const rows = store.peek("rows");
     rows[5] = 1;

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { NotPinnedError, ObjectRef, type Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Child, startProcess } from "./process.ts";
 
@@ -107,14 +108,15 @@ test("if the sender and the receiver die before the adoption, the pin ends when 
   const sender = startSender(store);
   await sender.line();
   const begin = performance.now();
-  sender.send("2000");
+  const ttlMs = scaled(1000, 2000);
+  sender.send(`${ttlMs}`);
   const text = await sender.line();
   const receiver = startReceiver(store, text);
   await receiver.line();
   await receiver.kill();
   await sender.kill();
   expect(await ends(store, text)).toBe(true);
-  expect(performance.now() - begin).toBeGreaterThan(1900);
+  expect(performance.now() - begin).toBeGreaterThan(ttlMs - 100);
   expect(() => store.parse(text, { adopt: true })).toThrow();
   store.check();
 });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { promisify } from "node:util";
 import { deflate } from "node:zlib";
 import { InvalidArgumentError, NotSealedError } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, freshStore, repetitions } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -93,10 +94,10 @@ test("the space of a freed object is released when its last lease ends", () => {
   store.check();
 });
 
-test("10^6 leases that are taken and released leak no memory", async () => {
+test(`${scaled("50,000", "10^6")} leases that are taken and released leak no memory`, async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(40_000).fill(1));
-  const cycles = repetitions(1_000_000);
+  const cycles = repetitions(scaled(50_000, 1_000_000));
   const cycle = (times: number) => {
     for (let i = 0; i < times; i++) {
       if (store.lease(ref).use(view => view[17]) !== 1) throw new Error("wrong bytes");

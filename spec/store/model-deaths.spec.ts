@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { type ObjectInfo, type Store, StoreFullError } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, withSegment } from "./fresh.ts";
 import { type Body, type Child, startProcess } from "./process.ts";
 
@@ -392,6 +393,6 @@ test("a store matches a model of its objects while processes use it and are kill
       await end(model, real, room);
       store.close();
     }),
-    { numRuns: repetitions(12) },
+    { numRuns: repetitions(scaled(2, 12)) },
   );
 }, 120_000);

@@ -9,6 +9,7 @@ import {
   type ObjectRef,
   type Store,
 } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshStore, repetitions } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -205,7 +206,7 @@ const commands = [
 ];
 
 test("after any sequence of calls, a store has the objects, names and pins of a simple model", () => {
-  const runs = repetitions(60);
+  const runs = repetitions(scaled(10, 60));
   fc.assert(
     fc.property(fc.commands(commands, { maxCommands: 80, size: "max" }), steps => {
       const store = freshStore({ capacity: "64MiB" });

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { InvalidArgumentError, NotPinnedError, type PutOptions, type Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "./fresh.ts";
 import { spillFolder } from "./spill-folder.ts";
 
@@ -31,12 +32,13 @@ const WAYS: Record<string, (store: Store, value: number, options: PutOptions & {
 for (const [way, putUnder] of Object.entries(WAYS)) {
   test(`a name that ${way} pins keeps only the newest version`, async () => {
     const store = freshStore({ capacity: "8MiB" });
-    for (let version = 1; version <= 100; version++) {
+    const versions = scaled(25, 100);
+    for (let version = 1; version <= versions; version++) {
       await putUnder(store, version, { name: "model", replace: true, pin: "name" });
     }
     Bun.gc(true);
     press(store);
-    expect((store.peek("model") as Uint8Array)[0]).toBe(100);
+    expect((store.peek("model") as Uint8Array)[0]).toBe(versions);
     expect(pinsOf(store, "model")).toBe(1);
     store.check();
   });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { BadNameError } from "../../src/index.ts";
 import { checkObjectName, checkStoreName } from "../../src/store/name.ts";
+import { codePoint } from "../support/code-point.ts";
 import { refText } from "./names-of-any-text.ts";
 
 test("an object's name can be any well-formed text of 1 to 512 bytes", () => {
@@ -20,7 +21,7 @@ test("an object's name can be any well-formed text of 1 to 512 bytes", () => {
   for (const name of names) expect(checkObjectName(name)).toBe(name);
   for (const name of ["", "x".repeat(513), "é".repeat(257), "\ud800", "a\udc00", 5, null])
     expect(() => checkObjectName(name as string)).toThrow(BadNameError);
-  const text = fc.string({ unit: "binary", maxLength: 600 });
+  const text = fc.string({ unit: codePoint, maxLength: 600 });
   fc.assert(
     fc.property(text, name => {
       const bytes = Buffer.byteLength(name);

@@ -1,4 +1,5 @@
 import fc from "fast-check";
+import { codePoint } from "../support/code-point.ts";
 
 const hex = (length: number) =>
   fc.string({ unit: fc.constantFrom(..."0123456789abcdef"), minLength: length, maxLength: length });
@@ -32,6 +33,6 @@ const special = fc.constantFrom(
 export const objectName: fc.Arbitrary<string> = fc
   .oneof(
     fc.array(special, { minLength: 1, maxLength: 12 }).map(parts => parts.join("")),
-    fc.string({ unit: "binary" }),
+    fc.string({ unit: codePoint }),
   )
   .filter(name => name !== "" && name.isWellFormed() && Buffer.byteLength(name) <= 512);

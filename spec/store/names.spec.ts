@@ -8,6 +8,7 @@ import {
   ObjectNotFoundError,
   TimedOutError,
 } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { objectName, refText } from "./names-of-any-text.ts";
 
@@ -129,7 +130,7 @@ test("every call accepts any text as a name and returns it unchanged", async () 
       expect(other.peek<unknown>(name)).toEqual(bytes);
       expect([other.free(name), other.contains(name)]).toEqual([true, false]);
     }),
-    { numRuns: repetitions(200) },
+    { numRuns: repetitions(scaled(50, 200)) },
   );
   store.check();
 });

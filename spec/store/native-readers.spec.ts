@@ -1,6 +1,7 @@
 // Packages with native code may use views on their own threads after the block that returned the view has ended.
 import { expect, test } from "bun:test";
 import type { Lease, Store } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
 import { cleanUpAfterEach, collected, freshStore } from "./fresh.ts";
 
@@ -119,10 +120,10 @@ test("thousands of leases fit into a small store, because ended ones are collect
   const store = freshStore({ capacity: "8MiB" });
   const ref = store.put(new Uint8Array(1_000_000).fill(5), { pin: true });
   for (let i = 0; i < 1_500; i++) {
-    using lease = store.lease(i % 2 === 0 ? ref : store.put(new Uint8Array(1_000_000).fill(5)));
+    using lease = store.lease(i % scaled(16, 2) === 1 ? store.put(new Uint8Array(1_000_000).fill(5)) : ref);
     expect(lease.value[999_999]).toBe(5);
   }
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < scaled(30, 200); i++) {
     using lease = store.lease(await store.putAsync(new Uint8Array(1_000_000).fill(5)));
     expect(lease.value[i]).toBe(5);
     if (i % 50 === 0) await Bun.sleep(0);

@@ -31,7 +31,9 @@ import {
   StoreNotFoundError,
   VersionError,
 } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, repetitions, sameStore } from "./fresh.ts";
+import { canChown, canMount } from "./privileges.ts";
 import { startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
@@ -106,10 +108,11 @@ test("store names with special characters stay distinct", () => {
 
 test("processes that open the same name at once get one store", async () => {
   const name = freshName();
-  const at = Date.now() + 600;
   const children = Array.from({ length: 6 }, (_, i) =>
     startProcess(
-      async ({ plasmid, say, hear }, name, directory, at, i) => {
+      async ({ plasmid, say, hear }, name, directory, i) => {
+        say("ready");
+        const at = Number(await hear());
         while (Date.now() < at);
         const store = plasmid.Store.open(name, { directory, capacity: "4MiB" });
         store.put(i, { name: `from/${i}`, pin: true });
@@ -120,10 +123,12 @@ test("processes that open the same name at once get one store", async () => {
       },
       name,
       directory,
-      at,
       i,
     ),
   );
+  for (const child of children) expect(await child.line()).toBe("ready");
+  const at = Date.now() + 50;
+  for (const child of children) child.send(`${at}`);
   for (const child of children) expect(await child.line()).toBe("open");
   for (const child of children) child.send("get");
   for (const child of children) expect(await child.json<number[]>()).toEqual([0, 1, 2, 3, 4, 5]);
@@ -229,8 +234,6 @@ test("the next open of a last-close store whose last client was killed creates a
   expect(store.stats().objects).toBe(0);
 });
 
-const asRoot = process.getuid?.() === 0;
-
 describe("hostile files are refused", () => {
   const hostile: [string, (file: string, good: string) => void][] = [
     ["a symbolic link to a valid file", (file, good) => symlinkSync(good, file)],
@@ -303,8 +306,7 @@ describe("hostile files are refused", () => {
     });
   }
 
-  // Only root can change the owner of a file.
-  test.skipIf(!asRoot)("a file or a folder that belongs to another user", () => {
+  test.if(canChown())("a file or a folder that belongs to another user", () => {
     const store = freshStore({ capacity: "1MiB" });
     store.close();
     const file = fileOf(store.name);
@@ -379,10 +381,9 @@ test("a folder on a disk works, with a warning", async () => {
   if (onDisk) expect(child.stderr.toString()).toContain("are on a disk");
 });
 
-describe("a store that uses a small file system", () => {
+describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
   const folder = join(testRoot(), `plasmid-small-${process.pid}`);
   const hog = join(folder, "hog");
-  let mounted = false;
   const fill = () => {
     try {
       writeFileSync(hog, Buffer.alloc(16 * 2 ** 20));
@@ -392,25 +393,21 @@ describe("a store that uses a small file system", () => {
   };
   // Each test has its own file system, because views of earlier stores still use pages.
   beforeEach(() => {
-    if (!asRoot) return;
     mkdirSync(folder);
-    mounted = Bun.spawnSync(["mount", "-t", "tmpfs", "-o", "size=8m,mode=0700", "tmpfs", folder]).exitCode === 0;
-    if (!mounted) console.warn("skipped: a tmpfs can't be mounted here");
+    expect(Bun.spawnSync(["mount", "-t", "tmpfs", "-o", "size=8m,mode=0700", "tmpfs", folder]).exitCode).toBe(0);
   });
   afterEach(() => {
-    if (mounted) Bun.spawnSync(["umount", "-l", folder]);
-    if (asRoot) rmSync(folder, { recursive: true, force: true });
+    Bun.spawnSync(["umount", "-l", folder]);
+    rmSync(folder, { recursive: true, force: true });
   });
 
-  test.skipIf(!asRoot)("cannot be opened with a capacity above the size of the file system", () => {
-    if (!mounted) return;
+  test("cannot be opened with a capacity above the size of the file system", () => {
     expect(() => Store.open("big", { directory: folder, capacity: "1GiB" })).toThrow(NoSpaceError);
     expect(() => Store.open("big", { directory: folder, capacity: "1GiB" })).toThrow("--shm-size");
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  test.skipIf(!asRoot)("reports an error while other files fill the file system, and works again afterwards", () => {
-    if (!mounted) return;
+  test("reports an error while other files fill the file system, and works again afterwards", () => {
     const store = Store.open("s", { directory: folder, capacity: "7MiB" });
     const kept = store.put("kept", { pin: true });
     fill();
@@ -429,8 +426,7 @@ describe("a store that uses a small file system", () => {
     Store.destroy("s", { directory: folder });
   });
 
-  test.skipIf(!asRoot)("moves objects to disk or to private memory when other files fill the file system", async () => {
-    if (!mounted) return;
+  test("moves objects to disk or to private memory when other files fill the file system", async () => {
     const spill = spillFolder();
     for (const options of [{ spill }, {}]) {
       const store = Store.open("f", { directory: folder, capacity: "7MiB", ...options });
@@ -451,8 +447,7 @@ describe("a store that uses a small file system", () => {
     }
   });
 
-  test.skipIf(!asRoot)("uses the remaining space when other files nearly fill the file system", () => {
-    if (!mounted) return;
+  test("uses the remaining space when other files nearly fill the file system", () => {
     const store = Store.open("n", { directory: folder, capacity: "7MiB" });
     while (store.stats().committed < 4 * 2 ** 20) store.put(new Uint8Array(500_000), { pin: true });
     fill();
@@ -466,8 +461,7 @@ describe("a store that uses a small file system", () => {
     rmSync(hog);
   });
 
-  test.skipIf(!asRoot)("continues a waiting put when the file system has space again", async () => {
-    if (!mounted) return;
+  test("continues a waiting put when the file system has space again", async () => {
     const store = Store.open("w", { directory: folder, capacity: "7MiB", fullTimeoutMs: 20_000 });
     const value = new Uint8Array(4_000_000).fill(7);
     fill();
@@ -495,18 +489,18 @@ describe("a store that uses a small file system", () => {
     Store.destroy("w", { directory: folder });
   });
 
-  test.skipIf(!asRoot)("continues a waiting put when the spill disk has space again", async () => {
-    if (!mounted) return;
+  test("continues a waiting put when the spill disk has space again", async () => {
     const store = freshStore({ capacity: "2MiB", spill: folder });
     fill();
     for (let i = 0; i < 3; i++) store.put(new Uint8Array(600_000), { pin: true });
     const begin = performance.now();
     const waiting = store.putAsync(new Uint8Array(600_000).fill(7), { timeoutMs: 20_000 });
     const before = process.cpuUsage();
-    await Bun.sleep(1000);
+    const idleMs = scaled(400, 1000);
+    await Bun.sleep(idleMs);
     // The put must not wake itself again and again by its own attempts.
     const { user, system } = process.cpuUsage(before);
-    expect(user + system).toBeLessThan(500_000);
+    expect(user + system).toBeLessThan(idleMs * 500);
     rmSync(hog);
     expect(store.peek(await waiting)![599_999]).toBe(7);
     expect(performance.now() - begin).toBeLessThan(10_000);

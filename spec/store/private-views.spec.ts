@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { InvalidArgumentError, type Store, StoreFullError } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
@@ -91,7 +92,7 @@ test("privateViews: 0 allows no private views, and an invalid size is refused", 
 test("a process that is killed while its views move does not damage other objects", async () => {
   const store = freshStore({ capacity: 2_500_000 });
   const kept = store.put(new Uint8Array(300_000).fill(7));
-  for (let i = 0; i < 5; i++) {
+  for (let i = 0; i < scaled(2, 5); i++) {
     const child = startProcess(
       async ({ plasmid, say }, name, directory) => {
         const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeoutMs: 1000 });

@@ -68,6 +68,12 @@ export class Child {
     process.kill(this.pid, name);
   }
 
+  /** Lets it outlive the current test. The caller has to kill it. */
+  keep(): this {
+    children.delete(this);
+    return this;
+  }
+
   /** Ends it, as a crash would, and waits until it is gone. */
   async kill(): Promise<void> {
     this.#process.kill("SIGKILL");

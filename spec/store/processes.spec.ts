@@ -1,4 +1,6 @@
 import { expect, test } from "bun:test";
+import { scaled } from "../support/long.ts";
+import { seeded } from "../support/random.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 
@@ -40,7 +42,8 @@ const actor: Body<[string, string, number, number]> = async ({ plasmid, say }, n
     return inner === undefined ? { name, by: seed, n, bytes } : { name, by: seed, n, bytes, inner };
   };
   const end = performance.now() + ms;
-  while (performance.now() < end) {
+  // On a busy machine, the time may be over after a few steps.
+  while (performance.now() < end || counts.steps! <= 1000) {
     const name = `n/${random(30)}`;
     const act = random(12);
     try {
@@ -79,24 +82,28 @@ const actor: Body<[string, string, number, number]> = async ({ plasmid, say }, n
   say(counts);
 };
 
-test("a store stays consistent while several processes make random calls", async () => {
-  const store = freshStore({ capacity: "16MiB" });
-  const ms = 4000;
-  const children = [11, 22, 33, 44].map(seed => startProcess(actor, store.name, directory, seed, ms));
-  const ended = Promise.all(children.map(child => child.json<{ steps: number }>()));
-  let checks = 0;
-  let over = false;
-  ended.finally(() => {
-    over = true;
-  });
-  while (!over) {
+test(
+  "a store stays consistent while several processes make random calls",
+  seeded(11, async seed => {
+    const store = freshStore({ capacity: "16MiB" });
+    const ms = scaled(500, 4000);
+    const children = [1, 2, 3, 4].map(i => startProcess(actor, store.name, directory, seed * i, ms));
+    const ended = Promise.all(children.map(child => child.json<{ steps: number }>()));
+    let checks = 0;
+    let over = false;
+    ended.finally(() => {
+      over = true;
+    });
+    while (!over) {
+      store.check();
+      checks++;
+      await Bun.sleep(scaled(5, 20));
+    }
+    for (const { steps } of await ended) expect(steps).toBeGreaterThan(100);
+    for (const child of children) expect(await child.exited).toBe(0);
+    expect(checks).toBeGreaterThan(10);
     store.check();
-    checks++;
-    await Bun.sleep(20);
-  }
-  for (const { steps } of await ended) expect(steps).toBeGreaterThan(100);
-  for (const child of children) expect(await child.exited).toBe(0);
-  expect(checks).toBeGreaterThan(10);
-  store.check();
-  expect(store.stats().quarantinedTotal).toBe(0);
-}, 120_000);
+    expect(store.stats().quarantinedTotal).toBe(0);
+  }),
+  120_000,
+);

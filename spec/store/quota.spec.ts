@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { InvalidArgumentError, type ObjectRef, StoreFullError } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
@@ -200,5 +201,5 @@ test("in any trace, a process is charged for exactly its own objects, and evicts
     store.check();
     store.close();
   });
-  fc.assert(check, { numRuns: repetitions(80) });
+  fc.assert(check, { numRuns: repetitions(scaled(20, 80)) });
 }, 60_000);

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { ObjectNotFoundError, ObjectRef } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore, withSegment } from "./fresh.ts";
 import { startLockHolder } from "./lock-holder.ts";
 
@@ -136,7 +137,7 @@ test("a store with objects of one size evicts only the least recently used ones,
       },
     );
   });
-  fc.assert(check, { numRuns: Math.max(20, repetitions(150)) });
+  fc.assert(check, { numRuns: Math.max(20, repetitions(scaled(30, 150))) });
   expect(evicted).toBeGreaterThan(10);
 }, 60_000);
 
@@ -150,7 +151,7 @@ test("a store with objects of many sizes evicts only the least recently used one
       () => {},
     );
   });
-  fc.assert(check, { numRuns: Math.max(20, repetitions(150)) });
+  fc.assert(check, { numRuns: Math.max(20, repetitions(scaled(30, 150))) });
   expect(evicted).toBeGreaterThan(10);
 }, 60_000);
 

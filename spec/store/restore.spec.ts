@@ -20,7 +20,9 @@ const { O_WRONLY, O_NONBLOCK } = constants;
 const CAPACITY = 2 ** 20;
 
 function numbers(seed: number, words = 10_000): Float64Array<ArrayBuffer> {
-  return Float64Array.from({ length: words }, (_, i) => seed * 1e6 + i);
+  const array = new Float64Array(words);
+  for (let i = 0; i < words; i++) array[i] = seed * 1e6 + i;
+  return array;
 }
 
 function spilling(options: OpenOptions = {}): { store: Store; root: string } {

@@ -2,6 +2,7 @@ import { expect, spyOn, test } from "bun:test";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { GcTrigger } from "../../src/store/wait/gc-trigger.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
@@ -60,7 +61,7 @@ test("a store that stays full causes few collections in idle processes", async (
   const neighbours = [true, false].map(holds => startProcess(idle, store.name, directory, holds));
   for (const neighbour of neighbours) await neighbour.line();
   const refs = fill(store, 100_000);
-  const until = performance.now() + 1500;
+  const until = performance.now() + scaled(600, 1500);
   for (let i = 0; i < 10 || performance.now() < until; i++) {
     expect(() => store.put(new Uint8Array(1_000_000))).toThrow(StoreFullError);
     await Bun.sleep(1);

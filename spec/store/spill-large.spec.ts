@@ -26,7 +26,9 @@ function small(options: OpenOptions = {}): { store: Store; root: string } {
 const WORDS = 300_000; // 2.4 MB
 
 function numbers(seed: number, words = WORDS): Float64Array<ArrayBuffer> {
-  return Float64Array.from({ length: words }, (_, i) => seed * 1e6 + i);
+  const array = new Float64Array(words);
+  for (let i = 0; i < words; i++) array[i] = seed * 1e6 + i;
+  return array;
 }
 
 /** Waits until the folder has `count` files. Another thread removes a file after its last view is collected. */

@@ -26,11 +26,16 @@ function spilling(options: OpenOptions = {}, name = freshName()): Store {
 const WORDS = 20_000;
 
 function numbers(seed: number): Float64Array {
-  return Float64Array.from({ length: WORDS }, (_, i) => seed * 1e6 + i);
+  const array = new Float64Array(WORDS);
+  for (let i = 0; i < WORDS; i++) array[i] = seed * 1e6 + i;
+  return array;
 }
 
 // Three times the capacity.
 const COUNT = Math.ceil((3 * 4 * 2 ** 20) / (WORDS * 8));
+
+/** A collection ends the leases of views that were read. In between, they take up less than half of the store. */
+const READS_PER_COLLECTION = 5;
 
 test("a working set of three times the capacity comes back unchanged", async () => {
   const store = spilling();
@@ -40,7 +45,7 @@ test("a working set of three times the capacity comes back unchanged", async () 
     for (let i = 0; i < COUNT; i++) {
       expect(await store.get(refs[i]!)).toEqual(numbers(i));
       expect(store.getSync<Float64Array>(`n/${(i * 7) % COUNT}`)).toEqual(numbers((i * 7) % COUNT));
-      Bun.gc(true);
+      if (i % READS_PER_COLLECTION === 0) Bun.gc(true);
     }
   }
   store.check();
@@ -58,9 +63,9 @@ test("every way of reading finds a spilled object", async () => {
   const [first] = refs as [ObjectRef<Float64Array>];
   const spilled = () => [...store.objects()].find(each => each.ref === first.toString())!.state;
   const push = () => {
-    for (const ref of refs.slice(1)) {
+    for (const [i, ref] of refs.slice(1).entries()) {
       store.getSync(ref);
-      Bun.gc(true);
+      if (i % READS_PER_COLLECTION === 0) Bun.gc(true);
     }
     // The collector may find a stale pointer to a view. The object then counts as leased, and stays.
     const used = store.holders(first).some(({ kind }) => kind === "lease");

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { getEventListeners } from "node:events";
 import { InvalidArgumentError, type ObjectEvent, Store, type StoreEvent, type Subscription } from "../../src/index.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore, withSegment } from "./fresh.ts";
 import { startProcess, startWorker } from "./process.ts";
 
@@ -284,7 +285,7 @@ test("the number of subscribers soon drops after the process or the Worker of a 
 });
 
 test("a killed writer causes neither false nor missing events", async () => {
-  const rounds = repetitions(10);
+  const rounds = repetitions(scaled(3, 10));
   const store = freshStore({ capacity: "2MiB" });
   const events = store.subscribe({ buffer: 2 ** 20 });
   for (let round = 0; round < rounds; round++) {

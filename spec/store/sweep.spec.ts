@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { sweepStores } from "../../src/store/admin/sweep.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
@@ -85,15 +86,19 @@ test("the spill folder of a vanished store is removed only when no process uses 
 
 test("no process loses an open store while many open, end and sweep stores at once", async () => {
   const children = Array.from({ length: 4 }, () =>
-    startProcess(({ plasmid, say }, directory) => {
-      for (let i = 0; i < 60; i++) {
-        const store = plasmid.Store.open(`shared-${i % 3}`, { directory, capacity: "1MiB", lifetime: "last-close" });
-        const ref = store.put(i);
-        if (store.peek(ref) !== i) throw new Error("lost");
-        store.close();
-      }
-      say("done");
-    }, directory),
+    startProcess(
+      ({ plasmid, say }, directory, opens) => {
+        for (let i = 0; i < opens; i++) {
+          const store = plasmid.Store.open(`shared-${i % 3}`, { directory, capacity: "1MiB", lifetime: "last-close" });
+          const ref = store.put(i);
+          if (store.peek(ref) !== i) throw new Error("lost");
+          store.close();
+        }
+        say("done");
+      },
+      directory,
+      scaled(20, 60),
+    ),
   );
   const ends = Promise.all(children.map(child => child.line()));
   let done = false;

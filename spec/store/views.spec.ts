@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore } from "./fresh.ts";
 import { startWorker } from "./process.ts";
 
@@ -96,11 +97,12 @@ test("views stay valid after their store is closed", () => {
 
 test("objects that a synchronous loop no longer refers to are freed during the loop", () => {
   const store = freshStore({ capacity: "8MiB" });
+  const puts = scaled(150, 2000);
   let sum = 0;
-  for (let i = 0; i < 2000; i++) {
+  for (let i = 0; i < puts; i++) {
     const ref = store.put(new Uint8Array(1_000_000).fill(i));
     sum += store.peek(ref)![999_999]!;
   }
-  expect(sum).toBe(Array.from({ length: 2000 }, (_, i) => i % 256).reduce((a, b) => a + b));
+  expect(sum).toBe(Array.from({ length: puts }, (_, i) => i % 256).reduce((a, b) => a + b));
   store.check();
 }, 60_000);

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions } from "./fresh.ts";
 import { startWorker } from "./process.ts";
 
@@ -27,7 +28,7 @@ test("several Workers and this thread can use one store at once", async () => {
       store.name,
       directory,
       id,
-      repetitions(20_000),
+      repetitions(scaled(4000, 20_000)),
     ),
   );
   const expected = [0, 1, 2, 3]
