@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { encode } from "../../src/codec/index.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 function plasmid(...args: string[]): { code: number | null; out: string; err: string } {
@@ -35,7 +36,7 @@ test("inspect prints a file as a tree without running its code", () => {
 test("inspect limits its output for a huge file", () => {
   using folder = temporaryFolder("inspect");
   const file = join(folder.path, "large");
-  writeFileSync(file, encode(Array.from({ length: 300_000 }, (_, i) => [i, [`${i}`, { i }]])));
+  writeFileSync(file, encode(Array.from({ length: scaled(20_000, 300_000) }, (_, i) => [i, [`${i}`, { i }]])));
   const { code, out } = plasmid("inspect", file, "--items", "1000", "--lines", "50");
   expect([code, out.trim().split("\n").length]).toEqual([0, 51]);
   expect(out).toContain("… and more: --lines 500");

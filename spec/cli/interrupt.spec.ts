@@ -27,6 +27,11 @@ async function end(child: Subprocess, signal: NodeJS.Signals): Promise<void> {
   expect([await child.exited, child.signalCode]).toEqual([128 + constants.signals[signal], signal]);
 }
 
+/** Returns the fields of /proc/PID/stat after the name: [2] is the process group, [11] the user time in ticks. */
+function statOf(pid: number): string[] {
+  return readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+}
+
 /** Returns the states and names of a store's objects. */
 function contentOf(store: Store): (string | undefined)[][] {
   return [...store.objects()].map(({ state, name }) => [state, name]);
@@ -36,7 +41,7 @@ function contentOf(store: Store): (string | undefined)[][] {
 async function stoppedWhileWriting(folder: string, args: readonly string[]): Promise<Subprocess> {
   for (;;) {
     const child = start([...args, join(folder, "file")]);
-    while (readdirSync(folder).length === 0) await Bun.sleep(0);
+    while (readdirSync(folder).length === 0) await Bun.sleep(1);
     child.kill("SIGSTOP");
     if (!readdirSync(folder).includes("file")) return child;
     // The program finished before the signal arrived.
@@ -114,20 +119,23 @@ describe.each(["SIGINT", "SIGTERM"] as const)("%s leaves nothing behind when it 
   }, 60_000);
 });
 
-test("Ctrl-C also ends the script that runs the program", async () => {
-  const store = freshStore();
-  const program = `${process.execPath} ${join(root, "src/cli/main.ts")}`;
-  const script = `for i in 1 2 3; do ${program} wait never --store ${store.name} --directory ${directory}; echo again; done`;
-  const child = Bun.spawn(["setsid", "--wait", "bash", "-c", script], { stdout: "pipe", stderr: "pipe" });
-  while (store.stats().clients < 2) await Bun.sleep(5);
-  // Before the program waits, a signal ends it in any case.
-  await Bun.sleep(200);
-  // A terminal sends the signal to all processes of its foreground group.
-  const pid = store.holders().find(({ pid }) => pid !== 0 && pid !== process.pid)!.pid;
-  const group = (await Bun.$`ps -o pgid= -p ${pid}`.text()).trim();
-  process.kill(-Number(group), "SIGINT");
-  expect([await child.stdout.text(), await child.exited]).toEqual(["", 130]);
-}, 60_000);
+test.if(Bun.which("setsid") !== null && Bun.which("bash") !== null)(
+  "Ctrl-C also ends the script that runs the program",
+  async () => {
+    const store = freshStore();
+    const program = `${process.execPath} ${join(root, "src/cli/main.ts")}`;
+    const script = `for i in 1 2 3; do ${program} wait never --store ${store.name} --directory ${directory}; echo again; done`;
+    const child = Bun.spawn(["setsid", "--wait", "bash", "-c", script], { stdout: "pipe", stderr: "pipe" });
+    while (store.stats().clients < 2) await Bun.sleep(5);
+    // Before the program waits, a signal ends it in any case.
+    await Bun.sleep(200);
+    // A terminal sends the signal to all processes of its foreground group.
+    const pid = store.holders().find(({ pid }) => pid !== 0 && pid !== process.pid)!.pid;
+    process.kill(-Number(statOf(pid)[2]), "SIGINT");
+    expect([await child.stdout.text(), await child.exited]).toEqual(["", 130]);
+  },
+  60_000,
+);
 
 test("an interrupted load --replace keeps the objects that it has already replaced", async () => {
   using folder = temporaryFolder("interrupt");
@@ -149,7 +157,7 @@ test("Ctrl-C ends get while it turns a large value into JSON", async () => {
   const child = start(["get", "long", "--json", "--store", store.name]);
   try {
     // The conversion takes minutes, and begins when the program has used its first second.
-    const ticks = () => Number(readFileSync(`/proc/${child.pid}/stat`, "utf8").split(") ")[1]!.split(" ")[11]);
+    const ticks = () => Number(statOf(child.pid)[11]);
     while (ticks() < 100) await Bun.sleep(20);
     child.kill("SIGINT");
     await Promise.race([child.exited, Bun.sleep(5000)]);

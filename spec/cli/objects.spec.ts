@@ -8,10 +8,12 @@ import { Store } from "../../src/index.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
 import { decodeText } from "../../src/text-file.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run, start } from "./plasmid.ts";
+import { output, precompileProgram, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
+if (!isLong) precompileProgram();
 
 test("put accepts each file format, and get returns the same content", async () => {
   const store = freshStore();

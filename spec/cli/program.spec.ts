@@ -6,10 +6,12 @@ import { Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { failure } from "../../src/native/failure.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run, start } from "./plasmid.ts";
+import { output, precompileProgram, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
+if (!isLong) precompileProgram();
 
 test("the help of every command has an example of it, and every example can be parsed", async () => {
   const { commands } = await program();

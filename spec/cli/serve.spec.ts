@@ -3,11 +3,13 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { run, start } from "./plasmid.ts";
+import { precompileProgram, run, start } from "./plasmid.ts";
 
 const servers: Subprocess[] = [];
 cleanUpAfterEach();
+if (!isLong) precompileProgram();
 afterEach(async () => {
   for (const server of servers.splice(0)) {
     server.kill("SIGKILL");
