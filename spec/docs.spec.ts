@@ -1,5 +1,5 @@
-import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { afterAll, describe, expect, test } from "bun:test";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { incompleteOptions } from "../scripts/api/docstrings.ts";
 import { packageEntries } from "../scripts/api/emit.ts";
@@ -79,38 +79,43 @@ describe("docstrings of the public API", () => {
   const isOfCluster = ({ specifier }: (typeof entries)[0]) => specifier.endsWith("/cluster");
   const isOfTasks = ({ specifier }: (typeof entries)[0]) => specifier.endsWith("/tasks");
 
-  test(
-    "all examples compile and run",
-    () => runExamples(entries.filter(entry => !isOfCluster(entry) && !isOfTasks(entry))),
-    60_000,
-  );
+  const groups = {
+    others: entries.filter(entry => !isOfCluster(entry) && !isOfTasks(entry)),
+    tasks: entries.filter(isOfTasks),
+    cluster: entries.filter(isOfCluster),
+  };
+  // In the checkout, the programs find this package and the libraries of Arrow.
+  const scriptOf = (group: string) => join(root, "build", `examples-${process.pid}-${group}.ts`);
+  const scripts = Object.keys(groups).map(scriptOf);
+  let compilerOutput: Promise<string> | undefined;
 
-  test("all examples for tasks compile and run", () => runExamples(entries.filter(isOfTasks)), 120_000);
+  afterAll(() => {
+    for (const script of scripts) rmSync(script, { force: true });
+  });
+
+  test("all examples compile and run", () => runExamples("others"), 60_000);
+
+  test("all examples for tasks compile and run", () => runExamples("tasks"), 120_000);
 
   test.skipIf(withoutDirectory)(
     "all examples for clusters compile and run",
-    () => runExamples(entries.filter(isOfCluster), NodeServer.start),
+    () => runExamples("cluster", NodeServer.start),
     60_000,
   );
 
-  async function runExamples(examples: typeof entries, companion?: Companion): Promise<void> {
-    // In the checkout, the program finds this package and the libraries of Arrow.
-    const script = join(
-      root,
-      "build",
-      `examples-${process.pid}-${examples.map(({ specifier }) => specifier.length).join("-")}.ts`,
-    );
-    await Bun.write(script, exampleProgram(examples));
-    try {
-      const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
-      const options = "--ignoreConfig --noEmit --strict --skipLibCheck --target esnext --module preserve --types bun";
-      const compiled = await run([process.execPath, tsc, ...options.split(" "), script]);
-      expect(compiled.output).toBe("");
-      using folder = temporaryFolder("examples");
-      const { stdout: _, ...ended } = await runProgram(script, folder.path, process.env, companion);
-      expect(ended).toEqual(well);
-    } finally {
-      await Bun.file(script).delete();
-    }
+  /** Checks all programs in one run, because most of the compiler's time goes into the declarations that they share. */
+  async function compile(): Promise<string> {
+    for (const [group, examples] of Object.entries(groups)) await Bun.write(scriptOf(group), exampleProgram(examples));
+    const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
+    const options = "--ignoreConfig --noEmit --strict --skipLibCheck --target esnext --module preserve --types bun";
+    return (await run([process.execPath, tsc, ...options.split(" "), ...scripts])).output;
+  }
+
+  async function runExamples(group: keyof typeof groups, companion?: Companion): Promise<void> {
+    compilerOutput ??= compile();
+    expect(await compilerOutput).toBe("");
+    using folder = temporaryFolder("examples");
+    const { stdout: _, ...ended } = await runProgram(scriptOf(group), folder.path, process.env, companion);
+    expect(ended).toEqual(well);
   }
 });

@@ -57,11 +57,16 @@ describe.if(isLong)("with stores within one process", () => {
 describe("the demo", () => {
   const demo = join(root, "examples", "demo", "main.ts");
 
-  test("runs with several processes", async () => {
-    const { stdout, code } = await runProgram(demo, root, shared);
-    expect(stdout).toContain("read in place by 5 others");
-    expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
-  }, 90_000);
+  // The demo has a fixed size of more than a gigabyte.
+  test.if(isLong)(
+    "runs with several processes",
+    async () => {
+      const { stdout, code } = await runProgram(demo, root, shared);
+      expect(stdout).toContain("read in place by 5 others");
+      expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
+    },
+    90_000,
+  );
 
   test.if(isLong)(
     "runs within one process",

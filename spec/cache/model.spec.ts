@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Cache } from "../../src/cache/index.ts";
 import { repetitions } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshCache, sameCache } from "./caches.ts";
 
 cleanUpAfterEach();
@@ -67,7 +68,7 @@ test("a cache of several threads and namespaces agrees with a map", async () => 
       }
       for (const cache of users) cache.close();
     }),
-    { numRuns: repetitions(300) },
+    { numRuns: repetitions(scaled(50, 300)) },
   );
 });
 

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { Channel, type ChannelOptions, type Job } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions } from "../store/fresh.ts";
 import { type Body, type Child, startProcess } from "../store/process.ts";
+import { scaled } from "../support/long.ts";
 import { Model, type ModelReceiver } from "./model.ts";
 
 cleanUpAfterEach();
@@ -263,7 +264,7 @@ test("a channel agrees with a naive model while its processes are killed and sto
     Channel.destroy(store, name);
   };
   await fc.assert(fc.asyncProperty(anyOptions, fc.array(anyStep, { minLength: 20, maxLength: 60 }), run), {
-    numRuns: repetitions(12),
+    numRuns: repetitions(scaled(4, 12)),
     endOnFailure: true,
   });
 }, 120_000);

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Channel, type Job } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, collected, freshStore, repetitions, sameStore } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { Model, type ModelReceiver, messageOf, numberOf } from "./model.ts";
 
 cleanUpAfterEach();
@@ -146,7 +147,7 @@ test("a channel agrees with a naive model after any sequence of calls", async ()
         Channel.destroy(store, name);
       }
     }),
-    { numRuns: repetitions(300) },
+    { numRuns: repetitions(scaled(60, 300)) },
   );
   // No message is left, but the stack may still refer to some views.
   expect(await collected(() => store.stats().objects <= stores.length + 5)).toBe(true);

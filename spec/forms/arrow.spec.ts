@@ -4,6 +4,7 @@ import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import { fromArrow, loadArrow, toArrow } from "../../src/forms/arrow.ts";
+import { scaled } from "../support/long.ts";
 
 beforeAll(async () => {
   useArrow(arrow);
@@ -70,6 +71,8 @@ test("a compressed stream is refused with the advice to save it without compress
   expect(() => fromArrow(bytes)).toThrow("it is compressed: save it without compression");
 });
 
+const BITS = [1, 64, 128];
+
 test.each(["stream", "file"] as const)("a %s with a flipped bit is read or refused without a hang", format => {
   const columns = { id: [1, 2, 3], name: ["a", "b", "a"], list: [[1], [2, 3], []], price: [1.5, 2.5, 3] };
   const types = { name: flechette.dictionary(flechette.utf8()), price: flechette.decimal(10, 2) };
@@ -77,7 +80,7 @@ test.each(["stream", "file"] as const)("a %s with a flipped bit is read or refus
   expect(fromArrow(bytes).numRows).toBe(3);
   let refused = 0;
   for (let at = 0; at < bytes.length; at++) {
-    for (const bit of [1, 64, 128]) {
+    for (const bit of scaled([BITS[at % BITS.length]!], BITS)) {
       const damaged = bytes.slice();
       damaged[at]! ^= bit;
       try {
@@ -87,7 +90,7 @@ test.each(["stream", "file"] as const)("a %s with a flipped bit is read or refus
       }
     }
   }
-  expect(refused).toBeGreaterThan(bytes.length / 4);
+  expect(refused).toBeGreaterThan(bytes.length / scaled(12, 4));
 });
 
 test("a batch that announces other rows than its columns have is refused", () => {

@@ -33,7 +33,7 @@ pythonTest.skipIf(!hasPip)(
     mkdirSync(core, { recursive: true });
     cpSync(builtLibrary("release"), join(core, "libplasmid.so"));
     cpSync(join(root, "python"), join(checkout, "python"), { recursive: true });
-    const install = [python!, "-m", "pip", "install", "--no-index", "--no-deps", "--target", target];
+    const install = [python!, "-m", "pip", "install", "--no-index", "--no-deps", "--no-compile", "--target", target];
     const installed = { code: 0, output: expect.stringContaining(`Successfully installed plasmid-store-${version}`) };
     expect(run([...install, "--no-build-isolation", "./python"], checkout)).toEqual(installed);
     expect(run([...install, "--upgrade", "./python"], checkout)).toEqual(installed);

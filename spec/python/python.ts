@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { pythonWithNumpy } from "../../scripts/python.ts";
 import { directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
+import { findPython } from "../support/python.ts";
 
 /** The interpreter; undefined if none has numpy. */
-export const python = pythonWithNumpy();
+export const python = findPython("numpy");
 
 /** A test that needs Python. Without one that has numpy it is skipped. */
 export const pythonTest = test.skipIf(python === undefined);
@@ -27,7 +27,13 @@ type Given = readonly (string | { stdin: string })[];
 
 /** The command and environment of a Python program that finds the package of this checkout and the stores of this test. */
 function command(program: string, given: readonly string[]): [string[], Record<string, string | undefined>] {
-  const env = { ...process.env, PYTHONPATH: join(root, "python"), PLASMID_DIRECTORY: directory };
+  // The threads of numpy's BLAS spin after the import.
+  const env = {
+    ...process.env,
+    PYTHONPATH: join(root, "python"),
+    PLASMID_DIRECTORY: directory,
+    OPENBLAS_NUM_THREADS: "1",
+  };
   return [[python!, "-c", PROLOGUE + program, ...given], env];
 }
 

@@ -6,6 +6,7 @@ import { Store } from "../../src/index.ts";
 import type { Tensor } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { scaled } from "../support/long.ts";
 import { endPython, pythonTest, runPython, startPython } from "./python.ts";
 
 cleanUpAfterEach();
@@ -138,7 +139,7 @@ pythonTest(
     const program = `
 import resource
 def grown(times, work):
-    for _ in range(2_000):
+    for _ in range(${scaled(500, 2000)}):
         work()
     before = resident()
     for _ in range(times):
@@ -149,14 +150,14 @@ def resident():
         _, all_pages, shared, *_ = map(int, file.read().split())
     return (all_pages - shared) * resource.getpagesize()
 store = Store.open(name)
-say(grown(100_000, lambda: store.get("large")))
-say(grown(20_000, lambda: store.get("small")))
-say(grown(20_000, lambda: store.put([1, 2])))
+say(grown(${scaled(40_000, 100_000)}, lambda: store.get("large")))
+say(grown(${scaled(4000, 20_000)}, lambda: store.get("small")))
+say(grown(${scaled(4000, 20_000)}, lambda: store.put([1, 2])))
 say(grown(300, lambda: Store.open(name).close()))
 say(store.stats()["tokens"] < 1_000)
 `;
     const [large, small, put, open, few] = (await runPython(program, store.name)).split("\n");
-    // A leak of one lease or one array per get would be 10 MB.
+    // A leak of one lease or one array per get would be at least 4 MB.
     for (const grown of [large, small, put, open]) expect(Number(grown)).toBeLessThan(3_000_000);
     expect(few).toBe("True");
   },
@@ -272,7 +273,7 @@ opener.start()
 opener.join()
 store, = opened
 def work(thread):
-    for i in range(300):
+    for i in range(${scaled(100, 300)}):
         ref = store.put({"n": i, "x": np.full(5_000, thread, np.float64)})
         value = store.get(ref)
         assert value["n"] == i and value["x"].sum() == 5_000 * thread

@@ -1,6 +1,7 @@
 import { expect } from "bun:test";
 import { corpus, generator, INTERESTING } from "../codec/corpus.ts";
 import { freshVectors, keptVectors, meaning, type Vector } from "../codec/vectors.ts";
+import { seeded } from "../support/random.ts";
 import { pythonTest, runPython } from "./python.ts";
 
 /** Reads each message, and encodes its value again with the Python package. */
@@ -68,8 +69,8 @@ pythonTest("every vector is read and written again, or is refused with its path"
 
 pythonTest(
   "damaged messages give a value or a DecodeError",
-  async () => {
-    const random = generator(11);
+  seeded(11, async seed => {
+    const random = generator(seed);
     const messages = await corpus();
     const mutants = Array.from({ length: 3000 }, () => {
       const bytes = messages[random() % messages.length]!.slice(0, 2000);
@@ -80,6 +81,6 @@ pythonTest(
     const refused = (await recode(mutants)).filter(({ error }) => error !== undefined).length;
     expect(refused).toBeGreaterThan(500);
     expect(refused).toBeLessThan(2990);
-  },
+  }),
   30_000,
 );

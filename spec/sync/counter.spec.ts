@@ -4,6 +4,7 @@ import { Store } from "../../src/index.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore } from "../store/fresh.ts";
 import { startWorker } from "../store/process.ts";
+import { scaled } from "../support/long.ts";
 
 cleanUpAfterEach();
 
@@ -45,7 +46,7 @@ test("a counter calculates like a signed 64-bit integer", () => {
 
 test("no increment is lost when several threads use one counter", async () => {
   const store = freshStore();
-  const count = repetitions(100_000);
+  const count = repetitions(scaled(30_000, 100_000));
   const path = `${import.meta.dir}/../../src/sync/index.ts`;
   const workers = Array.from({ length: 3 }, () =>
     startWorker(

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import type { Store } from "../../src/index.ts";
 import { listLocks } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
 import { Actor } from "./actor.ts";
 
 cleanUpAfterEach();
@@ -153,7 +154,7 @@ test("permits are granted in order, whichever processes are killed or stopped", 
         }
       },
     ),
-    { numRuns: 12, endOnFailure: true, examples: [[STOPPED_HEIR, 1]] },
+    { numRuns: scaled(4, 12), endOnFailure: true, examples: [[STOPPED_HEIR, 1]] },
   );
   // `cleanUpAfterEach` cannot kill processes that have not started yet.
   await Promise.all(spare);

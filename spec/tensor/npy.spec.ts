@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { fromNpy, Tensor, type TensorData, toNpy } from "../../src/tensor/index.ts";
+import { findPython } from "../support/python.ts";
 
-const python = Bun.which("python3");
-const numpy = python !== null && Bun.spawnSync([python, "-c", "import numpy"]).exitCode === 0;
+const python = findPython("numpy");
 
 /** Runs a program with numpy. The program gets JSON as `given`, and prints JSON. */
 function ask<T>(program: string, given: unknown = null): T {
@@ -30,7 +30,7 @@ function file(header: string, elements = new Uint8Array(8), version = 1): Uint8A
 
 const dtypes = "bool int8 uint8 int16 uint16 int32 uint32 int64 uint64 float16 float32 float64".split(" ");
 
-describe.skipIf(!numpy)("numpy", () => {
+describe.skipIf(python === undefined)("numpy", () => {
   test("files of every dtype are read in place, in both orders", () => {
     const files = ask<{ dtype: string; order: string; npy: string; values: unknown }[]>(
       `
