@@ -62,7 +62,8 @@ export class PayloadSender {
     { words: sums }: ObjectSums,
   ): Promise<boolean> {
     const { remoteAddress: host, remotePort: port, localPort: ownPort } = response.socket ?? {};
-    const isPlain = (response.socket as { encrypted?: boolean } | null)?.encrypted === false;
+    // For a plain socket, `encrypted` is false in Bun 1.4 and undefined in Bun 1.5.
+    const isPlain = (response.socket as { encrypted?: boolean } | null)?.encrypted !== true;
     if (host === undefined || port === undefined || ownPort === undefined || !isPlain) return false;
     const closing = new AbortController();
     const closed = new Promise<void>(resolve => response.once("close", resolve));
