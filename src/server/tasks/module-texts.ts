@@ -56,8 +56,7 @@ export class ModuleTexts {
   /** A hash of the texts of a module and of its own imports; an empty text without the module. */
   versionOf(module: string): string {
     const known = this.#versions.get(module);
-    const now = performance.now();
-    if (known !== undefined && now - known.at < timeouts.moduleVersionMs) return known.version;
+    if (known !== undefined && performance.now() - known.at < timeouts.moduleVersionMs) return known.version;
     const texts = textsOf(module);
     for (const [path, text] of texts) {
       const hash = Bun.hash(text);
@@ -65,7 +64,8 @@ export class ModuleTexts {
       this.#hashes.set(path, hash);
     }
     const version = versionOf(texts);
-    this.#versions.set(module, { version, at: now });
+    // Timed from the end of the scan: after one that outlasts the interval, every call would otherwise scan again.
+    this.#versions.set(module, { version, at: performance.now() });
     return version;
   }
 

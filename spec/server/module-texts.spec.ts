@@ -1,0 +1,24 @@
+import { expect, spyOn, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ModuleTexts } from "../../src/server/tasks/module-texts.ts";
+import { temporaryFolder } from "../support/program.ts";
+
+test("the version of a module is cached for a second, even if the scan of its files took longer", () => {
+  using folder = temporaryFolder("versions");
+  const module = join(folder.path, "module.ts");
+  writeFileSync(module, "export const value = 1;");
+  let now = 0;
+  using _clock = spyOn(performance, "now").mockImplementation(() => now);
+  using _slowScan = spyOn(Bun, "hash").mockImplementation(((text: string) => {
+    now += 5000;
+    return text.length;
+  }) as never);
+  const texts = new ModuleTexts();
+  const first = texts.versionOf(module);
+  writeFileSync(module, "export const value = 22;");
+  now += 999;
+  expect(texts.versionOf(module)).toBe(first);
+  now += 1;
+  expect(texts.versionOf(module)).not.toBe(first);
+});
