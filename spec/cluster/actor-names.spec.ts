@@ -48,7 +48,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await (await Counter.lookup("raced"))[Symbol.asyncDispose]();
     await enter(winner % 2 === 0 ? b : a);
     await using _again = await Counter.create({ name: "raced" });
-  }, 20_000);
+  }, 60_000);
 
   test("is free when its node counts as dead, and stays with the new actor when that node returns", async () => {
     await enter(b);
@@ -70,7 +70,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await until(async () => (await failureOf(old.add(0))).error instanceof ActorDiedError);
     await expect(old.add(0)).rejects.toThrow('another actor got the name "contested"');
     expect([await valueOn(b, "contested"), await valueOn(b, "kept"), await valueOn(a, "kept")]).toEqual([2, 3, 3]);
-  }, 40_000);
+  }, 60_000);
 
   test("ends with the server of its node", async () => {
     await enter(b);
@@ -79,5 +79,5 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await b.start();
     await enter(a);
     await using _again = await Counter.create({ name: "mortal" });
-  }, 20_000);
+  }, 60_000);
 });

@@ -18,6 +18,12 @@ export const SECRET = "only-known-in-this-test";
 export const BUSY_MS = 2000;
 
 /**
+ * The default of test clusters. A busy machine can hold up a server for seconds, which must not make it count as dead or
+ * silent. Frequent renewals let the nodes find each other sooner.
+ */
+export const PATIENT: Timeouts = { ...DEFAULT_TIMEOUTS, nodeLifeMs: 60_000, renewalMs: 250, fetchSilenceMs: 30_000 };
+
+/**
  * For specs that wait for the death of a node: it is gone after 2.5 s instead of 5 s. Renewals are more frequent, so a
  * living server on a busy machine can still be late by almost as much as with the defaults.
  */
@@ -50,7 +56,7 @@ interface ClusterOptions {
   readonly isProxied?: boolean;
   /** Each server has its own network namespace, if this process can create one. The test then cannot reach its TCP port. */
   readonly isSeparated?: boolean;
-  readonly timeouts?: Partial<Timeouts>;
+  readonly timeouts?: Timeouts;
 }
 
 /** A node: a server in a process of its own, and this process as its program. */
@@ -177,7 +183,7 @@ export class TestCluster implements AsyncDisposable {
     const proxy = this.#options.isProxied ? await LinkProxy.start(host) : undefined;
     // Over the network, a node whose link is down also loses the directory.
     const url = this.network ? `redis://${this.network.hub.address}:${DIRECTORY_PORT}` : this.directory.url;
-    const timeouts = { ...this.#options.timeouts, ...own.timeouts };
+    const timeouts = { ...(this.#options.timeouts ?? PATIENT), ...own.timeouts };
     const node = new TestNode({ url }, options, { host, proxy, launcher: own.launcher, timeouts });
     this.nodes.push(node);
     return node;

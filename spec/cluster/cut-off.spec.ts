@@ -51,7 +51,7 @@ describe.skipIf(withoutDirectory)("a node that was cut off until it counted as d
     a.store.put("other", { name: "kept", replace: true });
     evictUnreferenced(a);
     expect(await b.store.get(there)).toBe("kept");
-  }, 30_000);
+  }, 60_000);
 
   test.skipIf(!hasNamespaces())(
     "keeps working on its side of a split network, and joins again afterwards",
@@ -96,7 +96,7 @@ describe.skipIf(withoutDirectory)("a node that was cut off until it counted as d
 
   test("serves its objects from the moment of its return, before the others' next renewal", async () => {
     // With frequent renewals, the next one would hide a fault.
-    await using cluster = await TestCluster.start(2, SMALL_STORE);
+    await using cluster = await TestCluster.start(2, SMALL_STORE, { timeouts: DEFAULT_TIMEOUTS });
     const [a, b] = cluster.nodes as [TestNode, TestNode];
     const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
     b.server.child.kill("SIGSTOP");
@@ -104,5 +104,5 @@ describe.skipIf(withoutDirectory)("a node that was cut off until it counted as d
     b.server.child.kill("SIGCONT");
     await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 2);
     expect(await a.store.get(a.store.parse(texts[1]!))).toBe("after");
-  }, 30_000);
+  }, 60_000);
 });

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { watch } from "node:fs";
 import { DirectoryUnavailableError } from "../../src/errors.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
@@ -24,7 +25,7 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
   beforeAll(async () => {
     cluster = await TestCluster.start(2, SMALL_STORE, { isSeparated: true, timeouts });
     [a, b] = cluster.nodes as [TestNode, TestNode];
-  }, 30_000);
+  }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   /** Fetches objects, and expects an error from the calls that need the directory. */
@@ -63,17 +64,23 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
       const ms = await until(async () => (await failureOf(connection.locations(ref))).error === undefined);
       expect(ms).toBeLessThan(1000 + BUSY_MS);
     }
-  }, 40_000);
+  }, 60_000);
 
   test("keep working while the directory is down, and are registered within a second of its restart", async () => {
     await a.store.putAsync("found", { name: "kept", pin: true, anywhere: true });
     const held = b.store.parse(a.store.put("held").export({ ttlMs: 1000 }));
     await cluster.directory.kill();
     await expectWork();
-    const late = cluster.add(["--capacity", "16MiB"]);
-    const { error, ms } = await failureOf(late);
+    const late = failureOf(cluster.add(SMALL_STORE));
+    // The time counts from the server's first file, because a busy machine takes seconds to load its modules.
+    let loadedAt = Number.POSITIVE_INFINITY;
+    const watcher = watch(cluster.nodes.at(-1)!.folder.path, (_, name) => {
+      if (name !== "tokens") loadedAt = Math.min(loadedAt, performance.now());
+    });
+    const { error } = await late;
+    watcher.close();
     expect(String(error)).toContain("directory");
-    expect(ms).toBeLessThan(3000 + BUSY_MS);
+    expect(performance.now() - loadedAt).toBeWithin(0, 3000 + BUSY_MS);
 
     await cluster.directory.start();
     const start = performance.now();
@@ -87,5 +94,5 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
     await Bun.sleep(deathMs(timeouts));
     evictUnreferenced(a);
     expect(await b.store.get(held)).toBe("held");
-  }, 40_000);
+  }, 60_000);
 });

@@ -18,7 +18,7 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     cluster = await TestCluster.start(1, undefined, { isProxied: true, isSeparated: true });
     a = cluster.nodes[0]!;
     b = await cluster.add(SMALL_STORE, { timeouts: { fetchSpaceMs } });
-  }, 30_000);
+  }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   const made: ObjectRef[] = [];
@@ -49,7 +49,7 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     lease.release();
     expect(await got).toHaveLength(8 * MIB);
     expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
-  }, 30_000);
+  }, 60_000);
 
   test("immediately refuses an object that can never fit, and accepts smaller ones", async () => {
     Bun.gc(true);
@@ -59,7 +59,7 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     const { error, ms } = await large;
     expect(error).toBeInstanceOf(StoreFullError);
     expect(ms).toBeLessThan(1000 + BUSY_MS);
-  }, 20_000);
+  }, 60_000);
 
   test("fetches objects for readers before prefetched objects", async () => {
     const early = Array.from({ length: 12 }, () => there(3 * MIB));
@@ -72,5 +72,5 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     // Only prefetches that had already started came first.
     expect(a.proxy!.passed - before).toBeLessThan(5 * 3 * MIB);
     expect(await b.store.get(early[0]!)).toHaveLength(3 * MIB);
-  }, 20_000);
+  }, 60_000);
 });

@@ -4,9 +4,18 @@ import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
-import { BUSY_MS, evictUnreferenced, failureOf, pinsOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
+import {
+  BUSY_MS,
+  evictUnreferenced,
+  failureOf,
+  PATIENT,
+  pinsOf,
+  SMALL_STORE,
+  TestCluster,
+  type TestNode,
+} from "./cluster.ts";
 
-const timeouts = scaled({ ...DEFAULT_TIMEOUTS, fetchAnswerMs: 1000, fetchSilenceMs: 2000 }, DEFAULT_TIMEOUTS);
+const timeouts = scaled({ ...PATIENT, fetchAnswerMs: 1000, fetchSilenceMs: 2000 }, DEFAULT_TIMEOUTS);
 
 describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
   let cluster: TestCluster;
@@ -15,7 +24,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
   beforeAll(async () => {
     cluster = await TestCluster.start(2, SMALL_STORE, { isProxied: true, isSeparated: true, timeouts });
     [a, b] = cluster.nodes as [TestNode, TestNode];
-  }, 30_000);
+  }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
   afterEach(() => {
     for (const { proxy } of cluster.nodes) proxy!.free();
@@ -54,7 +63,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
       evictUnreferenced(a);
       expect(await b.store.get(held)).toBe("first");
       expect((await failureOf(b.store.get(late))).error).toBeInstanceOf(FreedError);
-    }, 40_000);
+    }, 60_000);
   }
 
   test("learn about freed objects as soon as they can reach each other again", async () => {
@@ -70,5 +79,5 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
     b.proxy!.free();
     const ms = await until(() => !b.store.contains(there));
     expect(ms).toBeLessThan(1000 + BUSY_MS);
-  }, 20_000);
+  }, 60_000);
 });

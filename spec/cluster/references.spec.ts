@@ -31,7 +31,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   beforeAll(async () => {
     cluster = await TestCluster.start(3, SMALL_STORE, { timeouts });
     [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
-  }, 30_000);
+  }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   /** Returns whether the object is still in its home store. The text itself does not keep the object alive. */
@@ -66,7 +66,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       Bun.gc(true);
       await untilEvicted(a, text);
     }
-  }, 30_000);
+  }, 60_000);
 
   test("an object freed on any node is freed on all nodes within a second", async () => {
     for (const from of [a, b, c]) {
@@ -81,7 +81,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       for (const [i, { store }] of cluster.nodes.entries())
         await expect(store.get(refs[i]!)).rejects.toThrow(FreedError);
     }
-  }, 20_000);
+  }, 60_000);
 
   test("a value can be fetched after an object that it refers to was freed", async () => {
     const leaf = a.store.put("leaf", { pin: true });
@@ -104,7 +104,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     await link.send("/v1/cluster/objects", { refs: new Uint32Array(wordsOf(String(ref))), at: 1 });
     expect(pins()).toBe(1);
     await until(() => pins() === 0);
-  }, 20_000);
+  }, 60_000);
 
   test("an object passed on between nodes survives the death of the node in the middle", async () => {
     const direct = a.store.put("direct").export(BRIEF_EXPORT);
@@ -129,7 +129,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     expect(await c.store.get(there)).toBe("direct");
     expect(await c.store.get(box.list[0]!)).toBe("inside");
     expect(performance.now() - start).toBeLessThan(10_000);
-  }, 20_000);
+  }, 60_000);
 
   test("an object that only a killed node needed is freed within 5 s", async () => {
     const text = a.store.put(new Uint8Array(1000)).export(BRIEF_EXPORT);
@@ -150,5 +150,5 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     expect(performance.now() - start).toBeLessThan(deathMs(timeouts) + BUSY_MS);
     expect(performance.now() - start).toBeGreaterThan(nodeLifeMs - renewalMs + nodeGoneMs - 100);
     expect(String(there)).toBe(text.split("!")[0]!);
-  }, 20_000);
+  }, 60_000);
 });

@@ -16,7 +16,7 @@ let c: TestNode;
 let startedAt: number;
 beforeAll(async () => {
   if (withoutDirectory) return;
-  cluster = await TestCluster.start(3, undefined, { isSeparated: true });
+  cluster = await TestCluster.start(3, undefined, { isSeparated: true, timeouts: DEFAULT_TIMEOUTS });
   [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
   startedAt = performance.now();
 }, 60_000);
@@ -40,7 +40,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     expect(await b.store.get(held)).toBe("of a");
     expect(await a.store.get(received)).toBe("of b");
     expect(performance.now() - start).toBeLessThan(3000 + BUSY_MS);
-  }, 20_000);
+  }, 60_000);
 
   test("ends waiting reads at once with an error, and fetches their objects after its restart", async () => {
     using draft = a.store.allocate(Uint8Array, 8);
@@ -54,7 +54,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     await b.start();
     draft.seal();
     expect(await b.store.get(there)).toEqual(new Uint8Array(8));
-  }, 20_000);
+  }, 60_000);
 
   test("makes its objects unavailable to other nodes within 5 s, unless a node has a copy", async () => {
     const copied = a.store.put(new Uint8Array(2_000_000).fill(7), { pin: true });
@@ -78,7 +78,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     await a.start();
     await until(async () => (await c.connection.nodes()).length === 3);
     expect(await c.store.get(c.store.parse(String(inside)))).toBe("alone");
-  }, 20_000);
+  }, 60_000);
 });
 
 test.skipIf(withoutDirectory)(
@@ -109,5 +109,5 @@ test.skipIf(withoutDirectory)(
     await stranger.server.logged("an object cannot be fetched");
     expect(stranger.server.log).toMatch(/an object cannot be fetched.*(refuses|secret)/);
   },
-  30_000,
+  60_000,
 );

@@ -1,3 +1,4 @@
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { type Child, startProcess } from "../store/process.ts";
 import { type Random, randomFrom } from "../support/random.ts";
 import { TestCluster, type TestNode } from "./cluster.ts";
@@ -103,7 +104,7 @@ export class Soak implements AsyncDisposable {
   }
 
   static async start(seed: number): Promise<Soak> {
-    const cluster = await TestCluster.start(NODES, ["--capacity", "128MiB"]);
+    const cluster = await TestCluster.start(NODES, ["--capacity", "128MiB"], { timeouts: DEFAULT_TIMEOUTS });
     return new Soak(cluster, await Promise.all(cluster.nodes.map(node => Program.start(node))), seed);
   }
 

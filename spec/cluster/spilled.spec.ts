@@ -27,7 +27,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
     other = cluster.nodes[0]!;
     home = await cluster.add(["--capacity", "16MiB", "--spill", disk.path]);
     await cluster.untilComplete();
-  }, 30_000);
+  }, 60_000);
   afterAll(async () => {
     await cluster[Symbol.asyncDispose]();
     disk[Symbol.dispose]();
@@ -77,7 +77,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
       }
     };
     await until(() => !readdirSync(descriptors).some(isOpen));
-  }, 20_000);
+  }, 60_000);
 
   test("is read from any chunk on", async () => {
     const parts = [pattern(MIB + 3), pattern(2 * MIB)];

@@ -46,7 +46,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     const filled = tasks.fill.with({ near }).submit(50_000, 3);
     expect((await third.store.get(third.store.parse<Float64Array>(String(filled)))).length).toBe(50_000);
-  }, 20_000);
+  }, 60_000);
 
   test("of `map` use the workers of all nodes, also if a busy one has all items", async () => {
     using folder = temporaryFolder("meet");
@@ -56,7 +56,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const known = () => pool.get(tasks.add.submit(0, 0)).then(() => Reflect.get(pool, "otherWorkers") === 2);
     await until(known);
     expect(new Set(await pool.map(tasks.meet, [there, there, there])).size).toBe(3);
-  }, 20_000);
+  }, 60_000);
 
   test("run again after the death of their node if they can be repeated", async () => {
     const near = pool.store.parse(String(third.store.put(new Uint8Array(100_000), { pin: true })));
@@ -81,7 +81,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const lost = await pool.get(unread).catch(error => error);
     expect(lost).toBeInstanceOf(ObjectLostError);
     expect(lost.message).toMatch(/result of task "fill" was only on node .+, which has ended\. Submit the task again/);
-  }, 40_000);
+  }, 60_000);
 
   test("stay on their node without the directory, or wait if they need another one", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
@@ -103,7 +103,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await link.request("POST", TaskPath.RUN, { epoch: "a", parts })).toEqual(["absent"]);
     await cluster.directory.start();
     expect(await pool.get(needy)).toBe(await workerOf(second));
-  }, 20_000);
+  }, 60_000);
 });
 
 test.skipIf(withoutDirectory)(

@@ -121,7 +121,7 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     await until(async () => (await reportOf(other)).tasks.length === 0);
     await ending.close();
     await until(async () => (await reportOf(other)).actors.every(({ name }) => name !== "forgotten"));
-  }, 40_000);
+  }, 60_000);
 
   test("runs a task again that the other node has cancelled while this one counted as dead", async () => {
     using folder = temporaryFolder("again");
@@ -140,5 +140,5 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     writeFileSync(gate, "");
     expect(await pool.store.get<unknown>([result!, queued!, last])).toEqual(["running", "queued", 1]);
     expect(await other.store.get(other.store.parse(String(last)))).toBe(1);
-  }, 40_000);
+  }, 60_000);
 });

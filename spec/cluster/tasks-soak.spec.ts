@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { NodeUnavailableError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { type ConnectedPool, Pool, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { type Random, randomFrom, testSeed } from "../support/random.ts";
 import * as tasks from "../tasks/defined.ts";
@@ -57,7 +58,7 @@ describe.skipIf(withoutDirectory)("tasks of three nodes", () => {
     `finish while two of the nodes are killed for ${SECONDS} s (PLASMID_TASKS_SOAK_SEED=${SEED})`,
     async () => {
       const options = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
-      await using cluster = await TestCluster.start(3, options);
+      await using cluster = await TestCluster.start(3, options, { timeouts: DEFAULT_TIMEOUTS });
       const [home, ...others] = cluster.nodes as [TestNode, TestNode, TestNode];
       await using pool = await Pool.connect("main", { directory: home.folder.path });
       const random = randomFrom(SEED);

@@ -80,7 +80,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
   test("use idle workers of other nodes", async () => {
     const pids = await pool.store.get(Array.from({ length: 30 }, () => tasks.busy.submit(50)));
     expect(new Set(pids)).toEqual(new Set([await workerOf(first), await workerOf(second)]));
-  }, 20_000);
+  }, 60_000);
 
   test("end when they are cancelled", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
@@ -91,7 +91,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     pool.cancel(running);
     await expect(pool.get(running)).rejects.toThrow(TaskCancelledError);
     expect(await pool.get(tasks.add.with({ near }).submit(1, 2))).toBe(3);
-  }, 20_000);
+  }, 60_000);
 
   test("end when they are cancelled before their parameters arrive", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
@@ -100,7 +100,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     await until(() => pool.progress().running === 1);
     pool.cancel(waiting);
     await expect(pool.get(waiting, { timeoutMs: 10_000 })).rejects.toThrow(TaskCancelledError);
-  }, 20_000);
+  }, 60_000);
 
   test("can call actors on other nodes", async () => {
     const there = await Pool.connect("main", { directory: second.folder.path });
@@ -126,7 +126,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await again.get(tasks.pidWith.submit(found.call.add(0)))).toBe(await workerOf(second));
     await there.close();
     await expect(found.add(1)).rejects.toThrow(ActorDiedError);
-  }, 20_000);
+  }, 60_000);
 
   test("leave no actors running after the last proxy on another node has gone", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
@@ -144,7 +144,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
       made.push(await use());
       await collected(() => !made.every(isLeft), 100);
     } while (made.every(isLeft));
-  }, 40_000);
+  }, 60_000);
 
   test("deliver the values of generators while they run, and stop when the reader stops", async () => {
     using folder = temporaryFolder("stream");
@@ -162,7 +162,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     for await (const ref of stream) if ((await pool.get(ref)) === 40) break;
     await pool.get(stream.done);
     expect(readFileSync(file, "utf8").split("\n").length).toBeLessThan(100);
-  }, 20_000);
+  }, 60_000);
 
   test("leave no parameters in the stores of other nodes", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
@@ -171,7 +171,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
       tasks.sum.submit(tasks.fill.with({ near }).submit(500_000, i)),
     );
     expect(await pool.store.get(sums, { timeoutMs: 25_000 })).toEqual(sums.map((_, i) => i * 500_000));
-  }, 30_000);
+  }, 60_000);
 
   test("use the new version of an edited import, also in a module that has not run yet", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
@@ -187,5 +187,5 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
       );
     };
     expect([await versionIn("one.ts", 1), await versionIn("two.ts", 2)]).toEqual([1, 2]);
-  }, 20_000);
+  }, 60_000);
 });

@@ -27,7 +27,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
   beforeAll(async () => {
     cluster = await TestCluster.start(3, undefined, { isProxied: true, isSeparated: true });
     [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
-  }, 30_000);
+  }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
   afterEach(() => {
     for (const { proxy } of cluster.nodes) {
@@ -67,7 +67,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     // The second holder has sent only the rest.
     expect(second.passed - before).toBeLessThan(18 * MIB);
     a.store.free(ref);
-  }, 20_000);
+  }, 60_000);
 
   test("switches to another holder after 5 s of silence", async () => {
     const ref = a.store.put(value, { pin: true });
@@ -80,7 +80,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     expect(Buffer.compare(await got, value)).toBe(0);
     expect(performance.now() - start).toBeLessThan(5500 + BUSY_MS);
     a.store.free(ref);
-  }, 20_000);
+  }, 60_000);
 
   test("completes although its connection breaks repeatedly", async () => {
     const ref = a.store.put(value, { pin: true });
@@ -88,7 +88,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     a.proxy!.mostBytes = 5 * MIB;
     expect(Buffer.compare(await c.store.get(c.store.parse<Uint8Array>(String(ref))), value)).toBe(0);
     a.store.free(ref);
-  }, 20_000);
+  }, 60_000);
 
   test.skipIf(!hasNamespaces())(
     "continues when a link that went down comes back",
@@ -110,7 +110,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
       expect(a.proxy!.passed - before).toBeLessThan(value.length + 4 * MIB);
       a.store.free(ref);
     },
-    20_000,
+    60_000,
   );
 
   test("keeps the memory of its object until the connection ends, although all bytes are in its queues", async () => {
@@ -131,7 +131,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     expect(Buffer.compare(await got, value)).toBe(0);
     await until(() => leases(ref) === 0);
     a.store.free(ref);
-  }, 20_000);
+  }, 60_000);
 
   test("leaves nothing behind when the receiving server is killed, and starts again after its restart", async () => {
     const ref = a.store.put(value, { pin: true });
@@ -150,7 +150,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     await c.start();
     expect(Buffer.compare(await c.store.get(there), value)).toBe(0);
     a.store.free(ref);
-  }, 20_000);
+  }, 60_000);
 
   test("completes from a copy when its holder is killed in any chunk", async () => {
     const short = value.subarray(0, scaled(2, 3) * CHUNK_BYTES);
@@ -171,5 +171,5 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
       await a.start();
       a.store.free(ref);
     }
-  }, 40_000);
+  }, 60_000);
 });

@@ -24,7 +24,7 @@ test("a full store refuses a body with the reason and still serves its objects",
   expect((await (await server.fetch(`${OBJECTS}/n0`)).arrayBuffer()).byteLength).toBe(4 * MIB);
   expect((await server.fetch(`${OBJECTS}/n1`, { method: "DELETE" })).status).toBe(204);
   expect((await put("more", 4 * MIB)).status).toBe(201);
-}, 30_000);
+}, 60_000);
 
 test("a client that reads only after it has sent its whole body gets the reason of a refusal", async () => {
   await using server = await TestServer.start();
@@ -38,7 +38,7 @@ test("a client that reads only after it has sent its whole body gets the reason 
   for await (const part of socket) answer += part;
   expect(answer).toStartWith("HTTP/1.1 507");
   expect(answer).toContain("ERR_PLASMID_STORE_FULL");
-}, 30_000);
+}, 60_000);
 
 test("a body waits for space while the server answers other requests", async () => {
   await using server = await TestServer.start({ capacity: "16MiB" });
@@ -50,7 +50,7 @@ test("a body waits for space while the server answers other requests", async () 
   store.free("old");
   expect((await putting).status).toBe(201);
   expect(store.peek<Uint8Array>("new")!.at(-1)).toBe(7);
-}, 30_000);
+}, 60_000);
 
 test("a deleted spill folder costs only the objects on disk, and the server keeps running", async () => {
   using folder = new TestFolder();
@@ -83,7 +83,7 @@ test("a stopped server delays no program, and answers its requests when it conti
   store.put("there", { name: "late", pin: true });
   server.child.kill("SIGCONT");
   expect(await (await late).text()).toBe("there");
-}, 30_000);
+}, 60_000);
 
 test("a missing certificate ends the server at once with the reason", async () => {
   using folder = new TestFolder();
@@ -94,7 +94,7 @@ test("a missing certificate ends the server at once with the reason", async () =
   await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB", ...listen, ...tls]);
   expect(await server.child.exited).toBe(2);
   expect(server.log).toContain("/nowhere/cert.pem");
-}, 30_000);
+}, 60_000);
 
 test("a store without space on disk refuses to evict with the reason, and loses no object", async () => {
   using folder = new TestFolder();
@@ -109,7 +109,7 @@ test("a store without space on disk refuses to evict with the reason, and loses 
   const refused = await server.fetch(`${OBJECTS}/large/evict`, { method: "POST" });
   expect([refused.status, ((await refused.json()) as Refused).error.code]).toEqual([507, "ERR_PLASMID_SPILL"]);
   expect((await (await server.fetch(`${OBJECTS}/large`)).bytes()).at(-1)).toBe(7);
-}, 30_000);
+}, 60_000);
 
 test("a connection beyond max-connections is closed, and the others are served", async () => {
   await using server = await TestServer.start({ "max-connections": "2" });

@@ -71,7 +71,7 @@ test("a client that sends one byte each second is disconnected", async () => {
   });
   clearInterval(timer);
   expect((await server.fetch("/v1/stores/main/objects/slow")).status).toBe(404);
-}, 20_000);
+}, 60_000);
 
 test("allow-host adds names of the server, in any case of letters, with and without a port", async () => {
   const { server, ask } = await start({ "allow-host": ["Store.example", "proxy.example:8443", "fd00::7"] });

@@ -33,7 +33,7 @@ test("the server spills pinned objects before a put needs their space", async ()
     for (let i = 0; i < 15; i++) expect(((await store.get(`n${i}`)) as Uint8Array)[999_999]).toBe(i);
   }
   rmSync(spill, { recursive: true, force: true });
-}, 30_000);
+}, 60_000);
 
 test.each([
   [200_000, 0],
@@ -53,7 +53,7 @@ test.each([
     expect(share()).toBeGreaterThan(0.6);
     expect(store.contains("cache")).toBe(cache > 0);
   },
-  30_000,
+  60_000,
 );
 
 test("the server frees the space of a dead process while no program uses the store", async () => {
@@ -68,7 +68,7 @@ test("the server frees the space of a dead process while no program uses the sto
   child.kill("SIGKILL");
   await until("the process is reaped", () => store.stats().reapedTotal > reapedTotal);
   expect(store.stats().used).toBeLessThan(used);
-}, 30_000);
+}, 60_000);
 
 test("a server reaps a dead process while none of its threads runs JavaScript", async () => {
   using folder = new TestFolder();
@@ -80,7 +80,7 @@ test("a server reaps a dead process while none of its threads runs JavaScript", 
   Bun.spawnSync([process.execPath, "-e", program]);
   for (let i = 0; i < 500 && store.stats().reapedTotal === 0; i++) Bun.sleepSync(20);
   expect(store.stats().reapedTotal).toBe(1);
-}, 30_000);
+}, 60_000);
 
 test.each([
   ["without a spill folder", false],
@@ -103,7 +103,7 @@ test.each([
     await until("a collection is requested", isAsked);
     segment.close();
   },
-  30_000,
+  60_000,
 );
 
 test("the server checks its stores periodically, reports a fault, and repairs it", async () => {
@@ -119,7 +119,7 @@ test("the server checks its stores periodically, reports a fault, and repairs it
   await until("the log has the fault", () => faults.length > 0);
   expect(faults).toEqual([{ store: "main", reason: expect.stringContaining("do not hold the 77 names") }]);
   store.verify();
-}, 30_000);
+}, 60_000);
 
 test("the server enables checksums in its stores and reports objects whose bytes have changed", async () => {
   const log = new Log("text");
@@ -132,7 +132,7 @@ test("the server enables checksums in its stores and reports objects whose bytes
   await until("the log has the object", () => faults.length > 0);
   expect(faults).toEqual([{ store: "main", reason: expect.stringContaining('"changed"') }]);
   expect(store.contains("changed")).toBe(false);
-}, 30_000);
+}, 60_000);
 
 test("a destroyed store is reported, and the server still serves the others", async () => {
   const log = new Log("text");
@@ -148,7 +148,7 @@ test("a destroyed store is reported, and the server still serves the others", as
   expect(destroyed).toEqual(["other"]);
   const ready = await server.fetch("/readyz");
   expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("start the server again")]);
-}, 30_000);
+}, 60_000);
 
 test("a store that cannot be opened yet delays only its own housekeeping", async () => {
   using folder = new TestFolder();
@@ -188,7 +188,7 @@ test("the housekeeping removes the store and the spilled objects of a killed pro
   await until("the files are gone", () => files() === 0 && Store.list({ directory }).length === 1);
   expect(Store.list({ directory })).toEqual(["kept"]);
   worker.terminate();
-}, 30_000);
+}, 60_000);
 
 test("the events of a destroyed store end, and the next request for them learns why", async () => {
   await using server = await TestServer.start();

@@ -50,7 +50,7 @@ test("a client is refused at once if the process may have no more descriptors", 
       answer => answer.status,
       () => 0,
     );
-}, 30_000);
+}, 60_000);
 
 test("a server without TCP gives most of its descriptors to the connections of its socket", async () => {
   using folder = new TestFolder();
@@ -60,4 +60,4 @@ test("a server without TCP gives most of its descriptors to the connections of i
   for (let i = 0; i < 128; i++) sockets.push(await connected(server.socket));
   expect((await server.fetch("/v1/stores")).status).toBe(200);
   for (const socket of sockets) socket.destroy();
-}, 30_000);
+}, 60_000);

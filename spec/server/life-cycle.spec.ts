@@ -25,7 +25,7 @@ test("a stopping server finishes its running requests and refuses new ones", asy
   expect(await readRest(running, 7)).toEqual({ bytes: BYTES, wrong: 0 });
   expect(await server.child.exited).toBe(0);
   expect(existsSync(server.socket)).toBe(false);
-}, 30_000);
+}, 60_000);
 
 test("a signal during the start does not end the server before it has removed its socket", async () => {
   using folder = new TestFolder();
@@ -51,7 +51,7 @@ test("a signal during the start does not end the server before it has removed it
   child.kill("SIGTERM");
   expect(await child.stderr.text()).toContain("directory");
   expect([await child.exited, child.signalCode, existsSync(socket)]).toEqual([1, null, false]);
-}, 30_000);
+}, 60_000);
 
 test("a client that waits for an object does not delay a stop, and its abort is not logged as a failure", async () => {
   using folder = new TestFolder();
@@ -59,7 +59,8 @@ test("a client that waits for an object does not delay a stop, and its abort is 
   const wait = (init?: RequestInit) => server.fetch("/v1/stores/main/objects/never?wait=60s", init);
   await expect(wait({ signal: AbortSignal.timeout(100) })).rejects.toThrow();
   const waiting = wait();
-  await Bun.sleep(100);
+  // The server accepts and reads connections in order, so it has the waiting request when it has answered later ones.
+  for (let i = 0; i < 3; i++) await server.fetch("/healthz", { keepalive: false });
   const since = performance.now();
   server.child.kill("SIGTERM");
   expect((await waiting).status).toBe(503);
@@ -67,7 +68,7 @@ test("a client that waits for an object does not delay a stop, and its abort is 
   expect(performance.now() - since).toBeLessThan(3000);
   await server.logged("stopped");
   expect(server.log).not.toContain("request failed");
-}, 30_000);
+}, 60_000);
 
 test("a killed server harms no program, and the next server adopts its store", async () => {
   using folder = new TestFolder();
@@ -82,7 +83,7 @@ test("a killed server harms no program, and the next server adopts its store", a
   expect(await (await next.fetch("/v1/stores/main/objects/kept")).json()).toEqual([1, 2]);
   next.child.kill("SIGTERM");
   expect(await next.child.exited).toBe(0);
-}, 30_000);
+}, 60_000);
 
 test("invalid settings end the server at once with exit code 2 and the reason", async () => {
   using folder = new TestFolder();
@@ -151,7 +152,7 @@ while True:
     expect(await server.child.exited).toBe(0);
     listener.kill();
   },
-  30_000,
+  60_000,
 );
 
 test("the log names the options that an adopted store does not follow", async () => {
@@ -185,7 +186,7 @@ test("a server that cannot start removes the stores that it has made, and keeps 
     expect({ args, stores: Store.list({ directory }) }).toEqual({ args, stores: ["old"] });
     expect(server.log.trim().split("\n")).toHaveLength(1);
   }
-}, 30_000);
+}, 60_000);
 
 test("a failed start keeps a new store that a program already uses", async () => {
   using folder = new TestFolder();

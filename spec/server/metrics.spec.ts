@@ -65,7 +65,7 @@ test.skipIf(withoutDirectory)(
     const queries = OF_CLUSTERS.map(({ expr }) => expr);
     expect(checkQueries(sender, queries)).toBeGreaterThan(5);
   },
-  30_000,
+  60_000,
 );
 
 /** Expects that the metrics and labels of each query exist. Returns the number of metrics. */

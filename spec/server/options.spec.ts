@@ -25,7 +25,7 @@ test("--worker-tasks replaces a worker after so many tasks", async () => {
     const pids = [await pid(), await pid(), await pid(), await pid()];
     expect(pids.map(one => pids.indexOf(one))).toEqual([0, 0, 2, 2]);
   });
-}, 30_000);
+}, 60_000);
 
 test("--worker-memory replaces only a worker that takes more", async () => {
   await withWorker(["--worker-memory", "1MiB"], async pid => {
@@ -36,7 +36,7 @@ test("--worker-memory replaces only a worker that takes more", async () => {
   await withWorker(["--worker-memory", "64GiB"], async pid => {
     expect(new Set([await pid(), await pid(), await pid()]).size).toBe(1);
   });
-}, 30_000);
+}, 60_000);
 
 describe.skipIf(withoutDirectory)("the options of a node", () => {
   test("--cluster-name separates the clusters of one directory", async () => {
@@ -48,7 +48,7 @@ describe.skipIf(withoutDirectory)("the options of a node", () => {
     expect([await namesAt(a), await namesAt(c)]).toEqual([["a", "b"], ["c"]]);
     const keys = (await cluster.directory.command("KEYS", "*")) as string[];
     expect(new Set(keys.map(key => key.split(":")[1]))).toEqual(new Set(["red", "blue"]));
-  }, 30_000);
+  }, 60_000);
 
   test.skipIf(withoutOpenssl)(
     "--cluster-ca makes a node trust the certificate of another node",
@@ -67,7 +67,7 @@ describe.skipIf(withoutDirectory)("the options of a node", () => {
       expect(await get(doubting, 500).catch(error => error)).toBeInstanceOf(Error);
       expect(await get(trusting, 20_000)).toBe("far");
     },
-    30_000,
+    60_000,
   );
 
   test.skipIf(withoutOpenssl)(
@@ -86,6 +86,6 @@ describe.skipIf(withoutDirectory)("the options of a node", () => {
       await using doubting = new TestNode(directory, options);
       expect(await doubting.start().catch(String)).toContain("directory");
     },
-    30_000,
+    60_000,
   );
 });

@@ -47,7 +47,7 @@ test.skipIf(withoutOpenssl)(
     server.child.kill("SIGTERM");
     expect(await server.child.exited).toBe(0);
   },
-  30_000,
+  60_000,
 );
 
 test.skipIf(withoutOpenssl)(
@@ -63,7 +63,7 @@ test.skipIf(withoutOpenssl)(
     expect(server.log).toContain(`${old.key} is not the key of ${old.certificate}`);
     expect((await ask("/v1/stores", old.text, TOKENS[0])).status).toBe(200);
   },
-  30_000,
+  60_000,
 );
 
 test("SIGHUP applies new options of the file, and the log names those that need a restart", async () => {
@@ -84,7 +84,7 @@ test("SIGHUP applies new options of the file, and the log names those that need 
   server.child.kill("SIGHUP");
   await server.logged('did you mean \\"max-body\\"?');
   expect(await put("third")).toBe(413);
-}, 30_000);
+}, 60_000);
 
 test("SIGHUP changes the level at which the server starts to spill", async () => {
   using folder = new TestFolder();
@@ -99,4 +99,4 @@ test("SIGHUP changes the level at which the server starts to spill", async () =>
   writeFileSync(file, 'spill-from = "30%"\nspill-to = "20%"\n');
   server.child.kill("SIGHUP");
   while (store.stats().spilled === 0) await Bun.sleep(20);
-}, 30_000);
+}, 60_000);

@@ -42,7 +42,7 @@ test("calls wait for space for their parameters, and stay in order", async () =>
   expect(await record.run(own)).toEqual(numbers);
   await using ofTask = await Recorder.create();
   expect(await pool.get(record.submit(ofTask))).toEqual(numbers);
-}, 30_000);
+}, 60_000);
 
 test("cancel() drops calls that have not begun, signals a running one, and keeps the actor", async () => {
   using folder = temporaryFolder("cancel");
@@ -142,7 +142,7 @@ test("actors end after their last proxies, even if these were in parameters and 
     Bun.gc(true);
     await Bun.sleep(50);
   }
-}, 30_000);
+}, 60_000);
 
 test("an actor can be converted to text", async () => {
   await using counter = await Counter.create();

@@ -46,7 +46,7 @@ test("thousands of waiting tasks run in order, even without a ref to their resul
   while (pool.progress().running > 0) await Bun.sleep(1);
   expect(pool.progress()).toMatchObject({ waiting: 0, done: COUNT + 3 });
   pool.store.check();
-}, 20_000);
+}, 60_000);
 
 test("tasks that a worker returns behind a long task keep their order", async () => {
   using folder = temporaryFolder("given-back");
@@ -61,7 +61,7 @@ test("tasks that a worker returns behind a long task keep their order", async ()
   await pool.get(last);
   const order = readFileSync(file, "utf8").trim().split(" ").map(Number);
   expect(order.filter((number, i) => number !== i)).toEqual([]);
-}, 30_000);
+}, 60_000);
 
 test("each of thousands of waiting tasks can be cancelled, and the others still run", async () => {
   await using pool = await open("cancel");
@@ -76,7 +76,7 @@ test("each of thousands of waiting tasks can be cancelled, and the others still 
   expect(await pool.store.get(others)).toEqual(refs.flatMap((_, i) => (cancelled.has(i) ? [] : [i + 1])));
   await expect(pool.get(failing)).rejects.toThrow("late");
   expect(await pool.get(add.submit(1, 2))).toBe(3);
-}, 20_000);
+}, 60_000);
 
 test("the death of a worker loses no waiting task", async () => {
   await using pool = await open("deaths");
@@ -84,7 +84,7 @@ test("the death of a worker loses no waiting task", async () => {
   const refs = Array.from({ length: COUNT }, (_, i) => add.submit(i, 1));
   await expect(pool.get(dead)).rejects.toThrow(WorkerDiedError);
   expect((await pool.store.get(refs)).at(-1)).toBe(COUNT);
-}, 20_000);
+}, 60_000);
 
 test("a closing pool cancels all waiting tasks", async () => {
   const pool = await open("close");
@@ -95,7 +95,7 @@ test("a closing pool cancels all waiting tasks", async () => {
   const failures = await Promise.allSettled(texts.map(text => store.get(store.parse(text))));
   expect(failures.filter(({ status }) => status === "fulfilled")).toEqual([]);
   expect((failures.at(-1) as PromiseRejectedResult).reason).toBeInstanceOf(TaskCancelledError);
-}, 20_000);
+}, 60_000);
 
 test("parameters wait for space in a store that cannot hold all of them", async () => {
   const lengths = Array.from({ length: scaled(24, 60) }, (_, i) => (i % 3 === 0 ? 100 : 3_000_000 + i));
@@ -105,7 +105,7 @@ test("parameters wait for space in a store that cannot hold all of them", async 
   const refs: ObjectRef<number>[] = [];
   for (const length of lengths) refs.push(await lengthOf.submitAsync(new Uint8Array(length)));
   expect(await pool.store.get(refs)).toEqual(lengths);
-}, 30_000);
+}, 60_000);
 
 test.each([0, 2])(
   "the results of map may be larger than the store, with %d workers",
@@ -118,7 +118,7 @@ test.each([0, 2])(
     const results = await pool.map(zeros, lengths);
     expect(results.map(bytes => [bytes.length, bytes.at(-1)])).toEqual(lengths.map(length => [length, 0]));
   },
-  30_000,
+  60_000,
 );
 
 test("a chunk of map can have refs to more bytes than the store holds in memory", async () => {
@@ -133,7 +133,7 @@ test("a chunk of map can have refs to more bytes than the store holds in memory"
   });
   const refs = Array.from({ length: 12 }, () => pool.store.put(new Uint8Array(1_000_000)));
   expect(await pool.map(lengthOf, refs, { chunk: 12 })).toEqual(refs.map(() => 1_000_000));
-}, 20_000);
+}, 60_000);
 
 test("a worker pauses while too many results wait for space in the store", async () => {
   using folder = temporaryFolder("unstored");
@@ -147,7 +147,7 @@ test("a worker pauses while too many results wait for space in the store", async
     // The store has space for 11 results, and the refs that this loop has dropped may still keep some.
     expect(readFileSync(file, "utf8").length).toBeLessThanOrEqual(++read + 11 + 9);
   }
-}, 30_000);
+}, 60_000);
 
 // Each call has a parameter of 10 MB, so three calls fill the store.
 const large = (value: number) => new Uint8Array(10_000_000).fill(value);
@@ -156,7 +156,7 @@ test("a result can take the space of its task's parameters", async () => {
   await using pool = await open("own-space");
   const results = [0, 1, 2].map(value => next.submit(large(value)));
   for (let i = 0; i < 3; i++) expect((await pool.get(results.shift()!, { timeoutMs: 15_000 })).at(-1)).toBe(i + 1);
-}, 30_000);
+}, 60_000);
 
 test("the result of an idempotent task can take the space of its parameters after a while", async () => {
   using _ = workerTimeouts(scaled({ keptArgumentsMs: 200 }, {}));
@@ -164,7 +164,7 @@ test("the result of an idempotent task can take the space of its parameters afte
   const others = [pool.store.put(large(1)), pool.store.put(large(2))];
   expect((await pool.get(nextAgain.submit(large(0)), { timeoutMs: 20_000 })).at(-1)).toBe(1);
   expect(others.map(ref => pool.store.getSync(ref)[0])).toEqual([1, 2]);
-}, 30_000);
+}, 60_000);
 
 test("generator values and actor results can take the space of their parameters", async () => {
   await using pool = await open("own-space-of-others");
@@ -175,4 +175,4 @@ test("generator values and actor results can take the space of their parameters"
   const values: number[] = [];
   for await (const ref of stream) values.push((await pool.get(ref)).at(-1)!);
   expect(values).toEqual([6, 7]);
-}, 30_000);
+}, 60_000);

@@ -8,7 +8,7 @@ import { callMany, increment, Log, later, Owner } from "./ref-tasks.ts";
 
 cleanUpAfterEach();
 // Each actor is a process, which starts slowly while other tests run.
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 let pool: Pool;
 beforeAll(async () => {

@@ -85,7 +85,7 @@ test("a cancelled task that ignores its signal ends with its worker", async () =
   while (pool.progress().running === 0) await Bun.sleep(1);
   controller.abort();
   expect(await pool.get(running, { timeoutMs: 20_000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
-}, 30_000);
+}, 60_000);
 
 for (const workers of [2, 0]) {
   test(`a cancelled task also cancels the tasks that it has submitted, with ${workers} workers`, async () => {

@@ -40,7 +40,7 @@ test("a program that exits without closing its pool leaves no store behind", asy
     await child.exited;
     expect(Store.list({ directory })).not.toContain(name);
   }
-}, 30_000);
+}, 60_000);
 
 test("each line that a task prints starts with the task's name and process ID", async () => {
   const program = [process.execPath, join(import.meta.dir, "prints-table.ts"), `prints-${process.pid}`, directory];

@@ -1,8 +1,8 @@
 /** Tasks that the tests run in workers. */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import { capture } from "../../src/codec/index.ts";
 import type { ObjectRef } from "../../src/index.ts";
-import { type ActorProxy, actor, Pool, type RefStream, task, taskContext } from "../../src/tasks/index.ts";
+import type { ActorProxy, RefStream } from "../../src/tasks/index.ts";
+import { actor, capture, Pool, task, taskContext } from "./package.ts";
 
 export const add = task(import.meta, "add", (a: number, b: number) => a + b);
 export const sum = task(import.meta, "sum", (rows: Float64Array) => rows.reduce((a, b) => a + b, 0));

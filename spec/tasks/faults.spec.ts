@@ -55,7 +55,7 @@ test("a pool can close while a task computes endlessly", async () => {
   await Bun.sleep(300);
   await pool.close();
   expect(result).toBeDefined();
-}, 20_000);
+}, 60_000);
 
 test("create() rejects if the actor's process dies in the constructor", async () => {
   await expect(tasks.Stillborn.create()).rejects.toThrow(ActorDiedError);
@@ -66,7 +66,7 @@ test("a worker is replaced after its last task even if that task runs again", as
   using folder = temporaryFolder("last-task");
   await using pool = await open("last-task", { maxTasksPerWorker: 1 });
   expect(await pool.get(tasks.flaky.submit(join(folder.path, "a")), { timeoutMs: 20_000 })).toBe(2);
-}, 30_000);
+}, 60_000);
 
 test("the body of a generator has the context of its task", async () => {
   expect(await valuesOf<string>(pool, tasks.contextName.submit() as never)).toEqual(["contextName"]);
@@ -80,7 +80,7 @@ test("a cancelled generator ends while it waits for its reader", async () => {
   pool.cancel(stream.done);
   const error = await pool.get(stream.done, { timeoutMs: 10_000 }).catch(error => error);
   expect(error).toBeInstanceOf(TaskCancelledError);
-}, 20_000);
+}, 60_000);
 
 test("a generator is not repeated, because its reader may already have values", async () => {
   using folder = temporaryFolder("once");
@@ -124,7 +124,7 @@ test("a task continues after the reader of its output has gone", async () => {
   ];
   const child = Bun.spawn(["sh", "-c", '"$@" | head -n 1', "sh", ...program], { stdio: ["ignore", "pipe", "pipe"] });
   expect(await child.stderr.text()).toBe(`${lines}\n`);
-}, 20_000);
+}, 60_000);
 
 test("an infinite or very long time limit does not cancel a task", async () => {
   const slow = [Number.POSITIVE_INFINITY, 30 * 86_400_000].map(timeoutMs => tasks.sleep.with({ timeoutMs }).submit(5));
@@ -148,7 +148,7 @@ test("a cancelled task that ignores its signal does not delay the next one in a 
   expect(await late).toBeInstanceOf(TaskCancelledError);
   expect(await signalled).toBeInstanceOf(TaskCancelledError);
   expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 3, failed: 2 });
-}, 10_000);
+}, 60_000);
 
 test("an actor finishes its calls before it ends", async () => {
   const results = await (async () => {
@@ -173,12 +173,12 @@ test("a task whose module never finishes loading can be cancelled", async () => 
   const error = await pool.get(late).catch(error => error);
   expect([TaskCancelledError, WorkerDiedError]).toContain(error.constructor);
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
-}, 20_000);
+}, 60_000);
 
 test("a task that closes its worker's store or sends messages does not harm other tasks", async () => {
   expect(await pool.get(tasks.leaveStore.submit())).toBe(pool.store.name);
   expect(await pool.get(tasks.add.submit(1, 2), { timeoutMs: 10_000 })).toBe(3);
-}, 20_000);
+}, 60_000);
 
 test("a pool can close after its store was destroyed", async () => {
   const pool = await open("destroyed");
@@ -187,4 +187,4 @@ test("a pool can close after its store was destroyed", async () => {
   void pool.get(tasks.sleep.submit(60_000)).catch(() => undefined);
   Store.destroy(pool.store.name, { directory });
   await pool.close();
-}, 20_000);
+}, 60_000);

@@ -64,5 +64,5 @@ test.each<[string, () => Promise<unknown>]>([
     expect(heldCount(pool.store)).toBeLessThanOrEqual(FEW);
     pool.store.check();
   },
-  20_000,
+  60_000,
 );

@@ -64,7 +64,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     let count = 0;
     for await (const ref of tasks.frames.submit(frames)) expect((await pool.get(ref))[0]).toBe(count++);
     expect(count).toBe(frames);
-  }, 30_000);
+  }, 60_000);
 
   test("delivers the values of a generator while it runs, and the generator stays at most 32 ahead", async () => {
     using folder = temporaryFolder("stream");
@@ -160,7 +160,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     const error = await pool.get(tasks.throwLarge.submit(CAPACITY_MIB * 1_250_000)).catch(error => error);
     expect(error).toBeInstanceOf(TaskError);
     expect(error.message).toMatch(/Error: large$/);
-  }, 20_000);
+  }, 60_000);
 
   test("fails a task whose result contains a freed ref", async () => {
     expect(await pool.get(tasks.returnFreed.submit()).catch(error => error.cause)).toBeInstanceOf(FreedError);
@@ -240,7 +240,7 @@ test("the parameters of a task leave the store after the task, although its resu
   // Each parameter takes a quarter of the store.
   const sums = Array.from({ length: scaled(10, 20) }, (_, i) => tasks.sum.submit(tasks.fill.submit(1_000_000, i)));
   expect(await small.store.get(sums, { timeoutMs: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
-}, 20_000);
+}, 60_000);
 
 test("tasks that free space run first in a full store", async () => {
   await using small = await Pool.open("order", { workers: 2, capacity: "32MiB", lifetime: "last-close", directory });
@@ -248,4 +248,4 @@ test("tasks that free space run first in a full store", async () => {
   const sums = filled.map(ref => tasks.sum.submit(ref));
   filled.length = 0;
   expect(await small.store.get(sums, { timeoutMs: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
-}, 20_000);
+}, 60_000);

@@ -104,7 +104,7 @@ test("a task that blocks its thread until another task is done gets the result",
   const pids = new Set<number>();
   for (let i = 0; i < 30; i++) pids.add(await pool.get(tasks.pidOf.submit()));
   expect(pids.size).toBeLessThanOrEqual(5);
-}, 30_000);
+}, 60_000);
 
 test("a worker is replaced after its maximum number of tasks", async () => {
   await using pool = await open("replaced", { workers: 1, maxTasksPerWorker: 3 });

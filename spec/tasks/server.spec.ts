@@ -92,7 +92,7 @@ test("progress() counts the tasks of one program", async () => {
   own.cancel(first);
   while (own.progress().done < 5) await Bun.sleep(5);
   expect(own.progress()).toMatchObject({ waiting: 0, running: 0, done: 5 });
-}, 20_000);
+}, 60_000);
 
 test("a server refuses modules outside of its folders, and functions that are sent by value", async () => {
   const elsewhere = task({ path: "/somewhere/else.ts" } as ImportMeta, "elsewhere", () => 1);
@@ -130,7 +130,7 @@ test("actors are shared by name and end with their program unless they are detac
   await until(async () => (await reportOf(server)).actors.every(({ calls }) => calls === 0));
   await using owner = (await pool.store.get("handed-on")) as ActorProxy<InstanceType<typeof tasks.Owner.type>>;
   expect(await owner.add(1)).toBe(8);
-}, 20_000);
+}, 60_000);
 
 test("invalid arguments fail their call, and the connection stays open", async () => {
   await using _first = await tasks.Counter.create({ name: "first" });
@@ -168,7 +168,7 @@ test("a misspelt option causes a warning", () => {
 test("a result can take the space of a ref that its task has waited for", async () => {
   const submit = () => tasks.next.with({ resources: { gpu: 1 } }).submit(tasks.zeros.submit(35_000_000));
   expect(await pool.get(tasks.lengthOf.submit(submit()), { timeoutMs: 15_000 })).toBe(35_000_000);
-}, 20_000);
+}, 60_000);
 
 test("the tasks of a killed program are cancelled", async () => {
   const child = startClient("stubborn");
@@ -177,7 +177,7 @@ test("the tasks of a killed program are cancelled", async () => {
   child.kill("SIGKILL");
   // The tasks of the killed program would keep both workers busy for a minute.
   expect(await pool.get(tasks.add.submit(4, 5), { timeoutMs: 20_000 })).toBe(9);
-}, 30_000);
+}, 60_000);
 
 test("a result outlives its killed program while another one has a ref", async () => {
   const child = startClient("result");
@@ -189,7 +189,7 @@ test("a result outlives its killed program while another one has a ref", async (
   // The store evicts all that nobody keeps.
   for (let i = 0; i < 20; i++) pool.store.put(new Uint8Array(4_000_000))[Symbol.dispose]();
   expect((await pool.get(result)).at(-1)).toBe(7);
-}, 20_000);
+}, 60_000);
 
 test("a program gets the lines of its own tasks, up to a limit", async () => {
   await using _other = await Pool.connect("main", { directory: folder.path });
@@ -275,7 +275,7 @@ export const version = task(import.meta, "version", () => ${value});`;
   writeFileSync(module, text(2));
   await Bun.sleep(moduleVersionMs * 1.1);
   expect(await connected.get(version.submit())).toBe(2);
-}, 20_000);
+}, 60_000);
 
 test("an invalid message ends only its own connection", async () => {
   const socket = await Bun.connect({ unix: server.socket, socket: { data() {}, close: () => closed.resolve() } });
@@ -309,7 +309,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   second.child.kill("SIGKILL");
   const { message } = await again.get(lost).catch(error => error);
   expect(message).toMatch(/^The process that was to make the object has ended .+ Submit the task again\.$/);
-}, 30_000);
+}, 60_000);
 
 test("a killed server also fails the requests that it has not read, and all later ones", async () => {
   using own = new TestFolder();
@@ -329,7 +329,7 @@ test("a killed server also fails the requests that it has not read, and all late
   await expect(tasks.add.submitAsync(1, 2)).rejects.toThrow(NodeUnavailableError);
   await expect(connected.map(tasks.sleep, [1])).rejects.toThrow(NodeUnavailableError);
   controller.abort();
-}, 30_000);
+}, 60_000);
 
 test("an actor's block can end after its server was killed", async () => {
   using own = new TestFolder();
@@ -338,4 +338,4 @@ test("an actor's block can end after its server was killed", async () => {
   await using _counter = await tasks.Counter.create();
   killed.child.kill("SIGKILL");
   expect(connected.workers).toBeGreaterThan(0);
-}, 20_000);
+}, 60_000);

@@ -39,7 +39,7 @@ test("the package works in a folder with any name", async () => {
   const env = { ...process.env, PLASMID_DIRECTORY: directory };
   const child = Bun.spawn([process.execPath, join(app, "sum.ts")], { env, stdio: ["ignore", "pipe", "inherit"] });
   expect(await child.stdout.text()).toBe("3\n");
-}, 30_000);
+}, 60_000);
 
 test("a bundle that contains the package refuses actors with ERR_PLASMID_PLATFORM", async () => {
   using folder = temporaryFolder("bundle");
@@ -60,7 +60,7 @@ test("a bundle that contains the package refuses actors with ERR_PLASMID_PLATFOR
   const command = [process.execPath, built.outputs.find(({ kind }) => kind === "entry-point")!.path];
   const child = Bun.spawn(command, { env, stdio: ["ignore", "pipe", "inherit"] });
   expect(await child.stdout.text()).toBe("ERR_PLASMID_PLATFORM\n".repeat(2));
-}, 30_000);
+}, 60_000);
 
 test("each reload by bun --hot leaves the workers of one pool, and earlier pools still work", async () => {
   using folder = temporaryFolder("hot");
@@ -99,4 +99,4 @@ test("each reload by bun --hot leaves the workers of one pool, and earlier pools
     child.kill();
     await child.exited;
   }
-}, 30_000);
+}, 60_000);

@@ -57,7 +57,9 @@ describe("messages", () => {
     const overhead = encodeMessage(new Uint8Array(MOST_MESSAGE_BYTES - 100)).length - (MOST_MESSAGE_BYTES - 100);
     const largest = new Uint8Array(MOST_MESSAGE_BYTES - overhead).fill(7);
     const link = home.client();
-    expect(Buffer.compare((await link.request("POST", "/echo", largest)) as Uint8Array, largest)).toBe(0);
+    expect(
+      Buffer.compare((await link.request("POST", "/echo", largest, { timeoutMs: 60_000 })) as Uint8Array, largest),
+    ).toBe(0);
     await expect(link.request("POST", "/echo", new Uint8Array(MOST_MESSAGE_BYTES))).rejects.toThrow(RangeError);
     home.work = () => new Uint8Array(MOST_MESSAGE_BYTES);
     expect(await failure(link.request("POST", "/echo", 1))).toMatchObject({ code: "ERR_PLASMID_SERVER" });

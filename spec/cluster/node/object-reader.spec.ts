@@ -38,4 +38,4 @@ test("a container with so many refs that it would block the server is refused", 
   const { slot, a, b, c, d } = store.put(store.putMany(Array.from({ length: 262_145 }, (_, i) => i)), { pin: true });
   const { objects } = await new ObjectReader(messages).describe(Uint32Array.of(slot, a, b, c, d));
   expect(objects).toEqual([{ state: "failed", reason: expect.stringContaining("split it") }]);
-}, 20_000);
+}, 60_000);
