@@ -1,3 +1,4 @@
+import { ObjectLostError } from "../../errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
@@ -40,6 +41,7 @@ interface Exported {
 export class ExportedObjects {
   readonly #access: NodeAccess;
   readonly #objects = new Map<string, Exported>();
+  readonly #restoring = new Set<string>();
   /** The next call of `update` begins with the first object. */
   #isStart = true;
   /** When it last did, and the count of that time. */
@@ -112,6 +114,23 @@ export class ExportedObjects {
     for (let i = 0; i < free.length; i += REF_WORDS) this.#access.free(free.subarray(i, i + REF_WORDS));
   }
 
+  /**
+   * Runs the restore of a spilled object. If its file is damaged, the object leaves the store in spite of its pin, which
+   * `update` must not report as a free: readers would get the wrong error, and other nodes would free their intact copies.
+   */
+  async restoring(ref: ObjectRef, restore: () => Promise<unknown>): Promise<void> {
+    const key = refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]);
+    this.#restoring.add(key);
+    try {
+      await restore();
+    } catch (error) {
+      if (error instanceof ObjectLostError) this.#objects.delete(key);
+      throw error;
+    } finally {
+      this.#restoring.delete(key);
+    }
+  }
+
   /** The node has ended: nothing is kept for it any more. */
   forget(node: string): void {
     this.#wholes.delete(node);
@@ -135,7 +154,10 @@ export class ExportedObjects {
     const freed = new Map<string, Uint32Array[]>();
     for (const [i, [key, object]] of objects.entries()) {
       if (this.#objects.get(key) !== object) continue;
-      if (states[i] === Code.FREED || states[i] === Code.LOST) {
+      if (states[i] === Code.LOST && this.#restoring.has(key)) {
+        // The next update checks it again.
+        this.#freedTotal = -1;
+      } else if (states[i] === Code.FREED || states[i] === Code.LOST) {
         this.#objects.delete(key);
         // An evicted object only left this cache. Copies elsewhere are as good as before. A pinned one can only have been freed.
         const isPinned = object.pin !== undefined && performance.now() - object.pinnedAt < PIN_MS;

@@ -105,7 +105,7 @@ export class NodeService {
     });
     const capacity = () => store.stats().capacity;
     this.#fetcher = new Fetcher(access, this.#peers, this.#held, this.#copies, this.#traffic, capacity, log);
-    this.#reader = new ObjectReader(store);
+    this.#reader = new ObjectReader(store, this.#exported);
     this.#sender = new PayloadSender(access, this.#reader, this.#traffic);
     this.link = new LinkServer({ node: access.number!, secret });
   }

@@ -3,6 +3,7 @@ import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { SpilledFile } from "../../store/node/spilled-file.ts";
 import type { Store } from "../../store/store.ts";
+import type { ExportedObjects } from "./exported-objects.ts";
 import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "./messages.ts";
 
 /** How long an answer may wait for objects on disk. */
@@ -26,12 +27,14 @@ export type Payload = Uint8Array[] | SpilledFile;
 /** Reads this node's objects for other nodes. Those on disk stay there, so they push no others out. */
 export class ObjectReader {
   readonly #store: Store;
+  readonly #exported: ExportedObjects;
   readonly #gathered = new Uint8Array(PACKED_BYTES);
   /** Whether spilled objects are intact, by their places. */
   readonly #verified = new Map<string, Promise<boolean>>();
 
   /** `store` must be one of `Store.openMessages`. */
-  constructor(store: Store) {
+  constructor(store: Store, exported: ExportedObjects) {
+    this.#exported = exported;
     this.#store = store;
   }
 
@@ -112,7 +115,7 @@ export class ObjectReader {
     if (file !== undefined && (await this.#isIntact(ref, file))) return file;
     await file?.close();
     // A lease of an object on disk would block the event loop while it is read.
-    await this.#store.get(ref);
+    await this.#exported.restoring(ref, () => this.#store.get(ref));
     return undefined;
   }
 

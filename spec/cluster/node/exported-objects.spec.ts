@@ -1,0 +1,29 @@
+import { expect, test } from "bun:test";
+import { ExportedObjects } from "../../../src/cluster/node/exported-objects.ts";
+import { ObjectLostError } from "../../../src/errors.ts";
+import { Code } from "../../../src/native/code.ts";
+import type { ObjectRef } from "../../../src/object/ref.ts";
+
+const REF = { slot: 1, a: 2, b: 3, c: 4, d: 5 } as ObjectRef;
+const WORDS = Uint32Array.of(1, 2, 3, 4, 5);
+
+/** An object that another node needs, and that the store reports as lost from now on. */
+function lostExport(): ExportedObjects {
+  const exported = new ExportedObjects({ pin: () => ({}), states: () => Int32Array.of(Code.LOST) } as never);
+  exported.add("other", 1, WORDS);
+  return exported;
+}
+
+test("a pinned object that has left the store is reported as freed", () => {
+  expect(lostExport().update(1)).toEqual(new Map([["other", WORDS]]));
+});
+
+test("an object that its restore finds damaged is not reported as freed", async () => {
+  const exported = lostExport();
+  const restore = Promise.withResolvers<void>();
+  const restoring = exported.restoring(REF, () => restore.promise).catch(error => error);
+  expect(exported.update(1).size).toBe(0);
+  restore.reject(new ObjectLostError("its file is damaged"));
+  expect(await restoring).toBeInstanceOf(ObjectLostError);
+  expect([exported.update(2).size, exported.size]).toEqual([0, 0]);
+});
