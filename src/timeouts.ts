@@ -17,6 +17,8 @@ export const DEFAULT_TIMEOUTS = {
   fetchSilenceMs: 5000,
   /** How long a fetched object waits for space in the store. */
   fetchSpaceMs: 10_000,
+  /** How long a task keeps its place in the order. Its answer or its arguments may need the tasks behind it, or never come. */
+  taskOrderMs: 1000,
   /** How long a server caches the version of a task module before it checks the files again. */
   moduleVersionMs: 1000,
   /** How long a task that may run again holds its arguments while its result waits for space, which they may be taking up. */

@@ -19,9 +19,15 @@ export const BUSY_MS = 2000;
 
 /**
  * The default of test clusters. A busy machine can hold up a server for seconds, which must not make it count as dead or
- * silent. Frequent renewals let the nodes find each other sooner.
+ * silent, or let tasks overtake each other. Frequent renewals let the nodes find each other sooner.
  */
-export const PATIENT: Timeouts = { ...DEFAULT_TIMEOUTS, nodeLifeMs: 60_000, renewalMs: 250, fetchSilenceMs: 30_000 };
+export const PATIENT: Timeouts = {
+  ...DEFAULT_TIMEOUTS,
+  nodeLifeMs: 60_000,
+  renewalMs: 250,
+  fetchSilenceMs: 30_000,
+  taskOrderMs: 10_000,
+};
 
 /**
  * For specs that wait for the death of a node: it is gone after 2.5 s instead of 5 s. Renewals are more frequent, so a

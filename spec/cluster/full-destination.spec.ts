@@ -62,6 +62,8 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
   }, 60_000);
 
   test("fetches objects for readers before prefetched objects", async () => {
+    // A prefetch does not wait for space, so the objects of earlier tests must be gone.
+    (await b.store.allocateAsync(Uint8Array, 12 * MIB)).abort();
     const early = Array.from({ length: 12 }, () => there(3 * MIB));
     const late = there(3 * MIB);
     a.proxy!.bytesPerSecond = 30 * MIB;

@@ -12,9 +12,9 @@ import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import * as tasks from "../tasks/defined.ts";
-import { FAST_DEATH, failureOf, reportOf, TestCluster, type TestNode } from "./cluster.ts";
+import { FAST_DEATH, failureOf, PATIENT, reportOf, TestCluster, type TestNode } from "./cluster.ts";
 
-const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
+const timeouts = { ...scaled(FAST_DEATH, DEFAULT_TIMEOUTS), taskOrderMs: PATIENT.taskOrderMs };
 
 const OPTIONS = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
 

@@ -9,9 +9,9 @@ import type { Job } from "../../tasks/host/job.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/messages.ts";
 import { wordsOf } from "../../tasks/ref-words.ts";
+import { timeouts } from "../../timeouts.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import { DueNotices } from "./due-notices.ts";
-import { PLACE_MS } from "./line.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 import { StoredBundles } from "./stored-bundles.ts";
 import {
@@ -343,7 +343,7 @@ export class AwayTasks {
     const open = this.#resending.get(node) ?? { count: 0, end: Promise.withResolvers<void>() };
     this.#resending.set(node, open);
     open.count++;
-    void Promise.race([Promise.allSettled([sending]), Bun.sleep(PLACE_MS)]).then(() => {
+    void Promise.race([Promise.allSettled([sending]), Bun.sleep(timeouts.taskOrderMs)]).then(() => {
       if (--open.count > 0) return;
       this.#resending.delete(node);
       open.end.resolve();

@@ -1,5 +1,4 @@
-/** A step keeps its place for so long. Its answer or its parameters may need the steps behind it, or never come. */
-export const PLACE_MS = 1000;
+import { timeouts } from "../../timeouts.ts";
 
 interface Place {
   readonly until: number;
@@ -20,7 +19,7 @@ export class Line {
 
   /** Takes the next place. Returns the function that gets the step, once. The step must not throw. */
   join(): (step: () => void) => void {
-    const place: Place = { until: performance.now() + PLACE_MS, step: undefined, isPassed: false };
+    const place: Place = { until: performance.now() + timeouts.taskOrderMs, step: undefined, isPassed: false };
     this.#places.add(place);
     this.#advance();
     return step => {
