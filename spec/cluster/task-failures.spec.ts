@@ -52,9 +52,12 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     using folder = temporaryFolder("meet");
     const item = second.store.put({ file: join(folder.path, "pids"), count: 3 }, { pin: true });
     const there = pool.store.parse<{ file: string; count: number }>(String(item));
-    // The server tells the workers of the cluster with its answer to a call.
-    const known = () => pool.get(tasks.add.submit(0, 0)).then(() => Reflect.get(pool, "otherWorkers") === 2);
-    await until(known);
+    // The server reports the workers of the cluster with its answer to a call. If a node had none when it was first
+    // asked, the server asks again only while tasks wait.
+    await until(async () => {
+      await pool.store.get([tasks.sleep.submit(30), tasks.sleep.submit(30)]);
+      return Reflect.get(pool, "otherWorkers") === 2;
+    });
     expect(new Set(await pool.map(tasks.meet, [there, there, there])).size).toBe(3);
   }, 60_000);
 
