@@ -1,11 +1,15 @@
 const { setTimeout } = globalThis;
 
 /**
- * Whether `jest.useFakeTimers()` of bun:test is on. It stops all clocks and timers of the engine, also those that were taken before, and marks
- * `setTimeout` meanwhile.
+ * Whether `jest.useFakeTimers()` of bun:test is on. It stops all clocks of the engine, also those that were captured before. Bun 1.4 marks the
+ * original `setTimeout` meanwhile, and Bun 1.5 replaces the global with a marked one.
  */
 export function areClocksStopped(): boolean {
-  return (setTimeout as { clock?: boolean }).clock === true;
+  return isMarked(setTimeout) || isMarked(globalThis.setTimeout);
+}
+
+function isMarked(timer: unknown): boolean {
+  return (timer as { clock?: unknown } | undefined)?.clock === true;
 }
 
 /** Returns a clock that also goes on while the one of `read` is stopped. Both count milliseconds. */
