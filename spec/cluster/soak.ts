@@ -91,6 +91,8 @@ export class Soak implements AsyncDisposable {
   readonly #objects = new Map<number, Known>();
   /** The numbers of all objects that may be gone, also as parts of others. */
   readonly #freed = new Set<number>();
+  /** When the restart of a killed server becomes too slow. */
+  #restartDue = Number.POSITIVE_INFINITY;
   readonly faults: string[] = [];
   readonly #disturbances: string[] = [];
   reads = 0;
@@ -258,6 +260,8 @@ export class Soak implements AsyncDisposable {
   }
 
   #isGone(numbers: readonly number[]): boolean {
+    // Reads already fail while a slow restart is still in progress.
+    if (performance.now() > this.#restartDue) this.#forgive();
     return numbers.some(number => this.#freed.has(number));
   }
 
@@ -282,10 +286,11 @@ export class Soak implements AsyncDisposable {
     const node = this.#cluster.nodes[at]!;
     const chance = random(10);
     if (chance < 5) {
-      const start = performance.now();
+      this.#restartDue = performance.now() + RESTART_MS;
       await node.kill();
       await node.start();
-      const isLate = performance.now() - start > RESTART_MS;
+      const isLate = performance.now() > this.#restartDue;
+      this.#restartDue = Number.POSITIVE_INFINITY;
       if (isLate) this.#forgive();
       return isLate ? "server killed for long" : "server killed";
     }
