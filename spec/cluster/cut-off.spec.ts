@@ -93,16 +93,4 @@ describe.skipIf(withoutDirectory)("a node that was cut off until it counted as d
     },
     60_000,
   );
-
-  test("serves its objects from the moment of its return, before the others' next renewal", async () => {
-    // With frequent renewals, the next one would hide a fault.
-    await using cluster = await TestCluster.start(2, SMALL_STORE, { timeouts: DEFAULT_TIMEOUTS });
-    const [a, b] = cluster.nodes as [TestNode, TestNode];
-    const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
-    b.server.child.kill("SIGSTOP");
-    expect((await failureOf(a.store.get(a.store.parse(texts[0]!)))).error).toBeInstanceOf(ObjectLostError);
-    b.server.child.kill("SIGCONT");
-    await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 2);
-    expect(await a.store.get(a.store.parse(texts[1]!))).toBe("after");
-  }, 60_000);
 });

@@ -7,7 +7,8 @@ import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import { BRIEF_EXPORT, BUSY_MS, failureOf, TestCluster, type TestNode, untilOnlyOthersPin } from "./cluster.ts";
 
-// These tests check the default timeouts: a server must be able to restart within them.
+// These tests check the default timeouts: a server must be able to restart within them, and more frequent renewals
+// would hide a stale list of nodes.
 let cluster: TestCluster;
 let a: TestNode;
 let b: TestNode;
@@ -78,6 +79,18 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     await a.start();
     await until(async () => (await c.connection.nodes()).length === 3);
     expect(await c.store.get(c.store.parse(String(inside)))).toBe("alone");
+  }, 60_000);
+});
+
+describe.skipIf(withoutDirectory)("a node that was cut off until it counted as dead", () => {
+  test("serves its objects from the moment of its return, before the others' next renewal", async () => {
+    await cluster.untilComplete();
+    const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
+    b.server.child.kill("SIGSTOP");
+    expect((await failureOf(c.store.get(c.store.parse(texts[0]!)))).error).toBeInstanceOf(ObjectLostError);
+    b.server.child.kill("SIGCONT");
+    await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 3);
+    expect(await c.store.get(c.store.parse(texts[1]!))).toBe("after");
   }, 60_000);
 });
 
