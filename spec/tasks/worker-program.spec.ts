@@ -4,8 +4,10 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { findWorkerProgram } from "../../src/tasks/host/child.ts";
 import { TestFolder } from "../server/serve.ts";
-import { directory } from "../store/fresh.ts";
+import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+
+cleanUpAfterEach();
 
 const PROGRAM = join(root, "src", "tasks", "worker", "main.ts");
 
