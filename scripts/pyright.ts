@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type CommandResult, run } from "./command.ts";
 import { root } from "./paths.ts";
-import { pythonWithNumpy } from "./python.ts";
+import { findPython } from "./python.ts";
 
 /** Type-checks every Python source except those that pyrightconfig.json excludes: tests, and files that are older than this check. */
 export async function checkPythonTypes(tree = root): Promise<CommandResult> {
@@ -10,7 +10,7 @@ export async function checkPythonTypes(tree = root): Promise<CommandResult> {
   const files = [...new Bun.Glob("{deploy,examples,perf,python,scripts,src}/**/*.py").scanSync(tree)];
   const checked = files.filter(file => !exclude.includes(file));
   if (checked.length === 0) return { code: 0, output: "" };
-  const python = pythonWithNumpy();
+  const python = findPython("numpy");
   // An unresolved import is a warning, which must not fail on a machine without numpy.
   const options = python === undefined ? [] : ["--pythonpath", python, "--warnings"];
   return await run([process.execPath, join(root, "node_modules/pyright/index.js"), ...options, ...checked], {

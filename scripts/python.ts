@@ -1,13 +1,13 @@
-/** The first interpreter that has numpy: of two, the first on the PATH may lack it. */
-export function pythonWithNumpy(): string | undefined {
-  const found = [Bun.which("python3"), "/usr/bin/python3"];
-  return found.find((path): path is string => path !== null && hasNumpy(path));
-}
-
-function hasNumpy(python: string): boolean {
-  try {
-    return Bun.spawnSync([python, "-c", "import numpy"], { stdout: "ignore", stderr: "ignore" }).success;
-  } catch {
-    return false; // there is no such file
+/**
+ * Returns the executable behind `python3` that can import `module`; undefined if there is none. The one on the PATH may lack
+ * the module, and is often a version manager's shell script, which takes longer to start than Python itself.
+ */
+export function findPython(module = "sys"): string | undefined {
+  for (const command of ["python3", "/usr/bin/python3"]) {
+    const path = Bun.which(command);
+    if (path === null) continue;
+    const { success, stdout } = Bun.spawnSync([path, "-c", `import sys, ${module}; print(sys.executable)`]);
+    if (success) return stdout.toString().trim();
   }
+  return undefined;
 }

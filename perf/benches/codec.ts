@@ -3,7 +3,7 @@
  * the rounds of one. A quick run, and a peer without goals, get one process.
  */
 import { join } from "node:path";
-import { pythonWithNumpy } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/python.ts";
 import { DATA } from "../codec/data.ts";
 import { GOALS } from "../codec/goals.ts";
 import type { Outcome } from "../codec/head-to-head.ts";
@@ -78,7 +78,7 @@ async function headToHead(ours: string, peer: string, env = {}): Promise<Outcome
 
 /** Compares out-of-band buffers with CPython's pickle 5, if Python and numpy are installed. */
 async function comparePickle(): Promise<void> {
-  const python = pythonWithNumpy();
+  const python = findPython("numpy");
   const pickles: number[][] = [];
   const mine: Outcome[] = [];
   for (let i = 0; i < PROCESSES; i++) {

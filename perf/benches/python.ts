@@ -3,7 +3,7 @@
  * and pickle 5. The transfer of the pickled bytes is not part of the time.
  */
 import { join } from "node:path";
-import { pythonWithNumpy } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/python.ts";
 import { folder, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -41,7 +41,7 @@ function compare(all: Times, work: string, what: string, goalUs?: number): void 
   }
 }
 
-const python = pythonWithNumpy();
+const python = findPython("numpy");
 if (python === undefined) {
   console.error("python: not measured, because no python3 with numpy is installed");
 } else {

@@ -10,8 +10,8 @@ export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
 /** All repetitions: see spec/support/long.ts. */
 export const long: Environment = { PLASMID_TEST_LONG: "1" };
 
-/** Uses the debug library, which checks the whole segment after every operation. */
-export const checkedLibrary: Environment = { PLASMID_LIBRARY: builtLibrary("debug"), ...quick };
+/** Uses the debug library, which checks the whole segment after every operation. So it gets the quick share of all repetitions. */
+export const checkedLibrary: Environment = { PLASMID_LIBRARY: builtLibrary("debug"), ...long, ...quick };
 
 /** The runner chooses the seed of the random specs, so that it is known even after a crash or a hang. */
 export const seeded: Environment = { PLASMID_TEST_SEED: process.env.PLASMID_TEST_SEED ?? String(randomInt(2 ** 31)) };

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { installDebianPackages } from "../debian.ts";
 import { directoryProgram } from "../directory-program.ts";
-import { pythonWithNumpy } from "../python.ts";
+import { findPython } from "../python.ts";
 import { findZig } from "../zig.ts";
 import { done, type Outcome } from "./report.ts";
 
@@ -18,7 +18,7 @@ const isOnPath = (program: string) => (): boolean => Bun.which(program) !== null
 const PROGRAMS = {
   "redis-server": { debian: "redis-server", purpose: "the cluster", isThere: () => directoryProgram() !== null },
   ip: { debian: "iproute2", purpose: "network partitions", isThere: isOnPath("ip") },
-  numpy: { debian: "python3-numpy", purpose: "the Python package", isThere: () => pythonWithNumpy() !== undefined },
+  numpy: { debian: "python3-numpy", purpose: "the Python package", isThere: () => findPython("numpy") !== undefined },
   promtool: { debian: "prometheus", purpose: "metrics", isThere: isOnPath("promtool") },
   zsh: { debian: "zsh", purpose: "completion", isThere: isOnPath("zsh") },
   fish: { debian: "fish", purpose: "completion", isThere: isOnPath("fish") },

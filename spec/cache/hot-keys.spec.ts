@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { Template } from "../../src/cache/template.ts";
 import { register, registerSerializer } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { cleanUpAfterEach, freshCache, sameCache } from "./caches.ts";
 
 cleanUpAfterEach();

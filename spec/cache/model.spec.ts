@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import type { Cache } from "../../src/cache/index.ts";
 import { repetitions } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshCache, sameCache } from "./caches.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { randomFrom } from "../support/random.ts";
+import { randomFrom, SEED } from "../support/random.ts";
 import { cleanUpAfterEach, directory, freshCache } from "./caches.ts";
 import { FILE_BYTES, KEYS } from "./soak-user.ts";
 
@@ -58,7 +58,7 @@ class User {
 test(
   `no deleted value returns and no key stays without a value while processes are killed for ${SECONDS} s`,
   async () => {
-    const seed = Date.now() % 100_000;
+    const seed = SEED % 100_000;
     const random = randomFrom(seed);
     const cache = freshCache({ capacity: "4MiB" });
     const file = join(directory, "database");

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import fc from "fast-check";
 import { Channel, type ChannelOptions, type Job } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions } from "../store/fresh.ts";
 import { type Body, type Child, startProcess } from "../store/process.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { Model, type ModelReceiver } from "./model.ts";
 

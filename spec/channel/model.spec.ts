@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { Channel, type Job } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, collected, freshStore, repetitions, sameStore } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { Model, type ModelReceiver, messageOf, numberOf } from "./model.ts";
 

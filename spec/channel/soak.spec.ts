@@ -3,12 +3,10 @@ import { join } from "node:path";
 import { Channel } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
-import { randomFrom } from "../support/random.ts";
+import { randomFrom, SEED } from "../support/random.ts";
 
 /** The seconds that each test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_CHANNEL_SOAK_SECONDS ?? 4);
-/** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_CHANNEL_SOAK_SEED ?? Date.now() % 1_000_000);
 
 const PROGRAM = join(import.meta.dir, "soak-program.ts");
 const SENDERS = 2;
@@ -103,7 +101,7 @@ async function disturb(how: "take" | "lease"): Promise<{ senders: Party[]; recei
 const options = { timeout: (SECONDS + 60) * 1000 };
 
 test(
-  `every sent message is finished in ${SECONDS} s of kills (PLASMID_CHANNEL_SOAK_SEED=${SEED})`,
+  `every sent message is finished in ${SECONDS} s of kills (PLASMID_TEST_SEED=${SEED})`,
   async () => {
     const { senders, receivers } = await disturb("lease");
     const done = new Set(receivers.flatMap(({ lines }) => lines));
@@ -116,7 +114,7 @@ test(
 );
 
 test(
-  `a message arrives at most once in ${SECONDS} s of kills (PLASMID_CHANNEL_SOAK_SEED=${SEED})`,
+  `a message arrives at most once in ${SECONDS} s of kills (PLASMID_TEST_SEED=${SEED})`,
   async () => {
     const { senders, receivers, stops } = await disturb("take");
     const got = receivers.flatMap(({ lines }) => lines);

@@ -2,19 +2,17 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { endProcesses } from "../store/process.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
-import { testSeed } from "../support/random.ts";
+import { SEED } from "../support/random.ts";
 import { Soak } from "./soak.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_CLUSTER_SOAK_SECONDS ?? scaled(8, 30));
-/** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_CLUSTER_SOAK_SEED ?? testSeed(Date.now() % 1_000_000));
 
 afterEach(endProcesses);
 
 describe.skipIf(withoutDirectory)("four nodes under load", () => {
   test(
-    `lose no objects and leave none behind in ${SECONDS} s of random work and kills (PLASMID_CLUSTER_SOAK_SEED=${SEED})`,
+    `lose no objects and leave none behind in ${SECONDS} s of random work and kills (PLASMID_TEST_SEED=${SEED})`,
     async () => {
       await using soak = await Soak.start(SEED);
       await soak.run(SECONDS * 1000);

@@ -5,14 +5,12 @@ import { NodeUnavailableError, ObjectLostError, type ObjectRef } from "../../src
 import { type ConnectedPool, Pool, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
-import { type Random, randomFrom, testSeed } from "../support/random.ts";
+import { type Random, randomFrom, SEED } from "../support/random.ts";
 import * as tasks from "../tasks/defined.ts";
 import { TestCluster, type TestNode } from "./cluster.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 10);
-/** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? testSeed(Date.now() % 1_000_000));
 /** Every result arrives sooner than this, even though nodes die. */
 const LONG_MS = 30_000;
 const PROGRAMS = 6;
@@ -55,7 +53,7 @@ const WORK: ((pool: ConnectedPool, near: ObjectRef, random: Random) => Promise<u
 
 describe.skipIf(withoutDirectory)("tasks of three nodes", () => {
   test(
-    `finish while two of the nodes are killed for ${SECONDS} s (PLASMID_TASKS_SOAK_SEED=${SEED})`,
+    `finish while two of the nodes are killed for ${SECONDS} s (PLASMID_TEST_SEED=${SEED})`,
     async () => {
       const options = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
       await using cluster = await TestCluster.start(3, options, { timeouts: DEFAULT_TIMEOUTS });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import fc from "../support/fast-check.ts";
 import { containers, leaves, scalars } from "./samples.ts";
 
 /** An edge: node `from` gets node `to` for a member. */

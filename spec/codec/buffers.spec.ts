@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { TYPED_ARRAYS } from "../../src/codec/core/typed-array.ts";
 import { decode, EncodeError, encode } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { difference } from "./isomorphic.ts";
 import { name, unnameAfterEach } from "./named.ts";
 import { encodeError } from "./refused.ts";

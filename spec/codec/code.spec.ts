@@ -4,10 +4,10 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { platform } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import fc from "fast-check";
 import { root } from "../../scripts/paths.ts";
 import { forgetClasses } from "../../src/codec/functions/class-ids.ts";
 import { capture, DecodeError, Decoder, decode, encode, register, scope } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
 

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import fc from "fast-check";
 import { root } from "../../scripts/paths.ts";
 import {
   capture,
@@ -12,6 +11,7 @@ import {
 } from "../../src/codec/index.ts";
 import { treeLines } from "../../src/codec/inspect/print-tree.ts";
 import { type Part, readTree } from "../../src/codec/inspect/tree.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 
 const whole = { depth: Number.POSITIVE_INFINITY, items: Number.POSITIVE_INFINITY };

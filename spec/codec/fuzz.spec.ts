@@ -2,12 +2,12 @@ import { describe, expect, test } from "bun:test";
 import * as constants from "../../src/codec/core/constants.ts";
 import { DecodeError, Decoder, encode } from "../../src/codec/index.ts";
 import { scaled } from "../support/long.ts";
-import { testSeed } from "../support/random.ts";
+import { fixedSeed } from "../support/random.ts";
 import { BUFFERS, corpus, generator, INTERESTING, REFERENCES, SHARED } from "./corpus.ts";
 import { expectSame } from "./same.ts";
 
 const MUTANTS = scaled(30_000, 1_000_000);
-const SEED = testSeed(0x9e3779b9);
+const SEED = fixedSeed(0x9e3779b9);
 const UNUSED_TYPE = 126;
 
 const GOOD = {

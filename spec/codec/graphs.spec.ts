@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { graph } from "./arbitraries.ts";
 import { expectSame } from "./same.ts";

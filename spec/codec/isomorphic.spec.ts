@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { graph } from "./arbitraries.ts";
 import { difference } from "./isomorphic.ts";

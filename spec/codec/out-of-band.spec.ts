@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import fc from "fast-check";
 import { root } from "../../scripts/paths.ts";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { expectSame } from "./same.ts";
 
 describe("several messages can share one list of buffers", () => {

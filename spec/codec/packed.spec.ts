@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { DecodeError, Decoder, decode, encode } from "../../src/codec/index.ts";
 import { codePoint } from "../support/code-point.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 

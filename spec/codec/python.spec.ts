@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import { findPython } from "../../scripts/python.ts";
 import { decode, encode } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
-import { findPython } from "../support/python.ts";
-import { seeded, testSeed } from "../support/random.ts";
+import { fixedSeed, seeded } from "../support/random.ts";
 import { graph } from "./arbitraries.ts";
 import { corpus, generator, INTERESTING } from "./corpus.ts";
 import { type Description, describeValue } from "./describe.ts";
@@ -34,7 +34,7 @@ describe.skipIf(python === undefined)("a Python decoder written from docs/format
 
   const graphs = scaled(100, 500);
   test(`reads ${graphs} random graphs as the codec does`, () => {
-    const seed = testSeed(7);
+    const seed = fixedSeed(7);
     const messages = fc
       .sample(graph, { numRuns: graphs, seed })
       .map(({ build }) => encode(build(), { errorStacks: false }));

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import type { ViewClass } from "./values.ts";
 
 const MIB = 1 << 20;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 import { anything, bigint, date, holed, number, text, view } from "./values.ts";

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import * as msgpack from "@msgpack/msgpack";
-import fc from "fast-check";
 import { Decoder } from "../../src/codec/core/decoder.ts";
 import { DecodeError, decode, encode } from "../../src/codec/index.ts";
 import { MAX_KEYS } from "../../src/codec/jit/code.ts";
 import { objectReaders } from "../../src/codec/jit/object-reader.ts";
 import { objectWriters } from "../../src/codec/jit/object-writer.ts";
 import { ShapeProfiles, signatureOf } from "../../src/codec/jit/shape-profile.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { expectSame } from "./same.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import * as msgpack from "@msgpack/msgpack";
-import fc from "fast-check";
 import { decode, EncodeError, encode } from "../../src/codec/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";

@@ -1,5 +1,5 @@
-import fc from "fast-check";
 import { codePoint } from "../support/code-point.ts";
+import fc from "../support/fast-check.ts";
 
 /** Text of all kinds: ASCII and not, short and long, with lone surrogates too. */
 export const text = fc.oneof(

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { ELEMENT_BYTES, kindOfPrototype, TYPED_ARRAYS } from "../../src/codec/core/typed-array.ts";
 import { Encoder } from "../../src/codec/index.ts";
 import { wholeViewMessage } from "../../src/codec/types/views.ts";
+import fc from "../support/fast-check.ts";
 
 const encoder = new Encoder();
 const usual = new Encoder({ bufferThreshold: 1 });

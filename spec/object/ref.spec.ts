@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { InvalidArgumentError, ObjectRef } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 
 const word = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { findPython } from "../../scripts/python.ts";
 import { directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
-import { findPython } from "../support/python.ts";
 
 /** The interpreter; undefined if none has numpy. */
 export const python = findPython("numpy");

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { ObjectLostError, ObjectRef, type Store } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();

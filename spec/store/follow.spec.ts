@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import {
   BadNameError,
   DecodeError,
@@ -10,6 +9,7 @@ import {
   StoreClosedError,
   StoreDestroyedError,
 } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";

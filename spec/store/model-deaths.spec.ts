@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { type ObjectInfo, type Store, StoreFullError } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, withSegment } from "./fresh.ts";
 import { type Body, type Child, startProcess } from "./process.ts";

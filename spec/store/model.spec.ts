@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import {
   type Draft,
   FreedError,
@@ -9,6 +8,7 @@ import {
   type ObjectRef,
   type Store,
 } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshStore, repetitions } from "./fresh.ts";
 

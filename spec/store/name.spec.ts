@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { BadNameError } from "../../src/index.ts";
 import { checkObjectName, checkStoreName } from "../../src/store/name.ts";
 import { codePoint } from "../support/code-point.ts";
+import fc from "../support/fast-check.ts";
 import { refText } from "./names-of-any-text.ts";
 
 test("an object's name can be any well-formed text of 1 to 512 bytes", () => {

@@ -1,5 +1,5 @@
-import fc from "fast-check";
 import { codePoint } from "../support/code-point.ts";
+import fc from "../support/fast-check.ts";
 
 const hex = (length: number) =>
   fc.string({ unit: fc.constantFrom(..."0123456789abcdef"), minLength: length, maxLength: length });

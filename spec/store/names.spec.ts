@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import {
   BadNameError,
   FreedError,
@@ -8,6 +7,7 @@ import {
   ObjectNotFoundError,
   TimedOutError,
 } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { objectName, refText } from "./names-of-any-text.ts";

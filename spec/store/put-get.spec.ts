@@ -1,5 +1,4 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import {
   FreedError,
   InvalidArgumentError,
@@ -8,6 +7,7 @@ import {
   type Store,
   StoreClosedError,
 } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { InvalidArgumentError, type ObjectRef, StoreFullError } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";

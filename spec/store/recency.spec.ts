@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { ObjectNotFoundError, ObjectRef } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore, withSegment } from "./fresh.ts";
 import { startLockHolder } from "./lock-holder.ts";

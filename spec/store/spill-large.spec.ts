@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
-import fc from "fast-check";
 import {
   ObjectLostError,
   type ObjectRef,
@@ -9,6 +8,7 @@ import {
   Store,
   StoreFullError,
 } from "../../src/index.ts";
+import fc from "../support/fast-check.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 import { filesIn, removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";

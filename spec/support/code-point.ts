@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import fc from "./fast-check.ts";
 
 const FIRST_SURROGATE = 0xd800;
 const SURROGATES = 0x800;

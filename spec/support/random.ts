@@ -10,19 +10,22 @@ export function randomFrom(seed: number): Random {
   };
 }
 
-/** Returns the seed in PLASMID_TEST_SEED, or `fallback` if it is not set. */
-export function testSeed(fallback: number): number {
-  return Number(process.env.PLASMID_TEST_SEED ?? fallback);
+/** The seed of tests that differ in every run. The runner sets the variable, and prints it with each failure. */
+export const SEED = Number(process.env.PLASMID_TEST_SEED ?? Date.now() % 2 ** 31);
+
+/** The seed of a test that is the same in every run, unless PLASMID_FUZZ_SEED asks for another. */
+export function fixedSeed(seed: number): number {
+  return Number(process.env.PLASMID_FUZZ_SEED ?? seed);
 }
 
-/** Wraps the body of a random test: passes it the seed, and prints the seed if the test fails. */
+/** Wraps the body of a test with a fixed seed: passes it the seed, and prints the seed if the test fails. */
 export function seeded(fallback: number, body: (seed: number) => unknown): () => Promise<void> {
   return async () => {
-    const seed = testSeed(fallback);
+    const seed = fixedSeed(fallback);
     try {
       await body(seed);
     } catch (error) {
-      console.error(`To reproduce this failure, set PLASMID_TEST_SEED=${seed}`);
+      console.error(`To reproduce this failure, set PLASMID_FUZZ_SEED=${seed}`);
       throw error;
     }
   };

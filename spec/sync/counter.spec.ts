@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { Store } from "../../src/index.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore } from "../store/fresh.ts";
 import { startWorker } from "../store/process.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 
 cleanUpAfterEach();

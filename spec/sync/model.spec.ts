@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import type { Store } from "../../src/index.ts";
 import { listLocks } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { Actor } from "./actor.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { RateLimiter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, freshStore, repetitions, sameStore } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
 
 cleanUpAfterEach();
 

@@ -3,12 +3,10 @@ import { join } from "node:path";
 import { Counter, Lock, listLocks } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { type Body, type Child, startProcess } from "../store/process.ts";
-import { randomFrom } from "../support/random.ts";
+import { randomFrom, SEED } from "../support/random.ts";
 
 /** The seconds that the test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_SYNC_SOAK_SECONDS ?? 7);
-/** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_SYNC_SOAK_SEED ?? Date.now() % 1_000_000);
 
 const PROCESSES = 4;
 const PERMITS = 2;
@@ -58,7 +56,7 @@ const worker: Body<[string, string, string, number]> = async (
 };
 
 test(
-  `a lock never has two owners in ${SECONDS} s of kills and stops (PLASMID_SYNC_SOAK_SEED=${SEED})`,
+  `a lock never has two owners in ${SECONDS} s of kills and stops (PLASMID_TEST_SEED=${SEED})`,
   async () => {
     const store = freshStore();
     const random = randomFrom(SEED);

@@ -1,5 +1,5 @@
 /** Random graphs of tasks, and what they must give. */
-import fc from "fast-check";
+import fc from "../support/fast-check.ts";
 
 /** An earlier step whose result a step reads, as a parameter or inside of one. */
 export interface Input {

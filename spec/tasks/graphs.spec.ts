@@ -1,13 +1,12 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
 import type { ObjectRef } from "../../src/index.ts";
 import { Pool, TaskCancelledError, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, collected, directory } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { testSeed } from "../support/random.ts";
 import * as tasks from "./defined.ts";
 import { graphs, type Outcome, outcomesOf, type Step } from "./graph.ts";
 import { counting, pair, simple, stream, total } from "./graph-tasks.ts";
@@ -84,7 +83,7 @@ test.each([
       await checkResults(pool, submitAll(pool, steps, file), outcomes);
       checkRuns(file, outcomes);
     });
-    await fc.assert(property, { seed: testSeed(Date.now()), numRuns: times, interruptAfterTimeLimit: 60_000 });
+    await fc.assert(property, { numRuns: times, interruptAfterTimeLimit: 60_000 });
     // Each worker drops its refs at a garbage collection.
     for (let i = 0; i < workers * 4; i++) await pool.get(tasks.collect.submit());
     await collected(() => heldCount(pool.store) < FEW, 200);

@@ -6,13 +6,11 @@ import { Store } from "../../src/index.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
-import { type Random, randomFrom, testSeed } from "../support/random.ts";
+import { type Random, randomFrom, SEED } from "../support/random.ts";
 import { heldCount } from "./kept.ts";
 
 /** The seconds that each test lasts. `verify:soak` sets 300. */
 const SECONDS = Number(process.env.PLASMID_TASKS_SOAK_SECONDS ?? 10);
-/** A failure prints its seed. The order of events also depends on the machine. */
-const SEED = Number(process.env.PLASMID_TASKS_SOAK_SEED ?? testSeed(Date.now() % 1_000_000));
 /** Within this time, the store notices dead processes, and the actors of dead programs end. */
 const END_MS = 20_000;
 
@@ -95,7 +93,7 @@ async function checkLeftovers(store: Store, directory: string): Promise<void> {
 }
 
 test(
-  `a program keeps working in ${SECONDS} s of kills of its workers and itself (PLASMID_TASKS_SOAK_SEED=${SEED})`,
+  `a program keeps working in ${SECONDS} s of kills of its workers and itself (PLASMID_TEST_SEED=${SEED})`,
   async () => {
     using folder = new TestFolder();
     using store = Store.open("main", { directory: folder.path, capacity: "128MiB" });
@@ -117,7 +115,7 @@ test(
 );
 
 test(
-  `programs can share a server in ${SECONDS} s of kills of all processes (PLASMID_TASKS_SOAK_SEED=${SEED})`,
+  `programs can share a server in ${SECONDS} s of kills of all processes (PLASMID_TEST_SEED=${SEED})`,
   async () => {
     using folder = new TestFolder();
     const start = () => ServeProcess.start(folder.path, ["--capacity", "128MiB", "--workers", "2", "--modules", TASKS]);

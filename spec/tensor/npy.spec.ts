@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
+import { findPython } from "../../scripts/python.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { fromNpy, Tensor, type TensorData, toNpy } from "../../src/tensor/index.ts";
-import { findPython } from "../support/python.ts";
 
 const python = findPython("numpy");
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { decode, encode } from "../../src/codec/index.ts";
 import { InvalidArgumentError, type ObjectRef } from "../../src/index.ts";
 import { type Nested, type Range, Tensor } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
 import { runText, well } from "../support/program.ts";
 
 cleanUpAfterEach();

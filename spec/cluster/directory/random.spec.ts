@@ -2,12 +2,11 @@ import { expect, test } from "bun:test";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
-import { testSeed } from "../../support/random.ts";
+import { SEED } from "../../support/random.ts";
 import { until } from "../../support/until.ts";
 import { join, someNode } from "./join.ts";
 
 const RUN_MS = scaled(6000, 20_000);
-const SEED = testSeed(Math.floor(Math.random() * 2 ** 31));
 const NAMES = Array.from({ length: 12 }, (_, i) => `name ${i}`);
 
 /** Returns the same sequence of numbers for the same seed (mulberry32). */

@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
 import { CounterWindow } from "../../../src/cluster/link/counter-window.ts";
-import { testSeed } from "../../support/random.ts";
+import fc from "../../support/fast-check.ts";
 
 test("a window of 1,024 counters accepts each counter exactly once", () => {
   const steps = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 5000 })), {
@@ -19,7 +18,6 @@ test("a window of 1,024 counters accepts each counter exactly once", () => {
         highest = Math.max(highest, counter);
       }
     }),
-    { seed: testSeed(Date.now()) },
   );
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { type Answer, bisect } from "../../../perf/compare/bisect.ts";
+import fc from "../../support/fast-check.ts";
 
 const answerOf = (revision: string, first: number): Answer => (Number(revision.slice(1)) >= first ? "bad" : "good");
 const revisions = (count: number) => Array.from({ length: count }, (_, i) => `r${i}`);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { bestSplit, changePoints } from "../../../perf/stats/change-points.ts";
 import { randomFrom } from "../../../perf/stats/random.ts";
+import fc from "../../support/fast-check.ts";
 
 /** Returns the best split, with the energy distance computed from its definition at every split. */
 function bySumming(values: number[], least: number) {

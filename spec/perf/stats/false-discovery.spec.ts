@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { falseDiscovery } from "../../../perf/stats/false-discovery.ts";
+import fc from "../../support/fast-check.ts";
 
 /** Rejects the k smallest of m values, with the largest k whose p is at most k/m times q. This is the step-up rule of the paper. */
 function rejected(ps: number[], q: number): boolean[] {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { Histogram } from "../../../perf/stats/histogram.ts";
+import fc from "../../support/fast-check.ts";
 
 const latencies = fc.array(
   fc.oneof(

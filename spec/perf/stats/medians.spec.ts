@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { medianInterval } from "../../../perf/stats/bootstrap.ts";
 import { logRatios, median, robustSpread } from "../../../perf/stats/median.ts";
 import { normalQuantile, normalShare } from "../../../perf/stats/normal.ts";
 import { randomFrom, shuffle } from "../../../perf/stats/random.ts";
 import { quantile, sampleOf } from "../../../perf/stats/sample.ts";
+import fc from "../../support/fast-check.ts";
 
 const finite = fc.double({ min: -1e6, max: 1e6, noNaN: true });
 

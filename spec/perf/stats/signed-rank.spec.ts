@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
 import { fewestForSignedRank, mostSignedRank, signedRank } from "../../../perf/stats/signed-rank.ts";
+import fc from "../../support/fast-check.ts";
 
 /** Returns the p-value, by enumerating every combination of signs. */
 function byCounting(differences: number[]): number {
