@@ -22,8 +22,10 @@ export async function runCommand(
   ]);
   if (!report.hasFailed) {
     const shared = new SharedFolder(`plasmid-${command}-${process.pid}`);
-    // Also after Ctrl-C. Each running program adds listeners, too.
-    process.setMaxListeners(0).once("exit", () => shared[Symbol.dispose]());
+    // Also after Ctrl-C.
+    process.once("exit", () => shared[Symbol.dispose]());
+    // Each running program adds listeners.
+    process.setMaxListeners(0);
     Object.assign(process.env, shared.env, { PLASMID_TEST_ROOT: shared.path });
     await steps(report);
     await report.step("no file is left in shared memory", async () => {
