@@ -25,11 +25,11 @@ export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack"];
 export const COMPILER_PACKAGES = { apt: "gcc libc6-dev", dnf: "gcc glibc-devel", apk: "gcc musl-dev" } as const;
 
 /**
- * Compiles the files in parallel and links them. It is a shell script because opening a store is synchronous. Each input line has a file's
+ * Compiles the files in parallel and links them. It is a shell script because opening a store is synchronous. For each file, the input has its
  * number, its path, and the progress text to print when it starts. Status 255 stops xargs at the first error.
  */
 const SCRIPT = `set -e
-xargs -P "$JOBS" -n 3 sh -c 'printf %b "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
+xargs -0 -P "$JOBS" -n 3 sh -c 'printf %s "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
 exec $COMPILER $LINK_FLAGS -shared -s -o libplasmid.so ./*.o`;
 
 /** The folder of the core that takes the place of `platform` where there is no system: in WebAssembly. */
@@ -74,11 +74,11 @@ export function compiledCore(sources: string, target: string, environment = proc
   return existsSync(library) ? library : compile(sources, target, library, environment);
 }
 
-/** What to print, in the escapes of printf, when a file starts compiling. A terminal gets one line that updates, a log one line per quarter. */
+/** What to print when a file starts compiling. A terminal gets one line that updates, a log one line per quarter. */
 function progressText(index: number, count: number): string {
   const line = `plasmid: compiling its core (first use only): ${Math.floor((100 * index) / count)}%`;
-  if (process.stderr.isTTY) return `\\r${line}`;
-  return index % Math.ceil(count / 4) === 0 ? `${line}\\n` : "";
+  if (process.stderr.isTTY) return `\r${line}`;
+  return index % Math.ceil(count / 4) === 0 ? `${line}\n` : "";
 }
 
 function compile(sources: string, target: string, library: string, environment: NodeJS.ProcessEnv): string {
@@ -95,7 +95,7 @@ function compile(sources: string, target: string, library: string, environment: 
   const out = mkdtempSync(`${library}.`);
   try {
     const files = coreSources(sources).filter(path => path.endsWith(".c"));
-    const jobs = files.map((path, i) => `${i} ${relative(sources, path)} "${progressText(i, files.length)}"\n`);
+    const jobs = files.map((path, i) => `${i}\0${relative(sources, path)}\0${progressText(i, files.length)}\0`);
     const { exitCode, stderr } = Bun.spawnSync(["sh", "-c", SCRIPT], {
       cwd: out,
       env: {
