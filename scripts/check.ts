@@ -1,6 +1,6 @@
 /** `bun run check`: lint, types, and the tests near the change, in about half a minute. */
 import { changedFiles, nearestCoreTests, nearestSpecs } from "./test/changed.ts";
-import { buildTargets, runCoreFiles } from "./test/core.ts";
+import { buildTargets, coreTests, runCoreFiles } from "./test/core.ts";
 import { quick } from "./test/environment.ts";
 import { runSpecs } from "./test/specs.ts";
 import { lintSteps, runCommand } from "./test/steps.ts";
@@ -12,10 +12,7 @@ const CORE_LIMIT_S = 15;
 const SPEC_LIMIT_S = 15;
 
 const changed = await changedFiles();
-const core = choose(
-  [changed.filter(path => /^spec\/csrc\/.*\.c$/.test(path)), nearestCoreTests(changed)],
-  CORE_LIMIT_S,
-);
+const core = choose([coreTests().filter(path => changed.includes(path)), nearestCoreTests(changed)], CORE_LIMIT_S);
 const specs = choose(nearestSpecs(changed), SPEC_LIMIT_S);
 
 await runCommand("check", [], async report => {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { isInProcess } from "../src/native/backend.ts";
@@ -24,10 +24,14 @@ const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/*", "spec/soak/*.c", "perf/na
 /** Configures a preset, and builds its library and the given targets. Returns whether the library has changed. */
 export async function buildCore(preset: Preset, targets: readonly string[] = []): Promise<boolean> {
   const library = builtLibrary(preset);
-  // CMake takes two seconds to find out that there is nothing to do.
-  const stamp = join(root, "build", preset, stampOf(targets));
+  // CMake takes two seconds to find out that there is nothing to do. The stamp has the hash of the sources, and the targets built from them.
+  const stamp = join(root, "build", preset, ".built");
   const sources = hashOfSources();
-  if (existsSync(library) && existsSync(stamp) && readFileSync(stamp, "utf8") === sources) return false;
+  const [builtFrom, ...built] = existsSync(stamp) ? readFileSync(stamp, "utf8").split("\n") : [];
+  const isCurrent = builtFrom === sources && existsSync(library);
+  if (isCurrent && targets.every(target => built.includes(target))) return false;
+  // A build that fails halfway must not leave the stamp of other sources.
+  if (!isCurrent) rmSync(stamp, { force: true });
   const missing = missingTools();
   if (missing) throw new SetupError(missing);
   const before = modifiedAt(library);
@@ -37,13 +41,8 @@ export async function buildCore(preset: Preset, targets: readonly string[] = [])
     ["--build", "--preset", preset, "-j", String(availableParallelism()), "--target", "plasmid", ...targets],
     preset,
   );
-  writeFileSync(stamp, sources);
+  writeFileSync(stamp, [sources, ...(isCurrent ? built : []), ...targets].join("\n"));
   return modifiedAt(library) !== before;
-}
-
-// Hashed, because a list of many targets is too long for a file name.
-function stampOf(targets: readonly string[]): string {
-  return `.built-${createHash("sha256").update(targets.join()).digest("hex")}`;
 }
 
 /** Builds the core for stores within one process. Returns whether it has changed. */

@@ -13,7 +13,7 @@ interface Tree {
   [name: string]: Tree | Uint8Array;
 }
 
-type RunClang = (command: string[], files: Tree, options: { fetchProgress: () => void }) => Promise<Tree>;
+type RunClang = (command: string[] | null, files: Tree, options?: { fetchProgress: () => void }) => Promise<Tree>;
 
 /**
  * Compiles and links a WebAssembly module, and returns its bytes. Clang prints its errors itself.
@@ -37,6 +37,9 @@ export async function compileWithWasmClang(args: readonly string[], files: reado
     }
     parent[name] = readFileSync(join(root, file));
   }
-  const { module } = await runClang(["clang", ...args, "-o", "module"], tree, { fetchProgress: () => undefined });
+  // Loads the compiler, which would otherwise print its progress to standard output.
+  await runClang(null, {}, { fetchProgress: () => undefined });
+  // Without this library, snprintf has an error message for long double, whose output needs WASI imports that the host lacks.
+  const { module } = await runClang(["clang", ...args, "-lc-printscan-long-double", "-o", "module"], tree);
   return module as Uint8Array;
 }

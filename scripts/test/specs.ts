@@ -103,9 +103,9 @@ async function firstUnfinished(
 }
 
 function bunTest(command: readonly string[], env: Environment, timeoutMs: number): Promise<JUnitResult> {
-  // One pipe for both streams keeps a test's output next to its result.
-  const merged = ["sh", "-c", 'exec "$@" 2>&1', "sh", ...command, "--reporter=junit"];
-  // With colors, or in the mode for coding agents, Bun changes or omits the result lines.
-  const plain = { ...env, FORCE_COLOR: "0", AGENT: "0" };
-  return withJUnitReport(file => run([...merged, `--reporter-outfile=${file}`], { env: plain, timeoutMs }));
+  // One pipe for both streams keeps a test's output next to its result. Colors and AGENT would change the result lines.
+  const shell = ["sh", "-c", 'unset FORCE_COLOR; export AGENT=0; exec "$@" 2>&1', "sh"];
+  return withJUnitReport(file =>
+    run([...shell, ...command, "--reporter=junit", `--reporter-outfile=${file}`], { env, timeoutMs }),
+  );
 }

@@ -6,7 +6,7 @@ import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
 import { inProcessSteps } from "../platforms/in-process.ts";
 import { platformSteps } from "../platforms/steps.ts";
 import { buildTargets, runCoreGroups } from "./core.ts";
-import { checkedLibrary, long, quick } from "./environment.ts";
+import { checkedLibrary, long } from "./environment.ts";
 import { FEATURE_PROGRAMS, type Program } from "./programs.ts";
 import type { Outcome, Report } from "./report.ts";
 import { runSpecs } from "./specs.ts";
@@ -34,8 +34,9 @@ function specStage(name: Tier, about: string, programs: readonly Program[], targ
 function core(report: Report): Promise<unknown> {
   return Promise.all([
     report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["core_tests"])),
+    // The presets of the sanitizers ask for a quick run.
     ...(["debug", "asan", "tsan"] as const).map(preset =>
-      report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"], quick)),
+      report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"])),
     ),
     report.step("core: specs, checked library", async () => {
       await buildTargets("debug", []);
@@ -59,7 +60,7 @@ function platforms(report: Report): Promise<unknown> {
 
 function soaks(report: Report): Promise<unknown> {
   return Promise.all([
-    report.step("soaks: core", () => runCoreGroups("release", ["soak_tests"])),
+    report.step("soaks: core", () => runCoreGroups("release", ["soak_tests"], { PLASMID_SOAK_SECONDS: "30" })),
     report.step("soaks: specs", () => runLong(specsOf("soaks"))),
   ]);
 }
