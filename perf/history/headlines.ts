@@ -52,7 +52,7 @@ const HEADLINES: readonly Headline[] = [
 /** Formats the README's table. @throws if the run lacks one of its rows or peers */
 export function headlinesOf({ rows, at, machine, bun }: Recording): string {
   const cells = HEADLINES.map(({ label, bench, what, beside = {} }) => {
-    const found = rows.filter(row => row.bench === bench && row.what.startsWith(what));
+    const found = rows.filter(row => row.bench === bench && row.what.trim().startsWith(what));
     const peers = Object.entries(beside).map(([name, start]) => {
       const row = found.find(({ limit }) => limit?.what.startsWith(start) && limit.measured.median > 0);
       if (row === undefined) throw new Error(`the run has no row "${what}" of ${bench} beside ${start}`);
