@@ -18,6 +18,7 @@ const namesOf = ({ failures }: Outcome) => failures.map(({ name }) => name.split
 
 describe("a failing test leaves its name, seed and output", () => {
   test("also among many other failures and much output", async () => {
+    // The skipped test is part of the fixture: the runner has to count it.
     const outcome = await outcomeOf(`
       test("passes", () => console.log("noise\\n".repeat(500)));
       test.skip("skipped", () => {});

@@ -35,7 +35,7 @@ function ownMappings(store: Store): number {
   return lines.filter(line => line.includes(` ${ino} `) && line.includes(" rw-p ")).length;
 }
 
-/** The other process of `seenElsewhere`. It serves all tests, and maps the store anew for each request. */
+/** The other process of `seenElsewhere`. It serves all tests, and reopens the store for each request. */
 let observer: Child | undefined;
 afterAll(() => observer?.kill());
 
