@@ -72,14 +72,7 @@ export const error: Composite<Error> = {
     return parts;
   },
 
-  create([mark, name]) {
-    const kind = mark === null ? KINDS.get(name as string) : undefined;
-    if (kind === undefined) return null;
-    const made = withoutStack(() => (name === "AggregateError" ? new kind([] as never) : new kind()));
-    for (const key of [...HIDDEN, ...ORIGIN]) Reflect.deleteProperty(made, key as string);
-    decoded.add(made);
-    return made;
-  },
+  create: ([mark, name]) => (mark === null ? createError(name as string) : null),
 
   fill(object, parts) {
     for (let i = 2; i < parts.length; i += 2) {
@@ -93,11 +86,21 @@ export const error: Composite<Error> = {
   },
 };
 
+/** Returns an empty error of the built-in class with this name, or null if there is no such class. */
+function createError(name: string): Error | null {
+  const kind = KINDS.get(name);
+  if (kind === undefined) return null;
+  const made = withoutStack(() => (name === "AggregateError" ? new kind([] as never) : new kind()));
+  for (const key of [...HIDDEN, ...ORIGIN]) Reflect.deleteProperty(made, key as string);
+  decoded.add(made);
+  return made;
+}
+
 /**
  * Whether a property holds the place where the engine created the error. The errors of parsers have a `line` and `column` of their own: an
  * assignment leaves these hidden, but the stack then names another place.
  */
-function isOrigin(value: object, key: string | symbol): boolean {
+export function isOrigin(value: object, key: string | symbol): boolean {
   if (!ORIGIN.has(key) || decoded.has(value) || !isHidden(value, key as string)) return false;
   if (key !== "line" && key !== "column") return true;
   const { stack, sourceURL, [key]: position } = value as Record<string, unknown>;
@@ -189,6 +192,13 @@ export const domException: Composite<DOMException> = {
     return parts.length <= 3;
   },
 };
+
+/** Returns an error of the nearest built-in class, without own properties. Returns null if the value is not an error. */
+export function emptyErrorLike(value: object): object | null {
+  if (accepts(domName, value))
+    return new EngineDOMException(domMessage.call(value as DOMException), domName.call(value as DOMException));
+  return isError(value) || value instanceof EngineError ? createError(kindOf(value as Error)) : null;
+}
 
 /** The class of the engine's that an error is of, or that its class extends. */
 function kindOf(value: Error): string {

@@ -1,0 +1,135 @@
+import { EventEmitter } from "node:events";
+import { Encoder, type EncoderOptions } from "./core/encoder.ts";
+import { customOf } from "./core/serializers.ts";
+import { nativeAncestor } from "./core/unsupported-reasons.ts";
+import { isReference } from "./core/unsupported-value.ts";
+import { emptyErrorLike, isOrigin } from "./types/error.ts";
+
+/** Objects copied for one thrown value, nearest first. Any further object is kept only if it can be encoded as it is. */
+const MAX_COPIES = 100_000;
+
+/** These properties hold thrown values. One that cannot be encoded is described rather than omitted. */
+const THROWN_KEYS: ReadonlySet<PropertyKey> = new Set(["cause", "error", "suppressed"]);
+
+const OMITTED = Symbol("omitted");
+
+/**
+ * Returns a copy of a thrown value that an encoder with these options accepts. Never throws.
+ *
+ * The copy keeps messages, stacks, causes, `errors`, other properties and cycles, at any depth. An error of an unregistered class becomes
+ * one of the nearest built-in class, with the values of its inherited properties; other instances of such classes become plain objects.
+ * Properties that cannot be encoded, such as functions and sockets, are omitted. Buffers are shared with the original.
+ */
+export function encodableError(thrown: unknown, options?: EncoderOptions): unknown {
+  return new Copier(new Encoder(options)).run(thrown);
+}
+
+class Copier {
+  readonly #encoder: Encoder;
+  /** Copies by their originals. Each starts empty and is filled later, so cycles and long chains need no recursion. */
+  readonly #copies = new Map<object, object>();
+  readonly #encodablePrototypes = new Map<object, boolean>();
+
+  constructor(encoder: Encoder) {
+    this.#encoder = encoder;
+  }
+
+  run(thrown: unknown): unknown {
+    const root = this.#copyOrDescribe(thrown);
+    // The iterator also visits the entries that are added meanwhile.
+    for (const [original, copy] of this.#copies) attempt(() => this.#fill(original, copy));
+    return root;
+  }
+
+  #copyOrDescribe(value: unknown): unknown {
+    const copy = this.#copy(value);
+    if (copy !== OMITTED) return copy;
+    return attempt(() => Bun.inspect(value, { depth: 2 })) ?? "a value that cannot be read";
+  }
+
+  #copy(value: unknown): unknown {
+    if (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol") return value;
+    if (typeof value === "object" && value !== null) {
+      const copy = this.#copies.get(value) ?? attempt(() => this.#createEmpty(value));
+      if (copy !== undefined) {
+        this.#copies.set(value, copy);
+        return copy;
+      }
+    }
+    return this.#isEncodable(value) ? value : OMITTED;
+  }
+
+  /** Returns undefined for an object that can only be kept or omitted as a whole. */
+  #createEmpty(value: object): object | undefined {
+    if (this.#copies.size >= MAX_COPIES || isReference(value)) return undefined;
+    const isCustom = customOf(value) !== null;
+    if (isCustom && this.#isEncodable(value)) return undefined;
+    const copy = emptyErrorLike(value) ?? emptyContainerLike(value);
+    const prototype = Object.getPrototypeOf(value) as object;
+    if (copy === undefined || isCustom || prototype === Object.getPrototypeOf(copy)) return copy;
+    const builtIn = Object.getPrototypeOf(copy) as object;
+    Object.setPrototypeOf(copy, prototype);
+    const keepsClass = this.#encodablePrototypes.get(prototype) ?? this.#isEncodable(copy);
+    this.#encodablePrototypes.set(prototype, keepsClass);
+    if (keepsClass) return copy;
+    // Sockets, streams and servers lead to much of the process's state, and say nothing about the error.
+    return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
+  }
+
+  #fill(original: object, copy: object): void {
+    if (copy instanceof Map) {
+      for (const entry of original as Map<unknown, unknown>) {
+        const [key, value] = entry.map(part => this.#copy(part));
+        if (key !== OMITTED && value !== OMITTED) Map.prototype.set.call(copy, key, value);
+      }
+    } else if (copy instanceof Set) {
+      for (const item of original as Set<unknown>) Set.prototype.add.call(copy, this.#copyOrDescribe(item));
+    }
+    const isError = copy instanceof Error;
+    for (const key of isError ? errorKeys(original, copy) : Reflect.ownKeys(original)) {
+      attempt(() => {
+        if (this.#copy(key) === OMITTED) return;
+        const member: unknown = Reflect.get(original, key);
+        // Elements must keep their positions.
+        const isNeeded = Array.isArray(copy) || (isError && THROWN_KEYS.has(key));
+        const value = isNeeded ? this.#copyOrDescribe(member) : this.#copy(member);
+        if (value === OMITTED || (value === undefined && !Object.hasOwn(original, key))) return;
+        const enumerable = Object.prototype.propertyIsEnumerable.call(original, key);
+        const configurable = !(Array.isArray(copy) && key === "length");
+        Object.defineProperty(copy, key, { value, writable: true, enumerable, configurable });
+      });
+    }
+  }
+
+  #isEncodable(value: unknown): boolean {
+    return attempt(() => this.#encoder.encode(value)) !== undefined;
+  }
+}
+
+function emptyContainerLike(value: object): object | undefined {
+  if (Array.isArray(value)) return [];
+  if (value instanceof Map) return new Map();
+  if (value instanceof Set) return new Set();
+  return nativeAncestor(value) === null ? {} : undefined;
+}
+
+/** The error's own keys, and those of the prototypes that its copy lacks, such as a `status` getter. */
+function errorKeys(original: object, copy: object): Set<string | symbol> {
+  const keys = new Set(Reflect.ownKeys(original).filter(key => !isOrigin(original, key)));
+  let prototype = Object.getPrototypeOf(original) as object | null;
+  while (prototype !== null && !Object.prototype.isPrototypeOf.call(prototype, copy)) {
+    for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype)))
+      if (typeof value !== "function" && key !== "__proto__") keys.add(key);
+    prototype = Object.getPrototypeOf(prototype) as object | null;
+  }
+  return keys;
+}
+
+/** Getters, proxy traps and serializers of a thrown value can throw, too. */
+function attempt<T>(action: () => T): T | undefined {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}
