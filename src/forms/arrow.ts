@@ -35,26 +35,27 @@ function slice({ schema, children }: flechette.Table, from: number, to: number |
   return new library!.Table(schema, columns);
 }
 
-export function toArrow(table: flechette.Table): Uint8Array {
-  return Buffer.concat(toArrowPieces(table));
+export function toArrow(table: flechette.Table, format: "stream" | "file" = "stream"): Uint8Array {
+  return Buffer.concat(toArrowPieces(table, format));
 }
 
 /** The stream of a table. The buffers of its columns are not copied. @throws InvalidArgumentError if one is too long */
-export function toArrowPieces(given: flechette.Table): Pieces {
+export function toArrowPieces(given: flechette.Table, format: "stream" | "file" = "stream"): Pieces {
   // In a table of `parse`, columns can share a dictionary, and parts have types of their own. flechette cannot write that.
   const adapter = new FlechetteLibrary(library!, OPTIONS);
   const table = adapter.load(...adapter.store(given)) as flechette.Table;
   const starts = partsOfTable(table);
-  return starts.length < 2
-    ? streamOf(table)
-    : joinStreams(starts.map((from, i) => streamOf(slice(table, from, starts[i + 1]))));
+  if (starts.length < 2) return streamOf(table, format);
+  if (format === "file")
+    throw new InvalidArgumentError("an Arrow file cannot replace a dictionary", {}, "Get the table as a stream.");
+  return joinStreams(starts.map((from, i) => streamOf(slice(table, from, starts[i + 1]), format)));
 }
 
-function streamOf(table: flechette.Table): Pieces {
+function streamOf(table: flechette.Table, format: "stream" | "file"): Pieces {
   const pieces: Uint8Array[] = [];
   const write = (bytes: Uint8Array) => void pieces.push(bytes);
   const sink = { write, pad: (bytes: number) => write(new Uint8Array(bytes)), finish: () => null };
-  library!.tableToIPC(table, { format: "stream", sink });
+  library!.tableToIPC(table, { format, sink });
   if (pieces.every(({ length }) => length <= MOST_BUFFER)) return pieces;
   throw new InvalidArgumentError(
     "a column has 2 GiB or more in one batch, which cannot be written as an Arrow stream",
