@@ -1,0 +1,40 @@
+import type { Release } from "../budget.ts";
+import type { ServerContext } from "../context.ts";
+import { copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
+import { HttpError } from "../http/http-error.ts";
+import type { Call } from "../http/router.ts";
+import { goneOf } from "./end-of.ts";
+
+/** So long a long body waits for the end of others. */
+const TURN_MS = 30_000;
+
+/** Reads a body of up to `max-body` into memory. A long one holds a share of the budget until `use` settles. @throws HttpError */
+export async function withWholeBody<T>(call: Call<ServerContext>, use: (body: Uint8Array) => Promise<T>): Promise<T> {
+  const { request, context } = call;
+  const { maxBody } = context.settings;
+  let release: Release | undefined;
+  try {
+    const body = await readBody(request, maxBody, context.stalls, async () => {
+      release = await shareOf(call, lengthOf(request) ?? maxBody);
+    });
+    return await use(body);
+  } finally {
+    release?.();
+  }
+}
+
+/** Waits for a share of the memory for request bodies. @throws HttpError */
+export function shareOf(call: Call<ServerContext>, bytes: number): Promise<Release> {
+  const signal = AbortSignal.any([goneOf(call), AbortSignal.timeout(TURN_MS)]);
+  return call.context.bodies.reads.take(bytes, signal).catch(() => {
+    throw new HttpError(503, "ERR_PLASMID_BUSY", "other long bodies take all memory for them: send it again later");
+  });
+}
+
+/** Copies a body into an array of its announced length. @throws HttpError */
+export function copyBody({ request, context }: Call<ServerContext>, to: Uint8Array): Promise<void> {
+  let at = 0;
+  return eachPart(request, context.stalls, part => {
+    at = copyPart(part, to, at);
+  });
+}
