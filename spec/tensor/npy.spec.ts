@@ -19,7 +19,8 @@ const plain = (value: unknown) => JSON.parse(JSON.stringify(value, (_, v) => (ty
 
 /** Returns a .npy file with a header of this text. */
 function file(header: string, elements = new Uint8Array(8), version = 1): Uint8Array {
-  const length = version === 1 ? [header.length, 0] : [header.length, 0, 0, 0];
+  const length = Buffer.alloc(version === 1 ? 2 : 4);
+  length.writeUIntLE(header.length, 0, length.length);
   return Buffer.concat([
     Buffer.from("\x93NUMPY", "latin1"),
     Uint8Array.of(version, 0, ...length),
@@ -172,5 +173,21 @@ describe("invalid files", () => {
   for (const [name, bytes] of Object.entries(files)) {
     test(`refused: ${name}`, () => expect(() => fromNpy(bytes as Uint8Array)).toThrow(InvalidArgumentError));
   }
+  test.each([
+    ["digits before a letter", `(${"1".repeat(28)}x)`],
+    ["a million digits before a letter", `(${"1".repeat(1_000_000)}x)`],
+    ["a million spaces before a letter", `(1${" ".repeat(1_000_000)}x)`],
+    ["lengths without a comma", "(1 1)"],
+    ["a missing length", "(1,,)"],
+  ])("a shape with %s is refused with a short message", (_, shape) => {
+    const bytes = file(header.replace("(1,)", shape), undefined, 2);
+    expect(() => fromNpy(bytes)).toThrow(/its header is .{50,220}$/);
+  });
+  test("a shape may have 64 dimensions, and the long integers of Python 2", () => {
+    const shapeOf = (items: string) => fromNpy(file(header.replace("1,", items), undefined, 2)).shape;
+    expect(shapeOf("1L, 1L")).toEqual([1, 1]);
+    expect(shapeOf("1, ".repeat(64))).toHaveLength(64);
+    for (const count of [65, 1_000_000]) expect(() => shapeOf("1, ".repeat(count))).toThrow("at most 64");
+  });
   test("toNpy() accepts only a Tensor", () => expect(() => toNpy([1] as never)).toThrow(InvalidArgumentError));
 });

@@ -2,7 +2,7 @@ import { shown } from "../arguments.ts";
 import { InvalidArgumentError } from "../errors.ts";
 
 /** The most dimensions, as in numpy. */
-const MAX_DIMENSIONS = 64;
+export const MAX_DIMENSIONS = 64;
 
 /** The number of elements of a shape. */
 export function sizeOf(shape: readonly number[]): number {

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../errors.ts";
 import { arrayOf, type DType } from "./dtype.ts";
-import { columnMajor, isLaidOut, rowMajor, sizeOf } from "./layout.ts";
+import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } from "./layout.ts";
 import { Tensor } from "./tensor.ts";
 
 const MAGIC = "\x93NUMPY";
@@ -107,9 +107,8 @@ export function npyLayout(head: Uint8Array, fileBytes: number): NpyLayout {
   const text = new TextDecoder().decode(head.subarray(textStart(head), start));
   const dtype = dtypeIn(text);
   const order = /(["'])fortran_order\1\s*:\s*(True|False)\b/.exec(text)?.[2];
-  const lengths = /(["'])shape\1\s*:\s*\(((?:\s*\d+L?\s*,?)*)\s*\)/.exec(text)?.[2];
-  if (order === undefined || lengths === undefined) throw damaged(`its header is ${JSON.stringify(text.trim())}`);
-  const shape = (lengths.match(/\d+/g) ?? []).map(Number);
+  if (order === undefined) throw badHeader(text);
+  const shape = shapeIn(text);
   const length = sizeOf(shape) * arrayOf(dtype).BYTES_PER_ELEMENT;
   const found = fileBytes - start;
   if (found < length) throw damaged(`its array has ${length} bytes, but only ${found} are there`);
@@ -127,8 +126,8 @@ function textStart(head: Uint8Array): number {
 }
 
 function dtypeIn(header: string): DType {
-  const descr = /(["'])descr\1\s*:\s*(\[|(["'])(.*?)\3)/.exec(header);
-  if (descr === null) throw damaged(`its header is ${JSON.stringify(header.trim())}`);
+  const descr = /(["'])descr\1\s*:\s*(\[|(["'])(.{0,64}?)\3)/.exec(header);
+  if (descr === null) throw badHeader(header);
   const type = descr[4];
   if (type === undefined) throw unsupported("records (a structured dtype)", "Save each field as an array of its own.");
   const dtype = dtypes.get(type.slice(1));
@@ -138,6 +137,21 @@ function dtypeIn(header: string): DType {
     throw unsupported(`big-endian elements (${type})`, `Save array.astype("<${type.slice(1)}").`);
   }
   return dtype;
+}
+
+function shapeIn(header: string): readonly number[] {
+  const tuple = /(["'])shape\1\s*:\s*\(([^()]*)\)/.exec(header)?.[2];
+  // One more than a valid tuple has with a trailing comma, so that too many dimensions are still too many.
+  const items = tuple?.split(",", MAX_DIMENSIONS + 2).map(item => item.trim());
+  if (items?.at(-1) === "") items.pop();
+  // Python 2 wrote long integers with an L.
+  if (!items?.every(item => /^\d+L?$/.test(item))) throw badHeader(header);
+  return checkShape(items.map(item => Number.parseInt(item, 10)));
+}
+
+function badHeader(header: string): InvalidArgumentError {
+  const text = header.trim();
+  return damaged(`its header is ${JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}…` : text)}`);
 }
 
 function damaged(reason: string): InvalidArgumentError {
