@@ -56,7 +56,7 @@ def parse_size(size: int | str) -> int:
     """Whole bytes of a size: a number, or text like "64MiB"."""
     if isinstance(size, Integral) and not isinstance(size, bool) and size >= 0:
         return int(size)
-    match = re.fullmatch(r"\s*([0-9]+(?:\.[0-9]+)?)\s*([a-zA-Z]*)\s*", str(size))
+    match = re.fullmatch(r"([0-9]+(?:\.[0-9]+)?)\s*([a-zA-Z]*)", str(size).strip())
     unit = match and _UNITS.get(match[2].lower())
     if not match or not unit or not isinstance(size, str):
         raise InvalidArgumentError(f'{size!r} is not a size: give bytes, or text like "512MiB"')

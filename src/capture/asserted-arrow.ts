@@ -1,7 +1,6 @@
 import type { Function as FunctionNode, Node } from "acorn";
 import { childrenOf } from "../codec/functions/parser.ts";
-
-const TRIVIA = /(?:\s|\/\/.*|\/\*[\s\S]*?\*\/)*/y;
+import { skipTrivia } from "./trivia.ts";
 
 /**
  * Corrects the start of arrow functions in `<any>(() => k)`: the parser takes the asserted type for type parameters of the function, and
@@ -25,10 +24,4 @@ function startOfArrow(text: string, from: number, node: FunctionNode): number {
   const start = isAsync || isBare ? at : opening.at(-1);
   // Only one parenthesis: these are type parameters.
   return start === undefined || start === opening[0] ? node.start : start;
-}
-
-function skipTrivia(text: string, at: number): number {
-  TRIVIA.lastIndex = at;
-  TRIVIA.exec(text);
-  return TRIVIA.lastIndex;
 }

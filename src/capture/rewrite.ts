@@ -6,6 +6,7 @@ import { type Closure, closuresOf, isClass } from "./closure.ts";
 import { isModule, type Module, parseModule } from "./module.ts";
 import { naming } from "./naming.ts";
 import { shorten } from "./shorten.ts";
+import { skipTrivia } from "./trivia.ts";
 
 const CAPTURE = "$plasmidCapture";
 const SCOPE = "$plasmidScope";
@@ -29,10 +30,10 @@ const HELPERS = {
 };
 
 /** Nothing without one of these holds a function or class. */
-const HOLDS_CODE = /=>|\bfunction\b|\bclass\b|\)[^;=]*\{/;
+const HOLDS_CODE = /=>|\bfunction\b|\bclass\b|\)[^;=){]*\{/;
 
 /** The specifier of an import with attributes. */
-const ATTRIBUTED = /(["'])([^"'\n]+)\1\s*(?:,\s*\{\s*)?(?:with|assert)\s*:?\s*\{/g;
+const ATTRIBUTED = /(["'])([^"'\n]+)\1\s*(?:,\s*\{\s*)?(?:with|assert)\s*(?::\s*)?\{/g;
 
 /** The specifiers that a module imports with attributes, and maybe others. */
 export function attributedImports(text: string): string[] {
@@ -190,10 +191,9 @@ class Rewriter {
    */
   private endsStatement(node: Node): boolean {
     if (node.type !== "ArrowFunctionExpression" || (node as FunctionNode).body.type !== "BlockStatement") return false;
-    const next = /^(?:[^\S\n]|\/\/.*|\/\*[\s\S]*?\*\/)*\n(?:\s|\/\/.*|\/\*[\s\S]*?\*\/)*(.)/.exec(
-      this.module.text.slice(node.end),
-    );
-    return next !== null && "([`+-*/.<?".includes(next[1]!);
+    const { text } = this.module;
+    const next = skipTrivia(text, node.end);
+    return /[\n\r]/.test(text.slice(node.end, next)) && /[([`+\-*/.<?]/.test(text.charAt(next));
   }
 
   private wrap(node: Node, before: string, after: string): void {

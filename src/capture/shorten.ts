@@ -1,7 +1,7 @@
 import { blank } from "../codec/functions/edits.ts";
 
-/** A documentation comment that starts its line. */
-const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?\*\//gm;
+/** A documentation comment that starts its line. An unclosed one matches too, or each of them would scan the rest of the text. */
+const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?(?:\*\/|(?![\s\S]))/gm;
 
 /** Comments that tools read, which stay. */
 const HAS_EFFECT = /@jsx|@bun|@license|@preserve|PURE__|NO_SIDE_EFFECTS__/;

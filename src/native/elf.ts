@@ -29,7 +29,7 @@ export function interpreterOf(program: string): string | undefined {
       const bytes = Math.min(Number(table.readBigUInt64LE(at + 32)), MOST);
       return read(Number(table.readBigUInt64LE(at + 8)), bytes)
         .toString("latin1")
-        .replace(/\0.*$/s, "");
+        .split("\0")[0];
     }
     return undefined;
   } catch {

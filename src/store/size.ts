@@ -28,7 +28,7 @@ export type Size = number | string;
  */
 export function parseSize(size: Size): number {
   if (typeof size === "string") {
-    const match = /^\s*([0-9]+(?:\.[0-9]+)?)\s*([a-z]*)\s*$/i.exec(size);
+    const match = /^([0-9]+(?:\.[0-9]+)?)\s*([a-z]*)$/i.exec(size.trim());
     // The "b" may be left out, as in "64Mi".
     const unit = match === null ? undefined : UNITS[match[2]!.toLowerCase().replace(/(?<=.)b$/, "")];
     if (match !== null && unit !== undefined) return parseSize(Math.floor(Number(match[1]) * unit));

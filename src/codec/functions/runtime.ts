@@ -53,7 +53,7 @@ export function captureKeyed<F extends Function>(
 }
 
 /** The text of a method or accessor whose name was computed. */
-const COMPUTED = /^(?:async\b\s*|[gs]et\b\s*)?\*?\s*\[/;
+const COMPUTED = /^(?:async|[gs]et)?\s*(?:\*\s*)?\[/;
 const asText = Function.prototype.toString;
 
 /**

@@ -132,7 +132,7 @@ function convert(kind: Kind, value: unknown, where: string): unknown {
     if (ms !== undefined) return ms / 1000;
     throw new SettingsError(`${where} is ${JSON.stringify(value)}: give a number of seconds, or a time such as "5m"`);
   }
-  const match = /^\s*(\d+(?:\.\d+)?)\s*(%?)\s*$/.exec(String(value));
+  const match = /^(\d+(?:\.\d+)?)\s*(%?)$/.exec(String(value).trim());
   const share = match === null ? Number.NaN : Number(match[1]) / (match[2] === "%" ? 100 : 1);
   if (share > 0 && share <= 1) return share;
   throw new SettingsError(`${where} is ${JSON.stringify(value)}: give a share, such as "80%"`);

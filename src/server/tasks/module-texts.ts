@@ -20,7 +20,7 @@ const FOLDER = /^plasmid-modules-(\d+)-/;
 const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
 
 /** Finds the name of the package to which a file belongs. */
-const PACKAGE_OF = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//;
+const PACKAGE_OF = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//s;
 
 /** A module finds its tasks by its own path, so it keeps that in a bundle. */
 function withOwnPath(text: string, path: string): string {
