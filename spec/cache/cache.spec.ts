@@ -1,4 +1,5 @@
 import { describe, expect, jest, spyOn, test } from "bun:test";
+import { FIGURES, Figures } from "../../src/cache/figures.ts";
 import { deepFreeze } from "../../src/cache/freeze.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import {
@@ -6,11 +7,13 @@ import {
   EncodeError,
   InvalidArgumentError,
   register,
+  Store,
   StoreClosedError,
   StoreDestroyedError,
   StoreNotFoundError,
   unregister,
 } from "../../src/index.ts";
+import { StructureKind } from "../../src/store/shared/structures.ts";
 import { cleanUpAfterEach, directory, freshCache, freshName, sameCache, startUser } from "./caches.ts";
 
 cleanUpAfterEach();
@@ -127,15 +130,14 @@ describe("expiry", () => {
 
   test("a value with a ttl expires when the clock restarts, as after a restart of the machine", () => {
     const cache = freshCache<number>({ ttl: "1m" });
-    jest.useFakeTimers();
-    try {
-      jest.advanceTimersByTime(86_400_000);
-      cache.set("key", 1);
-      cache.set("lasting", 2, { ttl: Infinity });
-      expect(cache.get("key")).toBe(1);
-    } finally {
-      jest.useRealTimers();
-    }
+    using store = Store.open(`cache/${cache.name}`, { directory });
+    const figures = store.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true })!;
+    const { clockLead } = new Figures(figures);
+    clockLead[0] = 86_400_000;
+    cache.set("key", 1);
+    cache.set("lasting", 2, { ttl: Infinity });
+    expect(cache.get("key")).toBe(1);
+    clockLead[0] = 0;
     expect([cache.get("key"), cache.remainingTtl("key"), cache.get("lasting")]).toEqual([undefined, undefined, 2]);
   });
 

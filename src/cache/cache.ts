@@ -3,7 +3,7 @@ import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { startTimeout } from "../store/real-time.ts";
+import { inNextTurn, startUserTimeout } from "../store/real-time.ts";
 import { Store } from "../store/store.ts";
 import { aborted, checkSignal, LONGEST_TIMER_MS, whenAborted } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
@@ -28,9 +28,6 @@ import {
 const NO_SLOTS: readonly number[] = [];
 
 const KEPT_NAMESPACES = 64;
-
-// The real function, because fake timers never call back.
-const { setImmediate } = globalThis;
 
 /**
  * A value with its times.
@@ -489,8 +486,8 @@ function within(outcome: Promise<Arrived>, ms: number): Promise<Arrived | undefi
   if (ms > LONGEST_TIMER_MS) return outcome;
   return new Promise(resolve => {
     const late = () => resolve(undefined);
-    const timer = ms === 0 ? undefined : startTimeout(late, ms);
-    if (timer === undefined) setImmediate(late);
+    const timer = ms === 0 ? undefined : startUserTimeout(late, ms);
+    if (timer === undefined) inNextTurn(late);
     else timer.unref();
     void outcome.then(result => {
       timer?.cancel();

@@ -13,8 +13,9 @@ import {
 import { Exchange } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";
+import { SharedClock } from "../store/fake-time.ts";
 import { checkStoreName } from "../store/name.ts";
-import { now, startTimeout, testableNow } from "../store/real-time.ts";
+import { now, startTimeout } from "../store/real-time.ts";
 import { claimBytes } from "../store/shared/claims.ts";
 import { laterFormatError } from "../store/shared/format-versions.ts";
 import { type SharedStructure, StructureKind, type StructureLayout } from "../store/shared/structures.ts";
@@ -65,8 +66,7 @@ export class Entries {
   readonly flights: Flights;
   /** The slots of `invalidations`. */
   readonly #ended: SharedStructure;
-  /** From the clock of this thread to that of all processes. */
-  readonly #clockOffset: number;
+  readonly #clock: SharedClock;
 
   constructor(name: string, options: CacheOptions) {
     const { capacity, directory, lifetime } = options;
@@ -82,7 +82,8 @@ export class Entries {
       this.invalidations = new Invalidations(this.#ended);
       this.figures = new Figures(figures);
       this.flights = new Flights(this.store.structures, this.#structure("computing", { bytes: claimBytes(groups) }));
-      this.#clockOffset = offsetOf(() => this.objects.clock());
+      const offset = offsetOf(() => this.objects.clock());
+      this.#clock = new SharedClock(figures.ref.join(), () => now() + offset, this.figures.clockLead);
     } catch (error) {
       this.store.close();
       throw error;
@@ -91,7 +92,7 @@ export class Entries {
 
   /** Milliseconds of a clock that all processes share. */
   clock(): number {
-    return testableNow() + this.#clockOffset;
+    return this.#clock.read();
   }
 
   /** The entry of a key, unless it is useless or deleted. `levels`: the slots of its namespaces. */
@@ -132,7 +133,7 @@ export class Entries {
     if (freshUntil === Infinity) return true;
     const time = this.clock();
     // The clock starts again with the machine, and a store on a disk or from a backup does not. The entry's age is then unknown.
-    if (madeAt > time + CLOCK_ERROR_MS) return false;
+    if (madeAt > time + CLOCK_ERROR_MS && madeAt > this.#clock.running() + CLOCK_ERROR_MS) return false;
     entry.isFresh = freshUntil > time;
     return freshUntil + grace > time;
   }
@@ -257,11 +258,12 @@ export class Entries {
   /** The error of a function that has failed since a time, or whose errors count for longer. */
   readError(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
     const entry = this.read(failedName(name), key, levels);
-    if (entry === undefined || entry.madeAt >= since) return entry;
+    // Equal times come from fake timers. Then the error counts as older than the call, and than a value.
+    if (entry === undefined || entry.madeAt > since) return entry;
     if (!entry.isFresh) return undefined;
     // A value that was set after the error ends it, even if that has expired since.
     const value = unpackEntry(this.#peek(name));
-    return value !== undefined && value.madeAt > entry.madeAt ? undefined : entry;
+    return value !== undefined && value.madeAt >= entry.madeAt ? undefined : entry;
   }
 
   /** The key of an entry whose name has only its hash. Undefined: it is from another namespace, or has ended. */
@@ -324,9 +326,9 @@ function offsetOf(clock: () => number): number {
   let offset = 0;
   let fastest = Infinity;
   for (let look = 0; look < 10; look++) {
-    const before = testableNow();
+    const before = now();
     const time = clock();
-    const took = testableNow() - before;
+    const took = now() - before;
     if (took >= fastest) continue;
     fastest = took;
     offset = time - before - took / 2;

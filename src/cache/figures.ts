@@ -12,6 +12,9 @@ type Figure = (typeof Figure)[keyof typeof Figure];
 /** The first word of a row is the process id. In row 0 it is the cache's format version minus 1. */
 const PID = 0;
 
+/** The last word of row 0 is a double: the lead of the cache's clock, see `SharedClock`. In other rows it is 0. */
+const CLOCK_LEAD = WORDS - 1;
+
 /** The name of the structure. */
 export const FIGURES = "figures";
 export const FIGURES_BYTES = ROWS * WORDS * 8;
@@ -109,6 +112,10 @@ export class Figures extends FigureTable {
     this.#own = this.#row === 0 ? new Float64Array(WORDS) : this.row(this.#row);
   }
 
+  get clockLead(): Float64Array {
+    return this.row(0).subarray(CLOCK_LEAD);
+  }
+
   count(figure: Figure): void {
     this.#own[figure]!++;
   }
@@ -132,7 +139,7 @@ export class Figures extends FigureTable {
   }
 
   #addToSums(figures: Float64Array): void {
-    for (let i = PID + 1; i < WORDS; i++) {
+    for (let i = PID + 1; i < CLOCK_LEAD; i++) {
       Atomics.add(this.sums, i, BigInt(Math.trunc(figures[i]!)));
       figures[i] = 0;
     }

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { AbortedError, DeadlockError, TimedOutError } from "../errors.ts";
-import { startTimeout, type Timeout } from "../store/real-time.ts";
+import { startTimeout, startUserTimeout, type Timeout } from "../store/real-time.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { LONGEST_TIMER_MS } from "../store/wait/wait-options.ts";
@@ -118,7 +118,7 @@ export class Flights {
     const { name } = flight.job;
     const { promise: result, resolve, reject } = Promise.withResolvers<unknown>();
     flight.result.then(resolve, reject);
-    const timer = isImpatient ? startTimeout(() => reject(this.#late()), hardTimeout) : undefined;
+    const timer = isImpatient ? startUserTimeout(() => reject(this.#late()), hardTimeout) : undefined;
     const onCycle = () => reject(this.#deadlock(name, "waits for another value, whose function waits for the first"));
     const wanted = { id: this.#idOf(name), dependencies: this.#dependencies };
     const forget = own === undefined ? nothing : Dependencies.watch(own, wanted, onCycle);
@@ -184,27 +184,38 @@ export class Flights {
       arrived = job.arrived();
       return arrived !== undefined;
     };
-    const claim = await this.#claim(job, abort.signal, look);
+    // Started before the first `await`, because a test may advance fake timers right after the call.
+    let timer: Timeout | undefined;
+    const claiming = this.#claim(job, abort.signal, look);
+    if (!(claiming instanceof Promise)) timer = this.#startHardTimeout(flight);
+    const claim = await claiming;
     flight.claim = claim;
     try {
+      timer ??= this.#startHardTimeout(flight);
       // The last owner may have stored its value since this thread has looked.
       if (claim !== undefined) look();
       if (arrived === undefined) return await this.#compute(job, abort);
       if ("error" in arrived) throw arrived.error;
       return arrived.value;
     } finally {
+      timer?.cancel();
       if (claim !== undefined) this.#claims.end(claim.row, 0, true);
     }
   }
 
+  #startHardTimeout({ job, abort }: Flight): Timeout | undefined {
+    if (job.hardTimeout > LONGEST_TIMER_MS) return undefined;
+    return startUserTimeout(() => abort.abort(this.#late()), job.hardTimeout);
+  }
+
   /** The right to compute the value. Undefined: `hasArrived` has returned true, or there is no row for a claim. */
-  async #claim(job: Job, signal: AbortSignal, hasArrived: () => boolean): Promise<Claim | undefined> {
+  #claim(job: Job, signal: AbortSignal, hasArrived: () => boolean): Claim | undefined | Promise<Claim | undefined> {
     const request = requestFor(job.name);
     const claim = this.#claims.tryTake(request);
     // Without a free row, this thread computes its value without a claim. Another one may do the same.
     if (claim !== undefined || hasArrived() || this.#claims.isFull) return claim;
     job.onWait();
-    return await this.#claims.take(request, { signal, timeoutMs: job.hardTimeout }, () => this.#late(), hasArrived);
+    return this.#claims.take(request, { signal, timeoutMs: job.hardTimeout }, () => this.#late(), hasArrived);
   }
 
   async #compute(job: Job, abort: AbortController): Promise<unknown> {
@@ -216,14 +227,12 @@ export class Flights {
       isOver: false,
     };
     const { signal } = abort;
-    const { hardTimeout } = job;
-    const onLate = () => abort.abort(this.#late());
-    const timer = hardTimeout <= LONGEST_TIMER_MS ? startTimeout(onLate, hardTimeout) : undefined;
     // A function may ignore its signal. The next one must not wait for it.
     const aborted = new Promise<never>((_, reject) => {
       signal.addEventListener("abort", () => reject(signal.reason), { once: true });
     });
     try {
+      signal.throwIfAborted();
       return await Promise.race([computing.run(own, () => job.run(signal)), aborted]);
     } catch (error) {
       // If nobody waits any more, another caller may compute the value.
@@ -232,7 +241,6 @@ export class Flights {
     } finally {
       own.isOver = true;
       for (const forget of own.waits) forget();
-      timer?.cancel();
     }
   }
 

@@ -2,7 +2,7 @@ import { checkOnlyOptions, refuseNew, shown } from "../arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../errors.ts";
 import { OptionNames } from "../option-names.ts";
 import { checkStore } from "../store/check-store.ts";
-import { startTimeout } from "../store/real-time.ts";
+import { startUserTimeout } from "../store/real-time.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { checkSignal, type WaitOptions, whenAborted } from "../store/wait/wait-options.ts";
@@ -385,7 +385,7 @@ class Pauses {
   async take(ms: number): Promise<void> {
     if (this.#isOver) return;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = startTimeout(resolve, ms);
+    const timer = startUserTimeout(resolve, ms);
     this.#ends.add(resolve);
     await promise;
     this.#ends.delete(resolve);

@@ -1,13 +1,10 @@
-import { now } from "../store/real-time.ts";
+import { inNextTurn, now } from "../store/real-time.ts";
 
 /** So long a program may send or receive without a turn of its event loop. */
 const LONGEST_MS = 10;
 
 /** Messages between two looks at the clock. */
 const MESSAGES = 64;
-
-// The real function, because fake timers never call back.
-const { setImmediate } = globalThis;
 
 /**
  * Gives turns to the event loop. A program that always finds a message, or place for one, would otherwise run without any. No timer, signal
@@ -26,7 +23,7 @@ export class Turn {
   }
 
   async take(): Promise<undefined> {
-    await new Promise(resolve => setImmediate(resolve));
+    await new Promise<void>(inNextTurn);
     this.#since = now();
   }
 }

@@ -1,11 +1,14 @@
 const { setTimeout } = globalThis;
 
+/** Then `setTimeout` may be a fake of Bun 1.5, which keeps its mark for ever. */
+const wasLoadedStopped = isMarked(setTimeout);
+
 /**
  * Whether `jest.useFakeTimers()` of bun:test is on. It stops all clocks of the engine, also those that were captured before. Bun 1.4 marks the
  * original `setTimeout` meanwhile, and Bun 1.5 replaces the global with a marked one.
  */
 export function areClocksStopped(): boolean {
-  return isMarked(setTimeout) || isMarked(globalThis.setTimeout);
+  return isMarked(globalThis.setTimeout) || (isMarked(setTimeout) && !wasLoadedStopped);
 }
 
 function isMarked(timer: unknown): boolean {
@@ -15,10 +18,17 @@ function isMarked(timer: unknown): boolean {
 /** Returns a clock that also goes on while the one of `read` is stopped. Both count milliseconds. */
 export function unstoppable(read: () => number): () => number {
   const origin = unixMs() - read();
-  return () => (areClocksStopped() ? unixMs() - origin : read());
+  // If `read` is stopped now, it jumps when it runs again.
+  let shift = areClocksStopped() ? undefined : 0;
+  return () => {
+    if (areClocksStopped()) return unixMs() - origin;
+    shift ??= unixMs() - origin - read();
+    return read() + shift;
+  };
 }
 
-// The time in such an id is never a fake one.
-function unixMs(): number {
+/** The real Unix time. */
+export function unixMs(): number {
+  // The time in such an id is never a fake one.
   return Bun.randomUUIDv7("buffer").readUIntBE(0, 6);
 }

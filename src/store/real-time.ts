@@ -4,15 +4,19 @@ import { areClocksStopped, unstoppable } from "../native/clocks.ts";
 // The engine's clock and timers, taken when the package loads. Tests replace the global ones by fake timers, which do not move: no wait would
 // ever end. If they were replaced before, others of the engine's take their place.
 
-const { clearTimeout, performance, setTimeout } = globalThis;
+const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
 const readClock = performance.now;
-const isReal = [readClock, setTimeout, clearTimeout].every(one => isNative(one as never));
-
-/** The same as `now`, except under the fake timers of bun:test, which stop it and move it. So a test can let values expire. */
-export const testableNow: () => number = isReal ? () => readClock.call(performance) : () => Bun.nanoseconds() / 1e6;
+const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(one => isNative(one as never));
+const isImmediateReal = isNative(setImmediate as never);
 
 /** Returns the milliseconds of a clock that never goes back. */
-export const now = unstoppable(testableNow);
+export const now = unstoppable(isReal ? () => readClock.call(performance) : () => Bun.nanoseconds() / 1e6);
+
+/** Whether the global timers may be fake ones. */
+export function areTimersReplaced(): boolean {
+  const current = globalThis.setTimeout;
+  return areClocksStopped() || (isReal ? current !== setTimeout : !isNative(current as never));
+}
 
 /** A timer that has been started. */
 export interface Timeout {
@@ -22,10 +26,39 @@ export interface Timeout {
   cancel(): void;
 }
 
-/** Calls `work` once, after so many milliseconds. */
+/** Calls `work` once, after `ms` of real time. For internal timers, which must not fire when a test advances fake timers. */
 export function startTimeout(work: () => void, ms: number): Timeout {
   if (areClocksStopped()) return startWaiter(work, ms);
   return isReal ? startTimer(work, ms) : startSignal(work, ms);
+}
+
+/** As `startTimeout`, for a time that the user chose: it also fires when fake timers have advanced by `ms`, if that comes first. */
+export function startUserTimeout(work: () => void, ms: number): Timeout {
+  if (!areTimersReplaced()) return startTimeout(work, ms);
+  const clearFake = globalThis.clearTimeout;
+  const cancel = () => {
+    real.cancel();
+    clearFake(fake);
+  };
+  const fire = () => {
+    cancel();
+    work();
+  };
+  const real = startTimeout(fire, ms);
+  const fake = globalThis.setTimeout(fire, ms);
+  // Some fake timers are plain numbers.
+  return { unref: () => [real.unref(), fake?.unref?.()], cancel };
+}
+
+/** As `Bun.sleep`, but fake timers cannot make it hang. */
+export function sleep(ms: number): Promise<void> {
+  return new Promise(resolve => startUserTimeout(resolve, ms));
+}
+
+/** As `setImmediate`, also under fake timers. */
+export function inNextTurn(work: () => void): void {
+  if (isImmediateReal) setImmediate(work);
+  else startTimeout(work, 0);
 }
 
 function startTimer(work: () => void, ms: number): Timeout {
@@ -36,11 +69,10 @@ function startTimer(work: () => void, ms: number): Timeout {
 // Waits for a change that never comes. The engine has no other time that fake timers do not stop.
 function startWaiter(work: () => void, ms: number): Timeout {
   const cell = new Int32Array(new SharedArrayBuffer(4));
-  const waiter = Atomics.waitAsync(cell, 0, 0, ms);
+  // Without a time it would end at once, and a loop of such timers would starve the event loop.
+  const waiter = Atomics.waitAsync(cell, 0, 0, Math.max(1, ms));
   let isCancelled = false;
-  const onEnd = () => isCancelled || work();
-  if (waiter.async) void waiter.value.then(onEnd);
-  else queueMicrotask(onEnd);
+  void Promise.resolve(waiter.value).then(() => isCancelled || work());
   const cancel = () => {
     isCancelled = true;
     Atomics.notify(cell, 0);

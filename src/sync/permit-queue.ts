@@ -1,4 +1,5 @@
 import { FreedError, TimedOutError } from "../errors.ts";
+import { startStopwatch } from "../store/fake-time.ts";
 import { now, startTimeout } from "../store/real-time.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
@@ -120,15 +121,19 @@ export class PermitQueue {
 
   /** @throws (rejects) TimedOutError, AbortedError. */
   async take(request: ClaimRequest, options: WaitOptions | undefined): Promise<Claim> {
-    const deadline = now() + timeoutOf(options);
+    let timeoutMs = timeoutOf(options);
     const { promise: left, resolve: leave } = Promise.withResolvers<void>();
     const before = this.#left;
     this.#left = before.then(() => left);
     this.#callers++;
     try {
       // Only the first caller looks at each wake-up. With thousands of them, this would take all of the time.
-      if (this.#callers > 1) await this.#turn(before, options, deadline);
-      return await this.#wait(request, { ...options, timeoutMs: Math.max(0, deadline - now()) });
+      if (this.#callers > 1) {
+        const elapsed = startStopwatch();
+        await this.#turn(before, options, now() + timeoutMs);
+        timeoutMs = Math.max(0, timeoutMs - elapsed());
+      }
+      return await this.#wait(request, { ...options, timeoutMs });
     } finally {
       leave();
       // The next caller inherits a claim that still waits.

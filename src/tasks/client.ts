@@ -2,6 +2,7 @@ import { checkOnlyOptions, shown } from "../arguments.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { isRef, type ObjectRef } from "../object/ref.ts";
 import { OptionNames } from "../option-names.ts";
+import { now, sleep } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 import type { RefsOfCall, TaskPool } from "./current.ts";
@@ -293,9 +294,9 @@ export abstract class PoolClient implements TaskPool {
     while (found.pending.length > 0) {
       await this.#findCompleted(found, options);
       if (found.ready.length === 0) return;
-      const end = performance.now() + found.pending.length / REFS_PER_MS;
+      const end = now() + found.pending.length / REFS_PER_MS;
       while (found.ready.length > 0) yield found.ready.pop()!;
-      if (found.pending.length > FEW_REFS) await Bun.sleep(Math.max(0, end - performance.now()));
+      if (found.pending.length > FEW_REFS) await sleep(Math.max(0, end - now()));
     }
   }
 

@@ -1,6 +1,7 @@
 import { StoreFullError } from "../errors.ts";
 import { Code } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { now, sleep } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import type { Failure } from "./failure.ts";
 import { wordsOf } from "./ref-words.ts";
@@ -30,8 +31,8 @@ function attempt(store: Store, result: ObjectRef, failure: Failure): boolean {
 }
 
 async function giveLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
-  for (const end = performance.now() + FULL_MS; performance.now() < end; ) {
-    await Bun.sleep(PAUSE_MS);
+  for (const end = now() + FULL_MS; now() < end; ) {
+    await sleep(PAUSE_MS);
     if (attempt(store, result, failure)) return;
   }
   if (!attempt(store, result, failure.short)) store.node.fail(wordsOf(result), Code.LOST);

@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../object/ref.ts";
+import { startTimeout } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import type { RefWords } from "./messages.ts";
 import { refOf, wordsOf } from "./ref-words.ts";
@@ -53,7 +54,7 @@ export class Signals {
     };
     cancel();
     // The second time ends the worker of a task that goes on.
-    setTimeout(cancel, GRACE_MS).unref();
+    startTimeout(cancel, GRACE_MS).unref();
   }
 
   #open(results: readonly RefWords[]): RefWords[] {

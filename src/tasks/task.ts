@@ -3,6 +3,7 @@ import { REDUCE } from "../codec/core/serializers.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { OptionNames } from "../option-names.ts";
+import { startTimeout } from "../store/real-time.ts";
 import { currentPool, type TaskPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
 
@@ -287,7 +288,7 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
   // A module that is evaluated again, as with --hot, defines its tasks again.
   if (fresh.has(key) && tasks.get(key)?.run !== run)
     throw new InvalidArgumentError(`two tasks have the name "${name}" in ${meta.path}`, {}, "give each its own name");
-  if (fresh.size === 0) setTimeout(() => fresh.clear(), 0);
+  if (fresh.size === 0) startTimeout(() => fresh.clear(), 0);
   fresh.add(key);
   tasks.set(key, defined);
   return defined;

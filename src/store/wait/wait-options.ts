@@ -1,7 +1,7 @@
 import { checkOnlyOptions, checkOptions, shown } from "../../arguments.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../errors.ts";
 import type { OptionNames } from "../../option-names.ts";
-import { now, startTimeout } from "../real-time.ts";
+import { now, startUserTimeout } from "../real-time.ts";
 
 /**
  * How long a call waits.
@@ -114,8 +114,8 @@ export function within<T>(
   return new Promise((resolve, reject) => {
     const onAbort = () => finish(() => reject(aborted(signal!, store)));
     const onTimeout = () => finish(() => reject(new TimedOutError(`${what} takes longer than timeoutMs`, { store })));
-    const leftMs = Math.max(0, deadline - now());
-    const timer = leftMs <= LONGEST_TIMER_MS ? startTimeout(onTimeout, leftMs) : undefined;
+    const leftMs = Math.max(0, Math.ceil(deadline - now()));
+    const timer = leftMs <= LONGEST_TIMER_MS ? startUserTimeout(onTimeout, leftMs) : undefined;
     const finish = (end: () => void) => {
       timer?.cancel();
       forgetSignal?.();

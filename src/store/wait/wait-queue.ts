@@ -1,5 +1,5 @@
 import type { PlasmidError } from "../../errors.ts";
-import { startTimeout, type Timeout } from "../real-time.ts";
+import { startUserTimeout, type Timeout } from "../real-time.ts";
 import { aborted, checkSignal, LONGEST_TIMER_MS, timeoutOf, type WaitOptions, whenAborted } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
@@ -103,7 +103,7 @@ export class WaitQueue implements WakeHandler {
       };
       this.#pending.add(pending);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
-      if (timeoutMs <= LONGEST_TIMER_MS) timer = startTimeout(() => pending.finish(outcome(late)), timeoutMs);
+      if (timeoutMs <= LONGEST_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(late)), timeoutMs);
     });
   }
 

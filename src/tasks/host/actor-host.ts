@@ -1,5 +1,6 @@
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { now, sleep } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledCall, Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
@@ -121,10 +122,10 @@ export class ActorHost {
   /** Ends the process. Its calls have a moment to end before. `why`: the reason that later calls get. */
   async end(why = this.#why): Promise<void> {
     this.#why = why;
-    const stop = performance.now() + (this.#hasEnded ? 0 : GRACE_MS);
+    const stop = now() + (this.#hasEnded ? 0 : GRACE_MS);
     this.#hasEnded = true;
     this.#send(this.#unsent.splice(0));
-    while (this.#calls.size > 0 && !this.#child.hasEnded && performance.now() < stop) await Bun.sleep(2);
+    while (this.#calls.size > 0 && !this.#child.hasEnded && now() < stop) await sleep(2);
     await this.#child.end();
     freeParameters(this.#store, this.#settings.args);
   }

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
 import { PlatformError, VersionError } from "../../errors.ts";
+import { now, startTimeout } from "../../store/real-time.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../messages.ts";
 
 /** Set in workers, so that a module that opens a pool when it is imported fails there. */
@@ -115,8 +116,8 @@ const EXIT_MS = 1000;
 // A `last-close` store is removed by the last process that has it open, and killed workers cannot do that.
 function endRunning(): void {
   for (const child of running) child.kill();
-  const end = performance.now() + EXIT_MS;
-  for (const { pid } of running) while (isAlive(pid) && performance.now() < end) Bun.sleepSync(1);
+  const end = now() + EXIT_MS;
+  for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
 }
 
 /** Whether a child of this process still has files open. */
@@ -203,9 +204,9 @@ export class Child {
   async end(): Promise<void> {
     if (!this.hasEnded && !this.#isEnding) this.#child.disconnect();
     this.#isEnding = true;
-    const timer = setTimeout(() => this.kill(), GRACE_MS);
+    const timer = startTimeout(() => this.kill(), GRACE_MS);
     await this.#child.exited;
-    clearTimeout(timer);
+    timer.cancel();
   }
 
   async #forwardErrors(): Promise<void> {

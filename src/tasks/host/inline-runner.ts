@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
+import { startUserTimeout, type Timeout } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledMessage, Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
@@ -99,13 +100,14 @@ export class InlineRunner {
     const late = () => {
       job.isLate = true;
       job.controller.abort();
-      timer = setTimeout(() => this.#drop(job), GRACE_MS).unref();
+      timer = startUserTimeout(() => this.#drop(job), GRACE_MS);
+      timer.unref();
     };
-    let timer: Timer | undefined;
+    let timer: Timeout | undefined;
     // As in a worker, each run has the whole time, which begins when the parameters are there.
     const mayBegin = () => {
-      clearTimeout(timer);
-      if (timeoutMs !== undefined) timer = setTimeout(late, timeoutMs);
+      timer?.cancel();
+      if (timeoutMs !== undefined) timer = startUserTimeout(late, timeoutMs);
       return true;
     };
     const found = await functionOf(job);
@@ -125,7 +127,7 @@ export class InlineRunner {
       // The pool may have been closed meanwhile.
       if (!this.#store.closed) throw error;
     }
-    clearTimeout(timer);
+    timer?.cancel();
     if (outcome === "cancelled") this.#drop(job);
     else this.#end(job, outcome === "failed");
   }

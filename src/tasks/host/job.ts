@@ -1,3 +1,4 @@
+import type { Timeout } from "../../store/real-time.ts";
 import type { TaskCall } from "../task-call.ts";
 import type { WorkerProcess } from "./worker-process.ts";
 
@@ -19,7 +20,7 @@ export interface Job {
   worker: WorkerProcess | undefined;
   /** See `WorkerState`. */
   claim: number;
-  timer: Timer | undefined;
+  timer: Timeout | undefined;
   /** Another node has the job. This function cancels it there. */
   cancelAway: (() => void) | undefined;
   /** It was cancelled while another node had it. */

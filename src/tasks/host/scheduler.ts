@@ -1,5 +1,6 @@
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { now, startTimeout, startUserTimeout, type Timeout } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
@@ -52,7 +53,7 @@ export class Scheduler {
   #numbers = 0;
   #isClosed = false;
   #assigns = false;
-  #watching: Timer | undefined;
+  #watching: Timeout | undefined;
 
   constructor(
     store: Store,
@@ -162,7 +163,7 @@ export class Scheduler {
 
   async #enqueueAfter(job: Job, open: readonly ObjectRef[]): Promise<void> {
     const controller = new AbortController();
-    this.#held.set(job, { controller, since: performance.now() });
+    this.#held.set(job, { controller, since: now() });
     // The worker reports why a parameter cannot be read.
     await this.#store.wait(open, { signal: controller.signal }).catch(() => undefined);
     if (!this.#held.delete(job)) return;
@@ -189,7 +190,7 @@ export class Scheduler {
 
   /** How many jobs have been waiting for their parameters for less than so long. */
   heldWithin(ms: number): number {
-    const from = performance.now() - ms;
+    const from = now() - ms;
     return this.#held.values().reduce((count, { since }) => count + Number(since > from), 0);
   }
 
@@ -292,7 +293,7 @@ export class Scheduler {
   /** Ends all jobs and workers. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    clearTimeout(this.#watching);
+    this.#watching?.cancel();
     this.#endAll(({ call }) => cancelled(`the pool of task "${call.task}" was closed`));
     await this.#workers.close();
   }
@@ -323,9 +324,9 @@ export class Scheduler {
   // Ends the worker too if the task goes on.
   #cancelSoon(job: Job): void {
     this.#cancel(job);
-    clearTimeout(job.timer);
-    if (job.worker !== undefined) job.timer = setTimeout(() => this.#kill(job), GRACE_MS);
-    else if (job.cancelAway !== undefined) job.timer = setTimeout(() => job.cancelAway?.(), GRACE_MS);
+    job.timer?.cancel();
+    if (job.worker !== undefined) job.timer = startTimeout(() => this.#kill(job), GRACE_MS);
+    else if (job.cancelAway !== undefined) job.timer = startTimeout(() => job.cancelAway?.(), GRACE_MS);
   }
 
   // Only a task that ran wants the results of the tasks that it submitted. `isEnforced`: one that goes on ends with its worker.
@@ -410,7 +411,7 @@ export class Scheduler {
 
   // A worker gets short tasks ahead of their turn. If the one before them takes long, other workers run them.
   #watchLong(): void {
-    this.#watching ??= setTimeout(() => {
+    this.#watching ??= startTimeout(() => {
       this.#watching = undefined;
       for (const worker of this.workers) if (worker.silentMs >= LONG_MS) this.#takeBackWaiting(worker);
       if ([...this.workers].some(({ jobs }) => jobs.size > 1)) this.#watchLong();
@@ -431,7 +432,7 @@ export class Scheduler {
 
   // Frees what a job that ran had taken.
   #release(job: Job): void {
-    clearTimeout(job.timer);
+    job.timer?.cancel();
     job.worker = undefined;
     if (!this.#resources.give(job)) return;
     for (const worker of this.workers) if (worker.reservedFor === job) worker.reservedFor = undefined;
@@ -443,7 +444,9 @@ export class Scheduler {
     if (timeoutMs === undefined) return;
     const look = () => {
       const hasBegun = job.worker?.isBusyWith(job) === true;
-      job.timer = hasBegun ? setTimeout(() => this.#timedOut(job), timeoutMs) : setTimeout(look, timeoutMs / LOOKS);
+      job.timer = hasBegun
+        ? startUserTimeout(() => this.#timedOut(job), timeoutMs)
+        : startUserTimeout(look, timeoutMs / LOOKS);
     };
     look();
   }

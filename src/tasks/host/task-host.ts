@@ -1,3 +1,4 @@
+import { now, sleep } from "../../store/real-time.ts";
 import "../names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -306,7 +307,7 @@ export class TaskHost {
   /** Cancels the tasks that wait, lets the others end for at most so many milliseconds, and closes. */
   async stop(ms: number): Promise<void> {
     this.scheduler.cancelWaiting();
-    for (const end = performance.now() + ms; this.jobCount > 0 && performance.now() < end; ) await Bun.sleep(10);
+    for (const end = now() + ms; this.jobCount > 0 && now() < end; ) await sleep(10);
     await this.close();
   }
 

@@ -1,3 +1,4 @@
+import { now } from "../../store/real-time.ts";
 import type { FromWorker, NamedTask, PackedReports, RefWords, ToWorker } from "../messages.ts";
 import { aheadAfter, REPORT_WORDS, RunFlag } from "../messages.ts";
 import { wordsOf } from "../ref-words.ts";
@@ -81,7 +82,7 @@ export class WorkerProcess {
 
   /** For how long it has had tasks, and reported none. */
   get silentMs(): number {
-    return performance.now() - this.#since;
+    return now() - this.#since;
   }
 
   /** The tasks that it computes, or that wait for their turn. */
@@ -115,7 +116,7 @@ export class WorkerProcess {
   }
 
   run(jobs: readonly Job[]): void {
-    if (this.jobs.size === 0) this.#since = performance.now();
+    if (this.jobs.size === 0) this.#since = now();
     this.#file = jobs[0]?.call.file;
     this.#hasRun = true;
     const run: number[] = [];
@@ -184,7 +185,7 @@ export class WorkerProcess {
   /** Takes a report. Short tasks come in larger groups from then on. */
   reported(done: PackedReports, ms: number, rss: number): void {
     this.finishedCount += done.length / REPORT_WORDS;
-    this.#since = performance.now();
+    this.#since = now();
     this.rss = rss;
     this.#ahead = aheadAfter(this.#ahead, done, ms);
   }

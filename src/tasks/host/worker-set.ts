@@ -1,4 +1,5 @@
 import type { VersionError } from "../../errors.ts";
+import { startTimeout } from "../../store/real-time.ts";
 import type { WorkerSettings } from "./child.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
 import { workerVersionError } from "./worker-version.ts";
@@ -90,7 +91,7 @@ export class WorkerSet {
   replace({ isReady }: WorkerProcess): boolean {
     if (!isReady && [...this.#workers].some(({ isReady }) => isReady)) {
       // The others go on. Another attempt at once would fail as well.
-      setTimeout(() => this.#isClosed || this.#startMissing(), FALSE_START_MS).unref();
+      startTimeout(() => this.#isClosed || this.#startMissing(), FALSE_START_MS).unref();
       return true;
     }
     if (!isReady && ++this.#falseStarts >= MOST_FALSE_STARTS * this.#settings.open.workers) return false;

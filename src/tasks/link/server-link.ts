@@ -1,5 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { NodeUnavailableError, VersionError } from "../../errors.ts";
+import { startTimeout } from "../../store/real-time.ts";
 import { type FromClient, PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../messages.ts";
 import { JsonLines, jsonLineOf } from "./json-lines.ts";
 
@@ -37,7 +38,7 @@ export class ServerLink {
       reject(new VersionError(what, { store }, "Use the same release of plasmid-store in the program and the server."));
       socket.destroy();
     };
-    const timer = setTimeout(() => fail(`the server on ${path} does not answer`), OPEN_MS);
+    const timer = startTimeout(() => fail(`the server on ${path} does not answer`), OPEN_MS);
     const lines = new JsonLines<Welcome | ToClient>(MOST_MESSAGE_LENGTH);
     let head: string | undefined = "";
     let link: ServerLink | undefined;
@@ -69,14 +70,14 @@ export class ServerLink {
     // "close" follows.
     socket.on("error", () => undefined);
     socket.on("close", () => {
-      clearTimeout(timer);
+      timer.cancel();
       if (link === undefined) fail(`no server answers on ${path}`);
       else onClose();
     });
     try {
       return await promise;
     } finally {
-      clearTimeout(timer);
+      timer.cancel();
     }
   }
 
