@@ -12,32 +12,45 @@ export function shown(value: unknown): string {
   }
 }
 
+const warned = new Set<string>();
+
+/** Warns of a wrong use that the first release accepted, so that it cannot be an error. Each `subject` warns once. */
+export function warnOnce(subject: string, text: () => string): void {
+  if (warned.has(subject)) return;
+  warned.add(subject);
+  process.emitWarning(text(), "PlasmidWarning");
+}
+
 /**
- * Refuses a name or a list in the place of options: the call would ignore it. A number may be the index that `values.map(encode)` passes.
+ * Warns of a name or a list in the place of options, which the call ignores. A number may be the index that `values.map(encode)` passes.
  * With `names`, it also warns of misspelt options.
- *
- * @throws InvalidArgumentError
  */
 export function checkOptions(options: unknown, example: string, names?: OptionNames): void {
   if (options === undefined || options === null || typeof options === "number") return;
-  if (typeof options === "object" && !(Symbol.iterator in options)) {
-    names?.check(options);
-    return;
-  }
-  refuseOptions(options, example);
+  if (isOptions(options)) names?.check(options);
+  else warnOfOptions(options, example);
+}
+
+export function warnOfOptions(options: unknown, example: string): void {
+  warnOnce(example, () => `The options are ${shown(options)}, and are ignored. Give an object, such as ${example}.`);
+}
+
+/**
+ * As `checkOptions`, for calls that the first release did not have: it refuses anything but an object.
+ *
+ * @throws InvalidArgumentError
+ */
+export function checkOnlyOptions(options: unknown, example: string, names?: OptionNames): void {
+  if (options === undefined || options === null) return;
+  if (isOptions(options)) names?.check(options);
+  else throw new InvalidArgumentError(`the options are ${shown(options)}`, {}, `give an object, such as ${example}`);
+}
+
+function isOptions(options: NonNullable<unknown>): options is object {
+  return typeof options === "object" && !(Symbol.iterator in options);
 }
 
 /** Refuses `new` on a class with a private constructor. Only a program without types can try it. */
 export function refuseNew(advice: string): never {
   throw new InvalidArgumentError("the constructor is private", {}, advice);
-}
-
-/** As `checkOptions`, but also refuses a number: it is a time that the call would ignore. */
-export function checkOnlyOptions(options: unknown, example: string, names?: OptionNames): void {
-  if (typeof options === "number") refuseOptions(options, example);
-  checkOptions(options, example, names);
-}
-
-function refuseOptions(options: unknown, example: string): never {
-  throw new InvalidArgumentError(`the options are ${shown(options)}`, {}, `give an object, such as ${example}`);
 }

@@ -1235,7 +1235,7 @@ export declare class Store implements Disposable {
    * Frees the object, even if processes or pins keep it. Its name is unbound, and gets fail with FreedError at once. Views stay good; the space is free when
    * the last view dies. Returns false if there was nothing to free.
    *
-   * @throws NotSealedError for a draft of this process: abort it.
+   * @throws NotSealedError for the ref of a draft: abort it.
    * @example `console.log(store.free(ref), store.contains("features")); // true false`
    */
   free(target: Target): boolean;

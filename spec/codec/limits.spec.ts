@@ -1,28 +1,25 @@
 import { describe, expect, test } from "bun:test";
 import { setProperty } from "../../src/codec/core/property.ts";
 import { hasTextsBeyond } from "../../src/codec/core/text-bytes.ts";
-import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
-import { InvalidArgumentError } from "../../src/errors.ts";
+import { DecodeError, decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { be32 } from "./bytes.ts";
 import { decodeError, encodeError } from "./refused.ts";
 
-test("a limit that is not a valid number is refused", () => {
+test("a negative limit is refused, and one of another type counts as its number", () => {
   const bytes = encode([[1]]);
   for (const name of ["maxDepth", "maxElements", "maxResizable", "maxWorkMs"]) {
-    for (const wrong of [Number.NaN, -1, "many", 10n, {}]) {
-      expect(() => decode(bytes, { [name]: wrong })).toThrow(`${name} is `);
-    }
-    expect(decode(bytes, { [name]: 9 })).toEqual([[1]]);
+    for (const wrong of [-1, "-1"]) expect(() => decode(bytes, { [name]: wrong })).toThrow(`${name} is `);
+    for (const limit of [9, "9", 10n, Number.NaN]) expect(decode(bytes, { [name]: limit })).toEqual([[1]]);
   }
+  expect(() => decode(bytes, { maxDepth: "1" as never })).toThrow(DecodeError);
 });
 
-test("an array in place of the options is refused", async () => {
-  const buffers: never = [] as never;
-  expect(() => encode([1], buffers)).toThrow(InvalidArgumentError);
-  expect(() => decode(encode([1]), buffers)).toThrow(InvalidArgumentError);
-  expect(() => encode([1], { buffers: new Set() as never })).toThrow("buffers is Set");
-  expect(await encodeAsync([1], buffers).catch(error => error.code)).toBe("ERR_PLASMID_INVALID");
-  expect(decode(encode([1], null as never), null as never)).toEqual([1]);
+test("an array in place of the options is ignored, and so are buffers that are no array", async () => {
+  const value = new Uint8Array(100_000).fill(1);
+  for (const options of [[], { buffers: new Set() }, null] as never[]) {
+    expect(decode(encode(value, options), [] as never)).toEqual(value);
+    expect(decode(await encodeAsync(value, options), null as never)).toEqual(value);
+  }
 });
 
 describe("strings that exceed the size limit of a message", () => {

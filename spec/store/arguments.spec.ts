@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { InvalidArgumentError, ObjectRef, Store } from "../../src/index.ts";
+import { runText, well } from "../support/program.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -29,7 +30,7 @@ test("an option of a wrong type is refused, and the error shows its value", asyn
   const opening = [...numbers, "directory", "lifetime", "eviction", "readonly"];
   for (const wrong of WRONG) {
     const calls: Record<string, () => unknown> = {
-      "get timeoutMs": () => store.get("one", { timeoutMs: wrong }), // also if the object exists
+      "get timeoutMs": () => store.get("none", { timeoutMs: wrong }),
       "getSync timeoutMs": () => store.getSync("one", { timeoutMs: wrong }),
       "wait count": () => store.wait(["one"], { count: wrong }),
       "putAsync timeoutMs": () => store.putAsync(1, { timeoutMs: wrong }),
@@ -52,45 +53,39 @@ test("an option of a wrong type is refused, and the error shows its value", asyn
   expect(() => store.getSync("one", { timeoutMs: "5" as never })).toThrow('timeoutMs is "5".');
 });
 
-test("a value that is not an options object is refused instead of ignored", async () => {
-  const store = freshStore({}, freshName());
-  const ref = store.put(1, { name: "one" });
-  for (const wrong of ["features", true, [1, 2], new Uint8Array(2), new Map()]) {
-    const options = wrong as never;
-    const calls: Record<string, () => unknown> = {
-      open: () => Store.open(store.name, options),
-      list: () => Store.list(options),
-      destroy: () => Store.destroy(store.name, options), // would destroy a store in another directory
-      put: () => store.put("features", options),
-      putMany: () => store.putMany([1], options),
-      putAsync: () => store.putAsync(1, options),
-      allocate: () => store.allocate(Uint8Array, 10, options),
-      "allocate a layout": () => store.allocate({ x: [Uint8Array, 10] }, options),
-      get: () => store.get("one", options), // would wait without a limit
-      getSync: () => store.getSync("one", options),
-      wait: () => store.wait(["one"], options),
-      parse: () => store.parse(String(ref), options),
-      objects: () => store.objects(options),
-      subscribe: () => store.subscribe(options),
-      export: () => ref.export(options), // would pin for ever
-    };
-    for (const [what, call] of Object.entries(calls)) {
-      expect([what, await codeOf(call)]).toEqual([what, "ERR_PLASMID_INVALID"]);
-    }
-  }
-  expect(store.holders().at(0)?.leasedCount).toBe(0); // nothing is pinned
-  expect(() => store.put("key", "value" as never)).toThrow('The options are "value". Give an object, such as');
-  expect(() => Store.open(store.name, "64MiB" as never)).toThrow('such as { capacity: "64MiB" }.');
-});
-
-test("a time in the place of options is refused, because the call would wait for ever", async () => {
-  const store = freshStore();
-  store.put(1, { name: "one" });
-  await expect(store.get("one", 5000 as never)).rejects.toThrow(
-    "The options are 5000. Give an object, such as { timeoutMs: 5000 }.",
-  );
-  expect(() => store.getSync("one", 5000 as never)).toThrow("The options are 5000.");
-  await expect(store.wait(["one"], 5000 as never)).rejects.toThrow("The options are 5000.");
+// spec/compat/programs/820d8cf/arguments.ts checks the results of such calls.
+test("each wrong use that the first release accepted warns once", async () => {
+  const { stdout, ...ended } = await runText(`import { Store } from "plasmid-store";
+    import { decode, encode } from "plasmid-store/codec";
+    process.emitWarning = text => console.log(text.split(". ")[0]);
+    for (let i = 0; i < 2; i++) {
+      using store = Store.open("main", "64MiB");
+      const ref = store.put("key", "value");
+      await Promise.all([ref].map(store.get, store));
+      await store.get(ref, 5000);
+      await store.get(ref, { timeoutMs: "5" });
+      store.put(1, { pin: "true" });
+      store.putMany([1], { names: "a", replace: true });
+      structuredClone(ref);
+      using draft = store.allocate(Uint8Array, 1, { name: "draft" });
+      store.free("draft");
+      decode(encode(1, { buffers: false }), { maxDepth: "9" });
+      Store.destroy("main", "/dev/shm");
+    }`);
+  expect(ended).toEqual(well);
+  expect(stdout.trimEnd().split("\n")).toEqual([
+    'The options are "64MiB", and are ignored',
+    'The options are "value", and are ignored',
+    "The options are 5000, and are ignored",
+    'timeoutMs is "5"',
+    'pin is "true", and counts as true: the object stays until unpin()',
+    'names is "a"',
+    "An ObjectRef was cloned or posted",
+    'free("draft") does nothing, because a draft has that name',
+    "buffers is false, and is ignored",
+    'maxDepth is "9"',
+    'The options are "/dev/shm", and are ignored',
+  ]);
 });
 
 test("a Store is not made by its constructor", () => {
@@ -117,15 +112,12 @@ test("functions of the API can be passed to Array.map, which adds an index and t
   map(names, Store.destroy);
 });
 
-test("a list that is not an array and a pin of an unknown kind are refused", async () => {
+test("a list that is not an array is refused", async () => {
   const store = freshStore();
   for (const wrong of [undefined, null, "ab", 3, new Set([1]), { length: 1 }] as never[]) {
     expect(() => store.putMany(wrong)).toThrow(InvalidArgumentError);
     expect(await codeOf(() => store.wait(wrong))).toBe("ERR_PLASMID_INVALID");
   }
-  expect(() => store.putMany([1, 2], { names: "ab" as never })).toThrow(InvalidArgumentError);
-  expect(() => store.put(1, { name: "x", pin: "Name" as "name" })).toThrow('pin is "Name". Give true or "name".');
-  expect(store.contains("x")).toBe(false);
 });
 
 test("a call that waits uses its list and its options as they were at the call", async () => {

@@ -71,6 +71,16 @@ test("stores with named or pinned objects outlive their abandoned Store objects,
   expect(stdout).toBe("named,pinned\n8\n1 1\n");
 }, 60_000);
 
+test("a store that is opened only for other processes outlives its abandoned Store", async () => {
+  const { stdout, ...ended } = await runText(`import { Store } from "plasmid-store";
+    const open = name => Store.open(name, { capacity: "1MiB", lifetime: "last-close" });
+    (() => { open("unused"); open("cache").put(1); })();
+    for (let i = 0; i < 500 && Store.list().includes("cache"); i++) { Bun.gc(true); await Bun.sleep(10); }
+    console.log(Store.list().join());`);
+  expect(ended).toEqual(well);
+  expect(stdout).toBe("unused\n");
+}, 60_000);
+
 test("repeated open, put, get and close leak no memory", async () => {
   const child = startProcess(
     async ({ plasmid, say }, directory, name, measured) => {

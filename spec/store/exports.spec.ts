@@ -212,13 +212,13 @@ test("invalid options of an export are refused", () => {
   expect(ref.export({})).toBe(String(ref));
 });
 
-test("structuredClone and postMessage refuse a ref, and the error suggests export()", () => {
+test("structuredClone and postMessage turn a ref into a plain object, which a store refuses", () => {
   const store = freshStore();
   const ref = store.put("x");
   const { port1 } = new MessageChannel();
-  for (const value of [ref, { deep: [ref] }, ObjectRef.parse(String(ref))]) {
-    expect(() => structuredClone(value)).toThrow("export(");
-    expect(() => port1.postMessage(value)).toThrow(InvalidArgumentError);
+  for (const value of [ref, ObjectRef.parse(String(ref))]) {
+    expect(() => store.peek(structuredClone(value))).toThrow(InvalidArgumentError);
+    port1.postMessage(value);
   }
   port1.close();
   expect([ref]).toEqual([ref]);

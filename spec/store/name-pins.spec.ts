@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { InvalidArgumentError, NotPinnedError, type PutOptions, type Store } from "../../src/index.ts";
+import { NotPinnedError, type PutOptions, type Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "./fresh.ts";
 import { spillFolder } from "./spill-folder.ts";
@@ -99,10 +99,8 @@ test("the pin of a name outlasts the Store that put the object", () => {
   expect(other.peek("n")).toBe("kept");
 });
 
-test('`pin: "name"` needs a name', () => {
+test('without a name, `pin: "name"` is an ordinary pin', () => {
   const store = freshStore();
-  expect(() => store.put(1, { pin: "name" })).toThrow(InvalidArgumentError);
-  expect(() => store.putMany([1, 2], { names: ["a"], pin: "name" })).toThrow("Give it a name");
-  expect(() => store.allocate(Uint8Array, 10, { pin: "name" })).toThrow(InvalidArgumentError);
-  expect(store.stats().objects).toBe(0);
+  const refs = [store.put(1, { pin: "name" }), store.allocate(Uint8Array, 10, { pin: "name" }).seal()];
+  for (const ref of refs) expect(store.holders(ref)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
 });

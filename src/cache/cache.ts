@@ -132,6 +132,7 @@ export class Cache<T = unknown> implements Disposable {
    * ```
    */
   static destroy(name: string, options?: { directory?: string }): void {
+    checkOnlyOptions(options, '{ directory: "/dev/shm/team" }');
     Store.destroy(storeNameOf(name), options);
   }
 

@@ -1,5 +1,4 @@
-import { checkOptions, shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { checkOptions, shown, warnOnce } from "../arguments.ts";
 import { Blobs } from "./core/blobs.ts";
 import { BufferList } from "./core/buffer-list.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "./core/constants.ts";
@@ -112,14 +111,19 @@ export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[
 // A list in the place of the options would get no buffers.
 function checked(options: EncodeOptions): EncodeOptions {
   checkOptions(options, "{ buffers }");
-  checkList("buffers", options.buffers);
-  checkList("shared", options.shared);
-  return options;
+  const { buffers, shared } = options;
+  if (isList(buffers) && isList(shared)) return options;
+  return { ...options, buffers: listOf("buffers", buffers), shared: listOf("shared", shared) };
 }
 
-function checkList(name: string, list: unknown): void {
-  if (list === undefined || Array.isArray(list)) return;
-  throw new InvalidArgumentError(`${name} is ${shown(list)}`, {}, "give an array, which gets them");
+function isList(list: unknown): boolean {
+  return list === undefined || Array.isArray(list);
+}
+
+function listOf<T>(name: string, list: T[] | undefined): T[] | undefined {
+  if (isList(list)) return list;
+  warnOnce(name, () => `${name} is ${shown(list)}, and is ignored. Give an array, which gets them.`);
+  return undefined;
 }
 
 function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null = null): Uint8Array<ArrayBuffer> {

@@ -86,7 +86,7 @@ function hex(word: number): string {
 export class ObjectRef<T = unknown> implements Disposable {
   /** The type of the object's value. The field is never set. */
   declare readonly value?: T;
-  /** @internal The views of an earlier get, which the next one returns again. The first property, so that structured clone fails with a reason. */
+  /** @internal The views of an earlier get, which the next one returns again. The first property, so that structured clone warns. */
   cachedViews: CachedViews | CloneGuard;
   /** @internal The probable slot of the object in its table. */
   slot: number;
@@ -240,13 +240,18 @@ function homeOf(ref: ObjectRef): RefHome {
 }
 
 function matchText(text: string): RegExpExecArray {
-  const match = typeof text === "string" ? TEXT.exec(text) : null;
+  const match = typeof text === "string" || isTextLike(text) ? TEXT.exec(text) : null;
   if (match !== null) return match;
   throw new InvalidArgumentError(
     `this is not the text of an ObjectRef: ${shown(text)}`,
     {},
     "Pass the result of ref.export().",
   );
+}
+
+/** A ref, a Buffer or the result of `String#match` stands for its text. */
+function isTextLike(value: unknown): boolean {
+  return isRef(value) || value instanceof String || value instanceof Buffer || Array.isArray(value);
 }
 
 /** Is this the text of a ref? Then it is never a name. */

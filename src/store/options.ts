@@ -164,8 +164,7 @@ export function openSettings(options: OpenOptions): OpenSettings {
     throw new InvalidArgumentError(`readonly is ${shown(readonly)}`, {}, 'give "copy" or "trap"');
   }
   return {
-    capacity:
-      options.capacity === undefined ? 0 : someBytes("capacity", options.capacity, "that of the existing store"),
+    capacity: options.capacity === undefined ? 0 : parseSize(options.capacity),
     maxObjects: whole(options, "maxObjects", 16, 2 ** 30),
     maxClients: whole(options, "maxClients", 1, 1024),
     lockTimeoutMs: whole(options, "lockTimeoutMs", 1, 2 ** 31 - 1),

@@ -1,4 +1,4 @@
-import { shown } from "../arguments.ts";
+import { shown, warnOnce } from "../arguments.ts";
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../errors.ts";
 import { isOfOtherCopy } from "../loads.ts";
 import { Code } from "../native/code.ts";
@@ -197,14 +197,17 @@ export class Refs {
   /** See `Store.free`. */
   free(target: Target): boolean {
     const { core, at } = this.#segment;
-    let code = this.tryCall(target, core.plasmid_free);
+    const code = this.tryCall(target, core.plasmid_free);
     // The name of a draft is not bound yet, but its owner counts on it.
     if (
       code === Code.NOT_FOUND &&
       typeof target === "string" &&
       core.plasmid_is_reserved(at, this.writeName(target)) === 1
     )
-      code = Code.NOT_SEALED;
+      warnOnce(
+        "free",
+        () => `free(${targetText(target)}) does nothing, because a draft has that name. Abort the draft.`,
+      );
     if (code === Code.NOT_FOUND || code === Code.FREED || code === Code.LOST) return false;
     if (code < 0) throw this.#segment.failure(code, targetText(target));
     return true;

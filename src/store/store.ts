@@ -1,4 +1,4 @@
-import { checkOptions, refuseNew } from "../arguments.ts";
+import { checkOptions, refuseNew, shown, warnOnce } from "../arguments.ts";
 import { type HolderSummary, StoreClosedError, StoreDestroyedError } from "../errors.ts";
 import { markClass } from "../loads.ts";
 import { Segment } from "../native/segment.ts";
@@ -51,7 +51,7 @@ import { GcTrigger } from "./wait/gc-trigger.ts";
 import { Readiness } from "./wait/readiness.ts";
 import { SpaceReclaimer } from "./wait/space-reclaimer.ts";
 import { type SubscribeOptions, Subscription } from "./wait/subscription.ts";
-import { checkSignal, refuseTime, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
+import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
 import { WaitQueue } from "./wait/wait-queue.ts";
 import { WakeLoop } from "./wait/wake-loop.ts";
 import { askedDraft } from "./write/asked-draft.ts";
@@ -63,6 +63,7 @@ import { type Publisher, publisherOf } from "./write/publisher.ts";
 import { PUT_ASYNC_TIMEOUT_MS, Writer } from "./write/writer.ts";
 
 const PUT_OPTIONS = '{ name: "rows" }';
+const DIRECTORY_OPTIONS = '{ directory: "/dev/shm/team" }';
 const GET_OPTION_NAMES = new OptionNames<WaitOptions>("get", { timeoutMs: 1, signal: 1 });
 const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wait", {
   timeoutMs: 1,
@@ -191,6 +192,7 @@ export class Store implements RefHome, Disposable {
    * @example `Store.destroy("features");`
    */
   static destroy(name: string, options?: { directory?: string }): void {
+    checkOptions(options, DIRECTORY_OPTIONS);
     Segment.destroy(directoryOf(options), checkStoreName(name));
   }
 
@@ -201,6 +203,7 @@ export class Store implements RefHome, Disposable {
    * @example `for (const name of Store.list()) console.log(name);`
    */
   static list(options?: { directory?: string }): string[] {
+    checkOptions(options, DIRECTORY_OPTIONS);
     return listStores(directoryOf(options));
   }
 
@@ -248,6 +251,8 @@ export class Store implements RefHome, Disposable {
   ): ObjectRef<T>[] {
     checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES);
     const { names = [], ...rest } = options ?? {};
+    if (names !== null && !Array.isArray(names))
+      warnOnce("names", () => `names is ${shown(names)}. Give an array with a name for each value.`);
     if (names?.length > values?.length) {
       const text = `putMany got ${names.length} names for ${values.length} values. It ignores the last names.`;
       PUT_MANY_OPTION_NAMES.warnOnce("names", text);
@@ -369,10 +374,9 @@ export class Store implements RefHome, Disposable {
   get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions): Promise<ValueOf<R>>;
   get(target: Target | readonly Target[], options?: WaitOptions, list?: unknown): Promise<unknown> {
     try {
-      // Check the timeout also when the object is there: otherwise a wrong one shows only when a get must wait.
       if (options !== undefined) {
-        refuseTime(options, list, GET_OPTION_NAMES);
-        timeoutOf(options);
+        checkWaitOptions(options, list, GET_OPTION_NAMES);
+        checkTimeout(options);
         checkSignal(options, this.name);
       }
       if (Array.isArray(target)) return this.#pendingReads.getMany(target, options);
@@ -394,7 +398,7 @@ export class Store implements RefHome, Disposable {
   getSync<T>(targets: readonly Target<T>[], options?: { timeoutMs?: number }): T[];
   getSync<const R extends Target | readonly Target[]>(target: R, options?: { timeoutMs?: number }): ValueOf<R>;
   getSync(target: Target | readonly Target[], options?: { timeoutMs?: number }, list?: unknown): unknown {
-    if (options !== undefined) refuseTime(options, list, GET_OPTION_NAMES);
+    if (options !== undefined) checkWaitOptions(options, list, GET_OPTION_NAMES);
     return Array.isArray(target)
       ? this.#pendingReads.getSyncMany(target, options)
       : this.#pendingReads.getSync(target as Target, options);
@@ -481,7 +485,7 @@ export class Store implements RefHome, Disposable {
     options?: WaitOptions & { count?: number },
     list?: unknown,
   ): Promise<{ ready: R[]; pending: R[] }> {
-    refuseTime(options, list, WAIT_OPTION_NAMES);
+    checkWaitOptions(options, list, WAIT_OPTION_NAMES);
     return this.#pendingReads.wait(targets, options);
   }
 
@@ -575,7 +579,7 @@ export class Store implements RefHome, Disposable {
    * Frees the object, even if processes or pins keep it. Its name is unbound, and gets fail with FreedError at once. Views stay good; the space is free when
    * the last view dies. Returns false if there was nothing to free.
    *
-   * @throws NotSealedError for a draft of this process: abort it.
+   * @throws NotSealedError for the ref of a draft: abort it.
    * @example `console.log(store.free(ref), store.contains("features")); // true false`
    */
   free(target: Target): boolean {

@@ -1,4 +1,4 @@
-import { checkOptions, shown } from "../arguments.ts";
+import { checkOnlyOptions, shown } from "../arguments.ts";
 import { type Duration, parseDuration } from "../duration.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { Code } from "../native/code.ts";
@@ -69,7 +69,7 @@ export class RateLimiter {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
-    checkOptions(options, '{ limit: 100, window: "1m" }');
+    checkOnlyOptions(options, '{ limit: 100, window: "1m" }');
     this.limit = wholeNumber(options?.limit, "limit");
     this.windowMs = windowOf(options.window);
     this.#groups = groupsOf(options.keys ?? 8192);

@@ -1,4 +1,4 @@
-import { checkOptions, shown } from "../arguments.ts";
+import { checkOnlyOptions, shown } from "../arguments.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { ClaimRequest } from "../store/shared/claims.ts";
@@ -37,7 +37,7 @@ export class Semaphore {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions) {
-    checkOptions(options, "{ permits: 2 }");
+    checkOnlyOptions(options, "{ permits: 2 }");
     this.permits = wholeNumber(options?.permits, "permits");
     this.#store = checkStore(store);
     this.name = name;

@@ -1,4 +1,4 @@
-import { shown } from "../../arguments.ts";
+import { shown, warnOnce } from "../../arguments.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import { BackReferenceReader } from "../graph/back-reference-reader.ts";
 import { openFrame, readIteratively } from "../graph/iterative-reader.ts";
@@ -557,9 +557,13 @@ const MAYBE_INCOMPLETE =
 
 type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWorkMs";
 
-// NaN, as from a missing environment variable, would be no limit at all.
+// The first release accepted the text of an environment variable, and NaN for a missing one.
 function limitOf(options: DecoderOptions | undefined, name: Limit): number | undefined {
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;
-  throw new InvalidArgumentError(`${name} is ${shown(limit)}`, {}, "give a number, 0 or more");
+  const number = Number(limit);
+  if (number < 0) throw new InvalidArgumentError(`${name} is ${shown(limit)}`, {}, "give a number, 0 or more");
+  const isIgnored = Number.isNaN(number);
+  warnOnce(name, () => `${name} is ${shown(limit)}${isIgnored ? ", and is ignored" : ""}. Give a number, 0 or more.`);
+  return isIgnored ? undefined : number;
 }

@@ -10,7 +10,7 @@ import {
   statfsSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { checkOptions, shown } from "../../arguments.ts";
+import { shown } from "../../arguments.ts";
 import { InvalidArgumentError, SystemError } from "../../errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { sizeText } from "../../size-text.ts";
@@ -36,7 +36,6 @@ export function defaultDirectory(): string {
  * @throws InvalidArgumentError if it is not an absolute path.
  */
 export function directoryOf(options: { directory?: string } | undefined): string {
-  checkOptions(options, '{ directory: "/dev/shm/team" }');
   const directory = options?.directory ?? defaultDirectory();
   if (isInProcess()) return inProcessDirectory(directory);
   if (typeof directory === "string" && directory.startsWith("/") && !directory.includes("\0")) {

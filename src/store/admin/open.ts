@@ -1,4 +1,5 @@
-import { CapacityError, StoreNotFoundError } from "../../errors.ts";
+import { warnOnce } from "../../arguments.ts";
+import { CapacityError, InvalidArgumentError, StoreNotFoundError } from "../../errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { OpenFlag } from "../../native/code.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";
@@ -42,10 +43,23 @@ function openWith(
   settings: OpenSettings,
   otherwise?: number,
 ): Segment {
+  if (capacity !== undefined && settings.capacity === 0) return openExisting(directory, name, settings);
   const isAnyCapacity = capacity === undefined && !mustExist;
   return isAnyCapacity
     ? openAnyCapacity(directory, name, settings, otherwise)
     : Segment.open(directory, name, settings);
+}
+
+// The first release took a capacity of 0 for that of the existing store.
+function openExisting(directory: string, name: string, settings: OpenSettings): Segment {
+  const advice = "Give bytes, more than 0; or leave it out, for that of the existing store.";
+  try {
+    const segment = Segment.open(directory, name, { ...settings, flags: settings.flags | OpenFlag.EXISTING });
+    warnOnce("capacity", () => `capacity is 0. ${advice}`);
+    return segment;
+  } catch (error) {
+    throw error instanceof StoreNotFoundError ? new InvalidArgumentError("capacity is 0", {}, advice) : error;
+  }
 }
 
 // Opens an existing store, whatever its capacity, or makes one with the default. Loops if another process makes or destroys it meanwhile.

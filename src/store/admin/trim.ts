@@ -1,4 +1,4 @@
-import { shown } from "../../arguments.ts";
+import { checkOptions, shown } from "../../arguments.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import type { Segment } from "../../native/segment.ts";
 
@@ -11,8 +11,9 @@ export interface TrimOptions {
 /** Gives the free pages at the end of the heap back to the system. Returns bytes, or whole MiB without options. */
 export function trimHeap(segment: Segment, options: TrimOptions | undefined): number {
   const { core, at } = segment;
-  if (options === undefined) return segment.check(core.plasmid_trim(at));
-  if (options?.unit === "bytes") return segment.check(Number(core.plasmid_trim_bytes(at)));
+  checkOptions(options, '{ unit: "bytes" }');
+  if (options?.unit === undefined) return segment.check(core.plasmid_trim(at));
+  if (options.unit === "bytes") return segment.check(Number(core.plasmid_trim_bytes(at)));
   throw new InvalidArgumentError(
     `the options of trim are ${shown(options)}`,
     { store: segment.name },

@@ -1,4 +1,4 @@
-import { checkOnlyOptions, checkOptions, shown } from "../../arguments.ts";
+import { checkOptions, shown, warnOfOptions, warnOnce } from "../../arguments.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../errors.ts";
 import type { OptionNames } from "../../option-names.ts";
 import { now, startUserTimeout } from "../real-time.ts";
@@ -21,20 +21,29 @@ export interface WaitOptions {
  * @throws InvalidArgumentError if it is not a number of at least 0.
  */
 export function timeoutOf(options: { timeoutMs?: number } | undefined, otherwise = Infinity): number {
-  checkOptions(options, "{ timeoutMs: 5000 }");
   const timeoutMs = options?.timeoutMs ?? otherwise;
-  if (typeof timeoutMs === "number" && timeoutMs >= 0) return timeoutMs;
+  if (isTimeout(timeoutMs)) return timeoutMs;
   throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give milliseconds, 0 or more");
 }
 
+function isTimeout(timeoutMs: unknown): boolean {
+  return typeof timeoutMs === "number" && timeoutMs >= 0;
+}
+
+/** Warns of a wrong `timeoutMs` in a call that may not need it. Otherwise it would only show when the call must wait. */
+export function checkTimeout(options: WaitOptions | null): void {
+  const timeoutMs = options?.timeoutMs ?? 0;
+  if (isTimeout(timeoutMs)) return;
+  const advice = "A get that has to wait will fail. Give milliseconds, 0 or more.";
+  warnOnce("timeoutMs", () => `timeoutMs is ${shown(timeoutMs)}. ${advice}`);
+}
+
 /**
- * Refuses a time in the place of options: the call would ignore it, and wait for ever. `list`: what `targets.map(store.get, store)` passes after an
- * index. It also warns of misspelt options.
- *
- * @throws InvalidArgumentError
+ * As `checkOptions`, but also warns of a time in the place of options. `list`: what `targets.map(store.get, store)` passes after an index.
  */
-export function refuseTime(options: unknown, list: unknown, names: OptionNames): void {
-  if (list === undefined) checkOnlyOptions(options, "{ timeoutMs: 5000 }", names);
+export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
+  if (typeof options === "number" && list === undefined) warnOfOptions(options, "{ timeoutMs: 5000 }");
+  else checkOptions(options, "{ timeoutMs: 5000 }", names);
 }
 
 /**

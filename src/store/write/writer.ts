@@ -1,5 +1,5 @@
 import type { Pointer } from "bun:ffi";
-import { shown } from "../../arguments.ts";
+import { shown, warnOnce } from "../../arguments.ts";
 import { Blobs } from "../../codec/core/blobs.ts";
 import { withPath } from "../../codec/core/errors.ts";
 import { InvalidArgumentError } from "../../errors.ts";
@@ -207,8 +207,8 @@ export class Writer implements DraftHome {
   /** See `Store.putMany`. */
   putMany(values: readonly unknown[], names: readonly (string | undefined)[], options?: PutOptions): ObjectRef[] {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.putMany(values, names, options));
-    if (!Array.isArray(values) || !Array.isArray(names)) {
-      const what = Array.isArray(values) ? `names is ${shown(names)}` : `the values are ${shown(values)}`;
+    if (!Array.isArray(values)) {
+      const what = `the values are ${shown(values)}`;
       throw new InvalidArgumentError(what, { store: this.segment.name }, "give an array");
     }
     if (values.length === 0) return [];
@@ -573,14 +573,12 @@ function flagsOf(options: PutOptions | undefined): number {
 }
 
 function pinFlagOf({ pin, name }: PutOptions): number {
-  if (typeof pin !== "string") return ItemFlag.PIN;
-  if (pin !== "name") throw new InvalidArgumentError(`pin is ${shown(pin)}`, {}, 'give true or "name"');
-  if (name !== undefined) return ItemFlag.PIN_NAME;
-  throw new InvalidArgumentError(
-    'an object without a name is put with `pin: "name"`',
-    {},
-    "give it a name, or `pin: true`, which keeps it until unpin()",
-  );
+  if (pin === "name" && name !== undefined) return ItemFlag.PIN_NAME;
+  if (pin !== true) {
+    const advice = 'Give true, or "name" for an object with a name.';
+    warnOnce("pin", () => `pin is ${shown(pin)}, and counts as true: the object stays until unpin(). ${advice}`);
+  }
+  return ItemFlag.PIN;
 }
 
 function nameOf(options: PutOptions | undefined): Uint8Array | undefined {
