@@ -5,9 +5,13 @@ import { COMMANDS } from "./commands.ts";
 import { Failure, UsageError } from "./frame/errors.ts";
 import { Interrupted } from "./frame/interrupt.ts";
 import { isClosedPipe } from "./frame/output.ts";
-import { report } from "./frame/report.ts";
+import { report, sanitized } from "./frame/report.ts";
 import { program } from "./program.ts";
 
+// Runs before the runtime's listener, which prints the warning.
+process.prependListener("warning", warning => {
+  warning.message = sanitized(warning.message);
+});
 process.exitCode = await run(process.argv.slice(2));
 
 /** Runs a command line. Returns the exit code. */
@@ -46,7 +50,6 @@ function failed(error: unknown): number {
     error instanceof Failure ||
     error instanceof PlasmidError ||
     (error as NodeJS.ErrnoException).syscall !== undefined;
-  if (!isExpected) throw error;
-  report((error as Error).message);
+  report(isExpected ? (error as Error).message : Bun.inspect(error));
   return isUsage ? 2 : 1;
 }

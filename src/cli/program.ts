@@ -3,6 +3,7 @@ import packageJson from "../../package.json" with { type: "json" };
 import { checkShared } from "../native/backend.ts";
 import { COMMANDS } from "./commands.ts";
 import { write } from "./frame/output.ts";
+import { writeError } from "./frame/report.ts";
 
 /** The program with these commands; by default with all. */
 export async function program(names: readonly string[] = Object.keys(COMMANDS)): Promise<Command> {
@@ -18,6 +19,7 @@ export async function program(names: readonly string[] = Object.keys(COMMANDS)):
     })
     .configureOutput({
       writeOut: text => write(Buffer.from(text)),
+      writeErr: writeError,
       outputError: (text, write) => write(text.replace(/^error: /, "plasmid: ")),
     })
     .exitOverride()

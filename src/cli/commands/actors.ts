@@ -1,6 +1,5 @@
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
 import { tableText } from "../frame/table-text.ts";
 import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
 
@@ -18,8 +17,8 @@ export const actors = withTaskOptions(
     return;
   }
   const rows = found.map(({ type, name, pid, calls, restarts }) => [
-    printable(type),
-    name === undefined ? "–" : printable(name),
+    type,
+    name === undefined ? "–" : name,
     String(pid),
     String(calls),
     String(restarts),

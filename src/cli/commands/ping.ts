@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { hidePassword } from "../../hide-password.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { decodeText } from "../../text-file.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
@@ -50,9 +51,9 @@ async function ask({
 }: Options): Promise<{ address: string; status: number }> {
   if (socket !== undefined && url !== undefined) throw new UsageError("ping needs --socket or --url, not both");
   if (url !== undefined && !/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
-    throw new UsageError(`--url needs an address such as http://127.0.0.1:8080, not "${url}"`);
+    throw new UsageError(`--url needs an address such as http://127.0.0.1:8080, not "${hidePassword(url)}"`);
   const unix = url === undefined ? (socket ?? join(directoryOf({ directory }), "serve.sock")) : undefined;
-  const address = url ?? `unix:${unix}`;
+  const address = url === undefined ? `unix:${unix}` : hidePassword(url);
   const headers = tokenFile === undefined ? undefined : { authorization: `Bearer ${tokenIn(tokenFile)}` };
   try {
     const signal = AbortSignal.timeout(timeout);
@@ -81,7 +82,10 @@ function reasonOf({ name, code, message }: NodeJS.ErrnoException): string {
 function tokenIn(file: string): string {
   for (const line of decodeText(readFileSync(file)).split("\n")) {
     const match = /^\s*(?:(?:read|write)\s+)?([^\s#]\S*)\s*$/.exec(line);
-    if (match !== null) return match[1]!;
+    if (match === null) continue;
+    // The error of fetch would quote the token.
+    if (/[^!-\xff]/.test(match[1]!)) throw new Failure(`the token in ${file} has a character that HTTP does not allow`);
+    return match[1]!;
   }
   throw new Failure(`${file} has no token`);
 }

@@ -15,6 +15,7 @@ import { command } from "../frame/command.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
 import { printJson, write } from "../frame/output.ts";
 import { printableLines } from "../frame/printable.ts";
+import { writeError } from "../frame/report.ts";
 import { collect } from "../frame/values.ts";
 
 export const serve = command("serve", {
@@ -52,7 +53,7 @@ serve
       const resolved = resolveSettings(given);
       if (options.printConfig && options.json) return printJson(shownSettings(given));
       if (options.printConfig) return write(Buffer.from(printableLines(printSettings(given))));
-      const log = new Log(resolved.log);
+      const log = new Log(resolved.log, writeError);
       await run(
         () => PlasmidServer.start(resolved, log),
         log,

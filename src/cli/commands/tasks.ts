@@ -1,7 +1,6 @@
 import { sizeText } from "../../size-text.ts";
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
 import { tableText } from "../frame/table-text.ts";
 import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
 
@@ -29,6 +28,6 @@ export const tasks = withTaskOptions(
   ];
   print(tableText(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;
-  const rows = found.map(({ task, state, pid }) => [printable(task), state, pid === 0 ? "–" : String(pid)]);
+  const rows = found.map(({ task, state, pid }) => [task, state, pid === 0 ? "–" : String(pid)]);
   print(`\n${tableText(["TASK", "STATE", "WORKER"], rows)}`);
 });

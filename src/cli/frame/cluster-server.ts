@@ -2,7 +2,6 @@ import type { Command } from "commander";
 import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
 import { sizeText } from "../../size-text.ts";
 import { DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
-import { printable } from "./printable.ts";
 import { tableText } from "./table-text.ts";
 
 export interface ClusterOptions {
@@ -29,9 +28,9 @@ export function serverOf({ socket, directory }: ClusterOptions): LocalServer {
 /** A table of nodes. */
 export function nodesText(nodes: readonly NodeInfo[]): string {
   const rows = nodes.map(({ id, name, address, used, capacity, isSelf }) => [
-    `${isSelf ? "*" : " "} ${printable(name)}`,
+    `${isSelf ? "*" : " "} ${name}`,
     id,
-    printable(address),
+    address,
     `${sizeText(used)} of ${sizeText(capacity)}`,
   ]);
   return tableText(["  NAME", "NODE", "ADDRESS", "USED"], rows);

@@ -1,5 +1,6 @@
 import { RedisClient } from "bun";
 import { DirectoryUnavailableError, InvalidArgumentError } from "../../errors.ts";
+import { hidePassword } from "../../hide-password.ts";
 import { directoryError, replyCode } from "./failure.ts";
 
 /** The server has to reply within this time. Bun's client itself would wait forever. */
@@ -17,8 +18,10 @@ export interface DirectoryAddress {
 
 /** The address without user, password and parameters, for messages. */
 function placeOf(url: string): string {
-  const { host, pathname } = new URL(url);
-  return host === "" ? pathname : host;
+  if (!URL.canParse(url)) throw new TypeError("not a URL");
+  const hidden = hidePassword(url);
+  const { host, pathname } = URL.parse(hidden) ?? { host: hidden };
+  return host || pathname!;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { parseTime } from "../../duration.ts";
 import { PlasmidError } from "../../errors.ts";
+import { hideRedisPassword } from "../../hide-password.ts";
 import { parseSize } from "../../store/size.ts";
 import { CONFIG_VARIABLE, checkKeys, checkVariables, readConfigFile } from "./config-file.ts";
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, variableOf } from "./list.ts";
@@ -107,17 +108,17 @@ export function resolveSettings(given: GivenSettings): ServeSettings {
 function convert(kind: Kind, value: unknown, where: string): unknown {
   if (kind === "flag") {
     if (typeof value === "boolean") return value;
-    throw new SettingsError(`${where} is ${JSON.stringify(value)}: give true or false`);
+    throw new SettingsError(`${where} is ${shownValue(value)}: give true or false`);
   }
   if (kind === "list") {
     if (Array.isArray(value) && value.every(part => typeof part === "string" && part !== "")) return value;
     if (typeof value === "string" && value !== "") return [value];
-    throw new SettingsError(`${where} is ${JSON.stringify(value)}: give a list of texts`);
+    throw new SettingsError(`${where} is ${shownValue(value)}: give a list of texts`);
   }
   if (kind === "text") {
     if (typeof value === "string" && value !== "") return value;
     if (typeof value === "number") return String(value);
-    throw new SettingsError(`${where} is ${JSON.stringify(value)}: give a text`);
+    throw new SettingsError(`${where} is ${shownValue(value)}: give a text`);
   }
   if (kind === "size") {
     try {
@@ -130,12 +131,12 @@ function convert(kind: Kind, value: unknown, where: string): unknown {
   if (kind === "seconds") {
     const ms = parseTime(String(value));
     if (ms !== undefined) return ms / 1000;
-    throw new SettingsError(`${where} is ${JSON.stringify(value)}: give a number of seconds, or a time such as "5m"`);
+    throw new SettingsError(`${where} is ${shownValue(value)}: give a number of seconds, or a time such as "5m"`);
   }
   const match = /^(\d+(?:\.\d+)?)\s*(%?)$/.exec(String(value).trim());
   const share = match === null ? Number.NaN : Number(match[1]) / (match[2] === "%" ? 100 : 1);
   if (share > 0 && share <= 1) return share;
-  throw new SettingsError(`${where} is ${JSON.stringify(value)}: give a share, such as "80%"`);
+  throw new SettingsError(`${where} is ${shownValue(value)}: give a share, such as "80%"`);
 }
 
 function checked(settings: ServeSettings, given: GivenSettings): ServeSettings {
@@ -172,7 +173,9 @@ function checkCluster(
   from: (name: SettingName) => string,
 ): void {
   if (!/^rediss?(\+unix)?:/.test(cluster!) || !URL.canParse(cluster!))
-    throw new SettingsError(`${from("cluster")} is no address of a directory: give redis://HOST:PORT/DATABASE`);
+    throw new SettingsError(
+      `${from("cluster")} is no address of a directory: give redis://HOST:PORT/DATABASE, and percent-encode a password`,
+    );
   if (listen === undefined) throw new SettingsError(`${from("cluster")} needs --listen, for the other nodes`);
   if (new Set(stores).size !== 1)
     throw new SettingsError(`${from("cluster")}: a node has exactly one store, and ${stores.length} are named`);
@@ -199,7 +202,14 @@ export function shownSettings(given: GivenSettings): Record<string, Given> {
 }
 
 function withoutPassword(value: unknown): unknown {
-  return typeof value === "string" ? value.replace(/^(rediss?(?:\+unix)?:\/\/[^/@]*:)[^/@]*@/, "$1***@") : value;
+  if (Array.isArray(value)) return value.map(withoutPassword);
+  return typeof value === "string" ? hideRedisPassword(value) : value;
+}
+
+/** A wrong value for a message. A table is not quoted: `[cluster]` may have a key for a password. */
+function shownValue(value: unknown): string {
+  const isTable = (part: unknown) => typeof part === "object" && !(part instanceof Date);
+  return [value].flat().some(isTable) ? "a table" : JSON.stringify(withoutPassword(value));
 }
 
 /** Gives a running server the new values that it can take. Returns the names of the other settings that differ. */

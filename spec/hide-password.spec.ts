@@ -1,0 +1,47 @@
+import { expect, test } from "bun:test";
+import { Connection } from "../src/cluster/directory/connection.ts";
+import { hidePassword } from "../src/hide-password.ts";
+import { collectSettings, printSettings, resolveSettings, shownSettings } from "../src/server/settings/resolve.ts";
+import fc from "./support/fast-check.ts";
+
+test.each([
+  ["redis://host:6379/0", "redis://host:6379/0"],
+  ["redis://user:p@ss@host:6379/0", "redis://user:***@host:6379/0"],
+  ["rediss://:a/b#c?d %:e@[::1]:6379", "rediss://:***@[::1]:6379"],
+  ["redis://secret@host", "redis://***@host"],
+  ["redis://host/0?password=secret", "redis://host/0?***"],
+  ["redis://host/0?password=sec@ret", "redis://***"],
+  ["redis+unix:///run/redis@1.sock?password=a@b", "redis+unix:///run/redis@1.sock?***"],
+  ["redis+unix://:secret@/run/redis.sock", "redis+unix://:***@/run/redis.sock"],
+  ["user:secret@host", "user:***@host"],
+])("%s is shown as %s", (url, shown) => expect(hidePassword(url)).toBe(shown));
+
+test("no part of a password is in the printed settings", () => {
+  const password = fc.string({ unit: fc.constantFrom(..."Z@:/#?%= &\n\\\"'") });
+  const place = fc.constantFrom(
+    "redis://user:$@host/0",
+    "rediss://:$@host",
+    "redis://host?password=$",
+    "redis::$@host",
+  );
+  fc.assert(
+    fc.property(password, place, (password, place) => {
+      const cluster = place.replace("$", () => password);
+      const given = collectSettings({ cluster, stores: [cluster] }, undefined, {});
+      expect(printSettings(given) + JSON.stringify(shownSettings(given))).not.toContain("Z");
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test("a setting of the wrong type is not quoted with its password", () => {
+  const resolve = (cluster: unknown) => () => resolveSettings(collectSettings({ cluster }, undefined, {}));
+  expect(resolve(["redis://:secret@host"])).toThrow('is ["redis://:***@host"]: give a text');
+  expect(resolve({ password: "secret" })).toThrow("is a table: give a text");
+});
+
+test("an error about the directory names no part of a password that a URL parser takes for the host", async () => {
+  using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: socket => void socket.end() } });
+  const url = `redis://:p@127.0.0.1:${listener.port}#rest@directory:6379`;
+  await expect(Connection.open({ url })).rejects.toThrow("directory at directory:6379 ");
+});
