@@ -6,6 +6,7 @@ import { root } from "./paths.ts";
 import { checkPythonTypes } from "./pyright.ts";
 import { lintPython } from "./ruff.ts";
 import { installPackages } from "./setup.ts";
+import { lintRegexes } from "./slow-regexes.ts";
 import { lintTypes } from "./types.ts";
 
 /** One check of the sources. */
@@ -29,6 +30,7 @@ export const linters: Linter[] = [
   { name: "ruff", inputs: /\.(py|toml)$/, lint: lintPython },
   { name: "pyright", inputs: /\.py$|^pyrightconfig\.json$/, lint: () => checkPythonTypes() },
   { name: "systems", inputs: /^(src|scripts)\//, lint: lintSystems },
+  { name: "regexes", inputs: /^(src|scripts)\//, lint: lintRegexes },
 ];
 
 function tsc(project: string): Promise<CommandResult> {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { root } from "../../scripts/paths.ts";
 import { checkPythonTypes } from "../../scripts/pyright.ts";
+import { slowRegexesIn } from "../../scripts/slow-regexes.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryTree } from "./tree.ts";
 
@@ -28,6 +29,14 @@ test("the linter reports .rejects and .resolves without await", async () => {
   const { output } = await run([process.execPath, biome, "lint", "--colors=off", "spec"], { cwd: tree.path });
   const reported = [...output.matchAll(/a\.spec\.ts:(\d+):\d+ plugin/g)].map(([, line]) => Number(line));
   expect(reported.sort()).toEqual([1, 3, 5, 6]);
+});
+
+test("the linter reports regular expressions that take more than linear time", () => {
+  const lines = ["/^(?:a+,?)*$/.test(text);", "/^a+,?$/.test(text); // /(a+)+$/", 'text.replace(/ +$/, "");'];
+  expect(slowRegexesIn("a.ts", lines.join("\n"))).toEqual([
+    'a.ts:1 /^(?:a+,?)*$/ takes exponential time on a run of "a"',
+    'a.ts:3 / +$/ takes quadratic time on a run of " "',
+  ]);
 });
 
 test.if(isLong)("pyright checks new Python files, and leaves out the excluded ones", async () => {
