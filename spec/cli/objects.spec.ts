@@ -178,7 +178,7 @@ test("a file in another format than its option says is refused with the reason",
   );
   expect(await refused("--json-lines", "1\n{\n")).toContain("line 2");
   expect(await refused("--json-lines", "[\n1]\n")).toContain("not JSON Lines: use --json\n");
-  expect(await refused("--json", '{\n  "a": 1,\n}\n')).toContain("line 3: ");
+  expect(await refused("--json", '{\n  "a": 1,\n}\n')).toContain("line 3, column 1: ");
   expect(await refused("--json", "")).toContain("it is empty");
   expect(await refused("--npy", "no")).toContain("the standard input is not a valid .npy file");
   expect(await refused("--text", Uint8Array.of(0xff, 0x80))).toContain(

@@ -1,71 +1,115 @@
 import { decodeText } from "../text-file.ts";
+import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 
-/** Reads a JSON file. @throws SyntaxError, which names the line, or JSON Lines */
+/** No JSON string contains a bare carriage return, so it can only end a line. */
+const LINES = /[^\r\n]+/g;
+
+/** Reads a JSON file. Integers outside the safe range of numbers become BigInts. @throws SyntaxError with the line and column */
 export function parseJson(bytes: Uint8Array): unknown {
   const text = decodeText(bytes);
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    const [first, second] = firstLines(text);
-    if (first === undefined) throw new SyntaxError("it is empty");
-    if (second !== undefined && isValue(first) && isValue(second))
-      throw new SyntaxError("it is JSON Lines, with a value on each line, not one JSON value");
-    const line = lineOfFault(text);
-    throw line === undefined ? error : new SyntaxError(`line ${line}: ${(error as Error).message}`);
-  }
+  if (text.trim() === "") throw new SyntaxError("it is empty");
+  return parseRange(text, 0, text.length);
 }
 
-/** Reads JSON Lines: a value on each line. Empty lines are skipped. @throws SyntaxError with the line */
+/** Reads JSON Lines: a value on each line, as `parseJson` reads it. Empty lines are skipped. @throws SyntaxError with the line and column */
 export function parseJsonLines(bytes: Uint8Array): unknown[] {
   const text = decodeText(bytes);
-  // No text of JSON contains a bare carriage return, so it can only end a line.
-  return text.split(/[\r\n]/).flatMap((line, i) => {
-    if (line.trim() === "") return [];
-    try {
-      return [JSON.parse(line)];
-    } catch (error) {
-      if (isValue(text)) throw new SyntaxError("it is one JSON value over several lines, not JSON Lines");
-      throw new SyntaxError(`line ${i + 1}: ${(error as Error).message}`);
-    }
-  });
+  const values: unknown[] = [];
+  for (const { 0: line, index } of text.matchAll(LINES))
+    if (line.trim() !== "") values.push(parseRange(text, index, index + line.length));
+  return values;
 }
 
-/** The first two lines that are not empty. */
-function firstLines(text: string): string[] {
-  const lines: string[] = [];
-  for (let at = 0; at < text.length && lines.length < 2; ) {
-    const end = text.indexOf("\n", at) < 0 ? text.length : text.indexOf("\n", at);
-    if (text.slice(at, end).trim() !== "") lines.push(text.slice(at, end));
-    at = end + 1;
-  }
-  return lines;
+/** Whether the first two lines that are not empty are JSON values. */
+export function startsAsJsonLines(text: string): boolean {
+  const lines = text.matchAll(LINES).map(([line]) => line);
+  const [first, second] = lines.filter(line => line.trim() !== "");
+  return second !== undefined && isJsonText(first!) && isJsonText(second);
 }
 
-function isValue(line: string): boolean {
+export function isJsonText(text: string): boolean {
   try {
-    JSON.parse(line);
+    parseRange(text, 0, text.length);
     return true;
   } catch {
     return false;
   }
 }
 
-/**
- * The line of the first text that is no token of JSON, or of a comma before a closing bracket; undefined for other faults. The engine's own
- * message has no place.
- */
-function lineOfFault(text: string): number | undefined {
-  const token =
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON forbids them in texts
-    /[ \t\n\r]*(?:([[\]{},:])|"(?:[^"\\\u0000-\u001f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.])|(?:true|false|null)(?!\w))/y;
-  let end = 0;
-  let isAfterComma = false;
-  for (let match = token.exec(text); match !== null; match = token.exec(text)) {
-    if (isAfterComma && /[\]}]/.test(match[1] ?? "")) break;
-    isAfterComma = match[1] === ",";
-    end = token.lastIndex;
+/** `JSON.parse` is three times as fast as `JsonParser`, so it reads every text that it gets right. */
+function parseRange(text: string, start: number, end: number): unknown {
+  const json = text.slice(start, end);
+  if (!isTooDeep(json)) {
+    try {
+      const value: unknown = JSON.parse(json);
+      if (!hasUnsafeNumber(value)) return value;
+    } catch {
+      // The engine's error has no position.
+    }
   }
-  const rest = text.slice(end);
-  const fault = end + rest.length - rest.trimStart().length;
-  return fault === text.length ? undefined : text.slice(0, fault).split("\n").length;
+  return new JsonParser(json, offset => positionOf(text, start + offset)).parse();
+}
+
+function isTooDeep(json: string): boolean {
+  if (json.length <= MAX_JSON_DEPTH || !hasManyOpenings(json)) return false;
+  let depth = 0;
+  for (let at = 0; at < json.length; at++) {
+    const code = json.charCodeAt(at);
+    if (code === QUOTE) {
+      while (++at < json.length && json.charCodeAt(at) !== QUOTE) if (json.charCodeAt(at) === BACKSLASH) at++;
+    } else if (isClosing(code)) depth--;
+    else if ((code === 0x5b || code === 0x7b) && ++depth > MAX_JSON_DEPTH) return true;
+  }
+  return false;
+}
+
+/** An upper bound for the depth, in a tenth of the time of a scan. A bracket that follows its sibling, as in `},{`, adds no level. */
+function hasManyOpenings(json: string): boolean {
+  let count = 0;
+  for (const bracket of ["[", "{"]) {
+    for (let at = json.indexOf(bracket); at >= 0; at = json.indexOf(bracket, at + 1)) {
+      let before = at - 1;
+      while (before > 0 && (json.charCodeAt(before) <= 0x20 || json[before] === ",")) before--;
+      if (before > 0 && isClosing(json.charCodeAt(before))) continue;
+      if (++count > MAX_JSON_DEPTH) return true;
+    }
+  }
+  return false;
+}
+
+function isClosing(code: number): boolean {
+  return code === 0x5d || code === 0x7d;
+}
+
+/** Whether a parsed value has a number that may be a rounded integer, or an overflow. */
+function hasUnsafeNumber(value: unknown): boolean {
+  const containers: object[] = [];
+  if (visit(value, containers)) return true;
+  for (let next = containers.pop(); next !== undefined; next = containers.pop()) {
+    if (Array.isArray(next)) {
+      for (let i = 0; i < next.length; i++) if (visit(next[i], containers)) return true;
+    } else for (const key in next) if (visit(next[key as keyof object], containers)) return true;
+  }
+  return false;
+}
+
+/** Returns whether it is an unsafe number, and collects it if it is a container. */
+function visit(value: unknown, containers: object[]): boolean {
+  if (typeof value === "number") return Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  if (typeof value === "object" && value !== null) containers.push(value);
+  return false;
+}
+
+/** Columns count code points, as editors do. */
+function positionOf(text: string, offset: number): string {
+  let line = 1;
+  let column = 1;
+  for (let at = 0; at < offset; at++) {
+    const code = text.charCodeAt(at);
+    if (code === 0x0a || code === 0x0d) {
+      line++;
+      column = 1;
+    } else if (code < 0xdc00 || code > 0xdfff) column++;
+  }
+  return `line ${line}, column ${column}`;
 }

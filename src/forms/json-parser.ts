@@ -1,0 +1,141 @@
+/** Maximum nesting of arrays and objects. Each level takes several hundred bytes until the value is stored. */
+export const MAX_JSON_DEPTH = 100_000;
+/** Maximum length of an integer. The time to convert one grows faster than its length. */
+export const MAX_JSON_DIGITS = 10_000;
+
+export const QUOTE = 0x22;
+export const BACKSLASH = 0x5c;
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.])/y;
+const LITERAL = /(?:true|false|null)\b/y;
+const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
+/** What an error quotes: a word, or one character. */
+const TOKEN = /[\w.+-]{1,24}|./suy;
+
+type Container = unknown[] | Record<string, unknown>;
+
+/** Parses what `JSON.parse` does, but keeps large integers as BigInts, limits the nesting, and reports where an error is. */
+export class JsonParser {
+  readonly #text: string;
+  readonly #positionOf: (offset: number) => string;
+  #at = 0;
+
+  constructor(text: string, positionOf: (offset: number) => string) {
+    this.#text = text;
+    this.#positionOf = positionOf;
+  }
+
+  /** Uses a stack of its own, because the nesting limit is beyond that of the call stack. @throws SyntaxError */
+  parse(): unknown {
+    const open: Container[] = [];
+    /** For each open object, the key whose value is being read. */
+    const keys: string[] = [];
+    for (;;) {
+      let value: unknown;
+      const first = this.#peek();
+      if (first === "[" || first === "{") {
+        if (open.length === MAX_JSON_DEPTH)
+          this.#fail(`arrays and objects are nested deeper than the limit of ${MAX_JSON_DEPTH} levels`);
+        this.#at++;
+        value = first === "[" ? [] : {};
+        if (!this.#skip(first === "[" ? "]" : "}")) {
+          open.push(value as Container);
+          if (first === "{") keys.push(this.#key());
+          continue;
+        }
+      } else value = first === '"' ? this.#string() : this.#scalar();
+      // Adds the value to its container, and closes those that end here.
+      for (;;) {
+        const parent = open.at(-1);
+        if (parent === undefined) return this.#peek() === undefined ? value : this.#expected("nothing after the value");
+        const isArray = Array.isArray(parent);
+        if (isArray) parent.push(value);
+        else setOwn(parent, keys.pop()!, value);
+        if (this.#skip(",")) {
+          if (!isArray) keys.push(this.#key());
+          break;
+        }
+        if (!this.#skip(isArray ? "]" : "}")) this.#expected(isArray ? "',' or ']'" : "',' or '}'");
+        value = open.pop();
+      }
+    }
+  }
+
+  /** Skips whitespace, and returns the next character. */
+  #peek(): string | undefined {
+    let next = this.#text[this.#at];
+    while (next === " " || next === "\n" || next === "\t" || next === "\r") next = this.#text[++this.#at];
+    return next;
+  }
+
+  #skip(character: string): boolean {
+    if (this.#peek() !== character) return false;
+    this.#at++;
+    return true;
+  }
+
+  /** Consumes and returns a match of a sticky pattern. */
+  #match(pattern: RegExp): string | undefined {
+    const start = this.#at;
+    pattern.lastIndex = start;
+    if (!pattern.test(this.#text)) return undefined;
+    this.#at = pattern.lastIndex;
+    return this.#text.slice(start, this.#at);
+  }
+
+  #key(): string {
+    if (this.#peek() !== '"') this.#expected("a key in double quotes");
+    const key = this.#string();
+    if (!this.#skip(":")) this.#expected("':'");
+    return key;
+  }
+
+  #string(): string {
+    const text = this.#text;
+    const start = this.#at++;
+    let hasEscapes = false;
+    for (let code = text.charCodeAt(this.#at); code !== QUOTE; code = text.charCodeAt(this.#at)) {
+      if (code === BACKSLASH) {
+        if (this.#match(ESCAPE) === undefined) this.#fail("invalid escape in a string: write a backslash as \\\\");
+        hasEscapes = true;
+      } else if (code >= 0x20) this.#at++;
+      else this.#expected("a closing quote or an escape");
+    }
+    this.#at++;
+    return hasEscapes ? JSON.parse(text.slice(start, this.#at)) : text.slice(start + 1, this.#at - 1);
+  }
+
+  #scalar(): unknown {
+    const start = this.#at;
+    const token = this.#match(NUMBER);
+    if (token === undefined) return JSON.parse(this.#match(LITERAL) ?? this.#expected("a value"));
+    const number = Number(token);
+    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
+    if (/[.eE]/.test(token))
+      return Number.isFinite(number) ? number : this.#fail("the number is too large for a double: quote it", start);
+    if (token.length - (number < 0 ? 1 : 0) > MAX_JSON_DIGITS)
+      this.#fail(`the integer is longer than the limit of ${MAX_JSON_DIGITS} digits: quote it`, start);
+    return BigInt(token);
+  }
+
+  #expected(what: string): never {
+    const start = this.#at;
+    const token = this.#match(TOKEN);
+    this.#fail(`expected ${what}, but ${token === undefined ? "it ends here" : `found ${shownToken(token)}`}`, start);
+  }
+
+  #fail(reason: string, offset = this.#at): never {
+    throw new SyntaxError(`${this.#positionOf(offset)}: ${reason}`);
+  }
+}
+
+function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {
+  if (key !== "__proto__") object[key] = value;
+  else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+}
+
+/** Invisible characters, such as a no-break space or a second byte-order mark, are shown by their code. */
+function shownToken(token: string): string {
+  if (token === "\n" || token === "\r") return "a line break";
+  if (!/[\p{C}\p{Z}]/u.test(token)) return token === "'" ? "a single quote" : `'${token}'`;
+  return `U+${token.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}`;
+}
