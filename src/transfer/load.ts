@@ -1,3 +1,4 @@
+import { SNIFF_BYTES } from "../forms/file-formats.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
@@ -28,10 +29,11 @@ export class SavedStore {
     this.header = header;
   }
 
-  /** Reads the beginning. @throws SaveFileError */
-  static async open(from: ByteReader): Promise<SavedStore> {
+  /** Reads the beginning. `explain` may identify a file of another format by its first bytes. @throws SaveFileError */
+  static async open(from: ByteReader, explain?: (head: Uint8Array) => string | undefined): Promise<SavedStore> {
     const start = await from.take(START.length);
-    if (Buffer.compare(start, START) !== 0) throw unknownStartError(start);
+    if (Buffer.compare(start, START) !== 0)
+      throw unknownStartError(start, explain?.(Buffer.concat([start, await from.take(SNIFF_BYTES)])));
     const { header, sum } = await readHeader(from);
     await checkSum(from, sum);
     if (!("store" in header)) throw new SaveFileError("the file does not begin with its store");

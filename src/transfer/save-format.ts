@@ -46,9 +46,12 @@ export class SaveFileError extends PlasmidError {
 }
 
 /** The error for a file that does not begin with `START`. */
-export function unknownStartError(start: Uint8Array): SaveFileError {
+export function unknownStartError(start: Uint8Array, explanation?: string): SaveFileError {
   const version = /^plasmid save (\d+)/.exec(new TextDecoder().decode(start))?.[1];
-  if (version === undefined || version === "1") return new SaveFileError("this is not a file of plasmid save");
+  if (version === undefined || version === "1")
+    return new SaveFileError(
+      `this is not a file of plasmid save${explanation === undefined ? "" : `: ${explanation}`}`,
+    );
   return new SaveFileError(
     `the file has format version ${version}, but this release reads version 1: upgrade plasmid-store`,
   );

@@ -2,8 +2,10 @@ import { readFileSync } from "node:fs";
 import { DecodeError } from "../../codec/core/errors.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
+import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { command } from "../frame/command.ts";
 import { Failure } from "../frame/errors.ts";
+import { useCommandFor } from "../frame/format-options.ts";
 import { print } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { count } from "../frame/values.ts";
@@ -33,8 +35,9 @@ export const inspect = command("inspect", {
   });
 
 function treeOf(file: string, { depth, items, lines, json }: Options): string[] {
+  let message = new Uint8Array(0);
   try {
-    const message = readFileSync(file === "-" ? 0 : file);
+    message = readFileSync(file === "-" ? 0 : file);
     const tree = readTree(message, { depth, items });
     if (json) return [jsonText({ bytes: message.length, ...tree })];
     const printed: string[] = [`${printable(file)}: ${message.length.toLocaleString("en-US")} bytes`];
@@ -47,7 +50,10 @@ function treeOf(file: string, { depth, items, lines, json }: Options): string[] 
     }
     return printed;
   } catch (error) {
-    if (error instanceof DecodeError) throw new Failure(`${file}: not a valid message: ${error.message}`);
+    if (error instanceof DecodeError) {
+      const reason = reasonOf(error, explainFormat(message, "encoded", useCommandFor));
+      throw new Failure(`${file}: not a valid message: ${reason}`);
+    }
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
     throw new Failure(`${file}: ${(error as Error).message}`);
   }

@@ -1,4 +1,5 @@
 import { StoreNotFoundError } from "../../errors.ts";
+import { explainFormat } from "../../forms/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { parseSize } from "../../store/size.ts";
 import { Store } from "../../store/store.ts";
@@ -6,6 +7,7 @@ import { SavedStore } from "../../transfer/load.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
 import { countOf } from "../frame/count-of.ts";
 import { readingFile } from "../frame/files.ts";
+import { useCommandFor } from "../frame/format-options.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
@@ -45,7 +47,7 @@ export const load = command("load", {
   .action(async (file: string, name: string | undefined, options: Options) => {
     const loaded = await interruptible(signal =>
       readingFile(file, async reader => {
-        const saved = await SavedStore.open(reader);
+        const saved = await SavedStore.open(reader, head => explainFormat(head, "save", useCommandFor));
         const target = openTarget(name ?? options.store ?? saved.header.store, saved, options);
         signal.addEventListener("abort", () => target.undo());
         using _ = new Progress(`loading ${target.store.name}`, () => ({ bytes: reader.position }));

@@ -2,7 +2,9 @@ import { fstatSync } from "node:fs";
 import { Option } from "commander";
 import { StoreNotFoundError } from "../../errors.ts";
 import { loadArrow } from "../../forms/arrow.ts";
+import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS } from "../../forms/forms.ts";
+import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../forms/json-parser.ts";
 import { parseJsonLines } from "../../forms/parse-json.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
@@ -10,6 +12,7 @@ import type { ByteReader } from "../../transfer/bytes.ts";
 import { command } from "../frame/command.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
 import { readingFile } from "../frame/files.ts";
+import { optionOf, useCommandFor } from "../frame/format-options.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { Progress } from "../frame/progress.ts";
 import { openStore, type StoreOptions, storeNameOf, withStoreName } from "../frame/store-options.ts";
@@ -40,7 +43,9 @@ export const put = withStoreName(
     about:
       "Puts the bytes of a file, or the value in it, under a name. Without FILE, or with -, it reads the standard input. Text and JSON may have a " +
       "byte-order mark, be in UTF-16, or have the line ends of Windows. An object without --pin is a cache: the store may drop it when it needs " +
-      "space, and drops it at once if it is larger than the store.",
+      "space, and drops it at once if it is larger than the store. " +
+      `JSON may be nested ${MAX_JSON_DEPTH} levels deep. Its integers from 2^53 on become BigInts, with up to ${MAX_JSON_DIGITS} digits. For a ` +
+      "file in another format, such as Parquet, CSV or gzip, the error has a command that converts it.",
     examples: [
       "plasmid put photo photo.jpg --store main --create --pin",
       "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
@@ -49,8 +54,7 @@ export const put = withStoreName(
 )
   .argument("<name>")
   .argument("[file]");
-for (const [kind, about] of Object.entries(KINDS))
-  put.addOption(new Option(`--${kind === "jsonLines" ? "json-lines" : kind}`, about));
+for (const [kind, about] of Object.entries(KINDS)) put.addOption(new Option(optionOf(kind as Kind), about));
 put
   .option("--replace", "give the name to the new object if another one has it")
   .option("--pin", "keep the object until it is unpinned or removed")
@@ -131,12 +135,9 @@ async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unkno
   try {
     return kind === "jsonLines" ? parseJsonLines(bytes) : FORMS.find(({ name }) => name === kind)!.read(bytes);
   } catch (error) {
-    const { message } = error as Error;
-    const hint = /it is JSON Lines/.test(message)
-      ? ": use --json-lines"
-      : /not JSON Lines/.test(message)
-        ? ": use --json"
-        : "";
+    const explanation = explainFormat(bytes, kind, format =>
+      format === "save" ? useCommandFor(format) : `use ${optionOf(format)}`,
+    );
     const what = {
       json: "valid JSON",
       jsonLines: "valid JSON Lines",
@@ -146,6 +147,6 @@ async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unkno
       encoded: "a valid encoded value",
     };
     const where = file === "-" ? "the standard input" : file;
-    throw new Failure(`${where} is not ${what[kind]}: ${message}${hint}`);
+    throw new Failure(`${where} is not ${what[kind]}: ${reasonOf(error, explanation)}`);
   }
 }

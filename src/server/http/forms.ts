@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { EncodeError } from "../../codec/index.ts";
 import { InvalidArgumentError } from "../../errors.ts";
+import { explainFormat, JSON_LINES_TO_JSON, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
@@ -30,22 +31,34 @@ export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
   const type = typeOf(request);
   const form = FORMS.find(form => form.type === type);
   if (form === undefined) {
-    throw new HttpError(415, "ERR_PLASMID_TYPE", `there is no value for ${type}: send ${FORM_TYPES.join(", ")}`);
+    const message = `there is no value for ${type}: send ${FORM_TYPES.join(", ")}`;
+    const explanation = explainFormat(body, undefined, howToSend);
+    throw new HttpError(415, "ERR_PLASMID_TYPE", explanation ? `${message}. As for the body, ${explanation}` : message);
   }
   // A program's text stays as it is. Only a file that a person saved may have other line ends.
-  return asBodyOf(type, () =>
+  return asBodyOf(type, body, () =>
     form.name === "text" ? decodeExactly(body, request.headers["content-type"]) : form.read(body),
   );
 }
 
-/** Runs `read`, which reads a body of this type or a part of it. @throws HttpError if it fails */
-export function asBodyOf<T>(type: string, read: () => T): T {
+/** Runs `read`, which reads a body of this type or a part of it. `body` is what has arrived of it. @throws HttpError if it fails */
+export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
   try {
     return read();
   } catch (error) {
     if (error instanceof HttpError) throw error;
-    throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${(error as Error).message}`);
+    const given = type.startsWith("application/vnd.apache.arrow.")
+      ? "arrow"
+      : FORMS.find(form => form.type === type)?.name;
+    const reason = reasonOf(error, explainFormat(body, given as OwnFormat, howToSend));
+    throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${reason}`);
   }
+}
+
+function howToSend(format: OwnFormat): string {
+  if (format === "save") return "use plasmid load on the server's machine";
+  if (format === "jsonLines") return `convert it, then send it as application/json: ${JSON_LINES_TO_JSON}`;
+  return `send it as ${FORMS.find(({ name }) => name === format)!.type}`;
 }
 
 /** The media type of a body, without parameters. curl says that any file is a form, unless it is told the type. */

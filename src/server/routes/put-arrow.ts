@@ -17,7 +17,7 @@ export async function putArrow(
   length: number,
   options: PutOptions,
 ): Promise<ObjectRef> {
-  const parse = (body: Uint8Array) => asBodyOf(typeOf(call.request), () => fromArrow(body));
+  const parse = (body: Uint8Array) => asBodyOf(typeOf(call.request), body, () => fromArrow(body));
   // A smaller table has no buffers out of band.
   if (length < BUFFER_THRESHOLD) return await withWholeBody(call, body => store.putAsync(parse(body), options));
   checkArrayBytes(length);

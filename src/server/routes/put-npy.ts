@@ -36,12 +36,10 @@ export async function putNpy(
     if (bytes < BUFFER_THRESHOLD) {
       // The message itself has the elements of a small Tensor, so they have no place in a draft.
       const buffer = new ArrayBuffer(bytes);
-      small = asBodyOf(NPY, () => tensorOf(layout, buffer));
+      small = tensorOf(layout, buffer);
       elements = new Uint8Array(buffer);
     } else {
-      draft = await allocateAround(call, store, bytes, options, buffer =>
-        asBodyOf(NPY, () => tensorOf(layout, buffer)),
-      );
+      draft = await allocateAround(call, store, bytes, options, buffer => tensorOf(layout, buffer));
       elements = draft.ownView;
     }
     at = copyPart(first, elements, 0);
@@ -81,14 +79,14 @@ class Header {
     this.#bytes += part.length;
     if (this.#bytes < this.#needed) return undefined;
     const head = Buffer.concat(this.#parts);
-    this.#needed = asBodyOf(NPY, () => npyHeaderEnd(head, this.bodyBytes));
+    this.#needed = asBodyOf(NPY, head, () => npyHeaderEnd(head, this.bodyBytes));
     if (this.#needed > this.limit) {
       const message = `the header of the .npy file is larger than ${sizeText(this.limit)}: see --max-body`;
       throw new HttpError(413, "ERR_PLASMID_BODY", message);
     }
     if (this.#bytes < this.#needed) return undefined;
     this.#parts.length = 0;
-    const layout = asBodyOf(NPY, () => npyLayout(head, this.bodyBytes));
+    const layout = asBodyOf(NPY, head, () => npyLayout(head, this.bodyBytes));
     return { layout, rest: head.subarray(layout.start) };
   }
 }

@@ -1,0 +1,181 @@
+import { decodeText, encodingOf } from "../text-file.ts";
+import type { Form } from "./forms.ts";
+import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
+
+/** The formats that `plasmid put` and `plasmid load` read. */
+export type OwnFormat = Exclude<Form["name"], "raw"> | "jsonLines" | "save";
+
+/** What a file is, and how it gets into a store. */
+interface FileFormat {
+  /** Completes "it is". */
+  readonly name: string;
+  /** The format to read the file as, or the result of `command`. Undefined if that depends on its contents. */
+  readonly readAs?: OwnFormat;
+  /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
+  readonly command?: string;
+}
+
+/** The number of leading bytes that identify a format. */
+export const SNIFF_BYTES = 16_384;
+
+const python = (code: string, args: string) => `python -c 'import sys, ${code}' ${args}`;
+
+/** The conversion of a table. `read` is a Python expression with the module `m`. */
+function viaArrow(module: string, read: string, args = "FILE"): Omit<FileFormat, "name"> {
+  const write = "w = a.ipc.new_file(sys.argv[-1], t.schema); w.write(t); w.close()";
+  const code = `pyarrow as a, ${module} as m; t = a.table(${read}); ${write}`;
+  return { readAs: "arrow", command: python(code, `${args} OUT.arrow`) };
+}
+
+/** The conversion of one array in a file that has several by name. `open` is a function of the module `m`. */
+function viaNpy(module: string, open: string): Omit<FileFormat, "name"> {
+  const code = `numpy, ${module} as m; numpy.save(sys.argv[3], ${open}(sys.argv[1])[sys.argv[2]])`;
+  return { readAs: "npy", command: python(code, "FILE KEY OUT.npy") };
+}
+
+const compressed = (program: string) => ({
+  name: `compressed with ${program}`,
+  command: `${program} -dc < FILE > OUT`,
+});
+
+const UNZIP = "python -m zipfile -e FILE DIRECTORY";
+
+/** The signatures match the first bytes as Latin-1. The first match wins. */
+const BINARY_FORMATS: readonly (readonly [signature: string | RegExp, format: FileFormat])[] = [
+  ["\x93NUMPY", { name: "a .npy file", readAs: "npy" }],
+  ["ARROW1", { name: "an Arrow file", readAs: "arrow" }],
+  ["\xff\xff\xff\xff", { name: "an Arrow stream", readAs: "arrow" }],
+  ["plasmid save ", { name: "a saved store", readAs: "save" }],
+  // It starts with the length of its header, which can look like any short signature.
+  [/^.{4}\0{4}\{\s*"/s, { name: "a safetensors file", ...viaNpy("safetensors.numpy", "m.load_file") }],
+  [
+    "PAR1",
+    { name: "a Parquet file", ...viaArrow("pyarrow.parquet", "m.read_table(sys.argv[1]).unify_dictionaries()") },
+  ],
+  ["ORC", { name: "an ORC file", ...viaArrow("pyarrow.orc", "m.read_table(sys.argv[1])") }],
+  ["FEA1", { name: "a Feather file of version 1", ...viaArrow("pyarrow.feather", "m.read_table(sys.argv[1])") }],
+  ["Obj\x01", { name: "an Avro file", ...viaArrow("polars", "m.read_avro(sys.argv[1]).to_arrow()") }],
+  [
+    "SQLite format 3\0",
+    {
+      name: "an SQLite database",
+      ...viaArrow(
+        "sqlite3, pandas",
+        'm.read_sql(sys.argv[2], sqlite3.connect(sys.argv[1]), dtype_backend="pyarrow")',
+        'FILE "SELECT * FROM TABLE"',
+      ),
+    },
+  ],
+  ["\x89HDF", { name: "an HDF5 file", ...viaNpy("h5py", "m.File") }],
+  // The name of a ZIP archive's first entry is at offset 30.
+  [/^PK.{28}[^\0]{1,255}\.npy/s, { name: "a .npz archive of .npy files", readAs: "npy", command: UNZIP }],
+  [/^PK.{28,}xl\/work/s, { name: "an Excel workbook", ...viaArrow("pandas", "m.read_excel(sys.argv[1])") }],
+  ["PK\x03\x04", { name: "a ZIP archive", command: UNZIP }],
+  [/^.{257}ustar/s, { name: "a tar archive", command: "tar -xf FILE" }],
+  [/^\0?(?:[ -~\s]\0){4}/, { name: "probably UTF-16 without a byte-order mark: save it as UTF-8" }],
+  ["\x1f\x8b", compressed("gzip")],
+  ["\x28\xb5\x2f\xfd", compressed("zstd")],
+  ["BZh", compressed("bzip2")],
+  ["\xfd7zXZ\0", compressed("xz")],
+  ["\x04\x22\x4d\x18", compressed("lz4")],
+  [
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the protocol number is a byte
+    /^\x80[\x02-\x05]/,
+    { name: "a Python pickle. If you trust it, load it in Python and store the value with the plasmid_store package" },
+  ],
+];
+
+const JSON_LINES: FileFormat = {
+  name: "JSON Lines, with a value on each line, not one JSON value",
+  readAs: "jsonLines",
+};
+
+/** Converts JSON Lines to a JSON array. Unlike older versions of jq, Python keeps large integers. */
+export const JSON_LINES_TO_JSON = python(
+  'json; json.dump([json.loads(line) for line in open(sys.argv[1], "rb") if line.strip()], sys.stdout)',
+  "FILE > OUT.json",
+);
+
+/**
+ * Names the format of a file that could not be read, and says how to get it into a store. Returns undefined if it has no other known format.
+ *
+ * @param bytes the file, or its start if `given` is a binary format
+ * @param given the format that it was read as
+ * @param howToRead returns the instruction to read a file as that format, such as "use --npy"
+ */
+export function explainFormat(
+  bytes: Uint8Array,
+  given: OwnFormat | undefined,
+  howToRead: (format: OwnFormat) => string,
+): string | undefined {
+  const format = formatOf(bytes, given);
+  if (format === undefined) return undefined;
+  const { name, readAs, command } = format;
+  if (readAs === undefined)
+    return command === undefined ? `it is ${name}` : `it is ${name}. Unpack it first: ${command}`;
+  if (command !== undefined) return `it is ${name}. Convert it, then ${howToRead(readAs)}: ${command}`;
+  return readAs === given ? undefined : `it is ${name}: ${howToRead(readAs)}`;
+}
+
+/** Why a file was refused. An explanation of its format replaces the reader's error, unless that has a position. */
+export function reasonOf(error: unknown, explanation: string | undefined): string {
+  const { message } = error as Error;
+  if (explanation === undefined) return message;
+  return error instanceof SyntaxError ? `${message}; ${explanation}` : explanation;
+}
+
+function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat | undefined {
+  const head = bytes.subarray(0, SNIFF_BYTES);
+  // As a stream, so that a character that is cut off is not an invalid one.
+  const text = new TextDecoder(encodingOf(head)).decode(head, { stream: true });
+  // Text comes first, because a CSV file may start with "ORCID".
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
+  const isText = /\S/.test(text) && !/[\0-\x08\x0e-\x19]/.test(text);
+  return isText ? textFormatOf(bytes, text, given) : binaryFormatOf(head);
+}
+
+function binaryFormatOf(head: Uint8Array): FileFormat | undefined {
+  const start = Buffer.from(head).toString("latin1");
+  return BINARY_FORMATS.find(([signature]) =>
+    typeof signature === "string" ? start.startsWith(signature) : signature.test(start),
+  )?.[1];
+}
+
+function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefined): FileFormat | undefined {
+  // Text is only refused for its encoding.
+  if (given === "text") return undefined;
+  const isJsonGiven = given === "json" || given === "jsonLines";
+  const text = isJsonGiven ? textOrEmpty(bytes) : head;
+  if (given === "jsonLines" && isJsonText(text)) return { name: "one JSON value, not JSON Lines", readAs: "json" };
+  if (startsAsJsonLines(text)) return JSON_LINES;
+  if (/^\s*[[{]/.test(head)) return isJsonGiven ? undefined : { name: "JSON", readAs: "json" };
+  const isOtherText = !isJsonGiven && !head.includes("\ufffd");
+  return csvFormatOf(head, encodingOf(bytes)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined);
+}
+
+function textOrEmpty(bytes: Uint8Array): string {
+  try {
+    return decodeText(bytes);
+  } catch {
+    return "";
+  }
+}
+
+/** In the order in which a tie is decided: numbers in the others may have decimal commas. */
+const DELIMITERS = { "\t": "tab-separated CSV (TSV)", ";": "CSV with semicolons", "|": "CSV with bars", ",": "CSV" };
+
+/** It is CSV if at least two lines, and half of all, have the same number of one delimiter. */
+function csvFormatOf(head: string, encoding: string): FileFormat | undefined {
+  const lines = head.replace(/"[^"]*"/g, "_").match(/[^\r\n]+/g) ?? [];
+  const candidates = Object.entries(DELIMITERS).flatMap(([delimiter, name]) => {
+    const byFields = Map.groupBy(lines, line => line.split(delimiter).length);
+    byFields.delete(1);
+    return [...byFields.values()].map(rows => ({ delimiter, name, rows: rows.length }));
+  });
+  const [best] = candidates.sort((a, b) => b.rows - a.rows);
+  if (best === undefined || best.rows < Math.max(2, lines.length / 2)) return undefined;
+  const readOptions = encoding === "utf-8" ? "" : 'm.ReadOptions(encoding="utf-16"), ';
+  const parseOptions = `m.ParseOptions(delimiter=${JSON.stringify(best.delimiter)}, newlines_in_values=True)`;
+  const read = `m.read_csv(sys.argv[1], ${readOptions}parse_options=${parseOptions})`;
+  return { name: `probably ${best.name}`, ...viaArrow("pyarrow.csv", read) };
+}
