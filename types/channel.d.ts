@@ -58,7 +58,7 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    */
   send(value: T, options?: WaitOptions): Promise<void>;
   /**
-   * Sends several messages in order, with few calls of the core. Do not change the list and its values before they are sent.
+   * Sends several messages in order, with few calls of the core. You may change the list and its values afterwards.
    *
    * @throws (rejects) as `send`: the messages before that one are sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`

@@ -536,8 +536,7 @@ export declare function deregisterSerializer(type: Class): void;
 export declare function encode(value: unknown, options?: EncodeOptions): Uint8Array<ArrayBuffer>;
 
 /**
- * Like `encode`, but also accepts Blobs and Files, whose bytes it awaits. The value must not change until the promise settles. Getters and
- * reduce methods may return new Blobs for each call, but in the same order, with the same types and sizes.
+ * Like `encode`, but also accepts Blobs and Files, whose bytes it awaits. The message has the value as it is at the call.
  *
  * @throws the errors of `encode`, as a rejection; EncodeError if a Blob cannot be read, with the original error as `cause`.
  * @example `const bytes = await encodeAsync({ file: new File(["a,b"], "table.csv") });`

@@ -319,6 +319,9 @@ export declare abstract class PoolClient {
    * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
    * the store. The task gets the value of an item that is a ref. After a failure, the remaining tasks are cancelled.
    *
+   * An iterator's items are captured as it yields them. Those of an array, Set or Map are captured at the call, up to 32 MiB of waiting
+   * items: do not change the objects in a larger collection until the promise settles.
+   *
    * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */

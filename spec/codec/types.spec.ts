@@ -181,7 +181,7 @@ describe("Blobs and Files", () => {
     unregister("types.spec.build");
   });
 
-  test("a Blob whose size changes at each read is refused with its path", async () => {
+  test("a getter may return a Blob of another size at each read", async () => {
     let size = 0;
     const value = {
       kept: new Blob(["kept"]),
@@ -193,9 +193,8 @@ describe("Blobs and Files", () => {
         },
       ],
     };
-    const error = await encodeAsync(value).catch((error: unknown) => error);
-    expect(error).toBeInstanceOf(EncodeError);
-    expect(error).toMatchObject({ path: "$.list[0].other" });
+    const back = decode(await encodeAsync(value)) as typeof value;
+    expect([await back.kept.text(), await back.list[0]!.other.text()]).toEqual(["kept", "x".repeat(size)]);
   });
 
   test("a file that cannot be read is refused with its path", async () => {

@@ -56,3 +56,12 @@ test("putAsync stops waiting for the bytes of a Blob on a timeout, an abort or a
   resolve();
   expect(await waiting).toBeInstanceOf(StoreClosedError);
 });
+
+test("putAsync stores a value as it was before its Blobs were read", async () => {
+  const store = freshStore();
+  const part = store.put("part");
+  const value = { blob: new Blob(["x"]), id: 0, part };
+  const puts = [1, 2, 3].map(id => store.putAsync(Object.assign(value, { id })));
+  const stored = (await Promise.all(puts)).map(ref => store.peek(ref)!);
+  expect(stored.map(({ id, part }) => [id, store.peek(part)])).toEqual([1, 2, 3].map(id => [id, "part"]));
+});

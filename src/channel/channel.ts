@@ -143,7 +143,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Sends several messages in order, with few calls of the core. Do not change the list and its values before they are sent.
+   * Sends several messages in order, with few calls of the core. You may change the list and its values afterwards.
    *
    * @throws (rejects) as `send`: the messages before that one are sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`

@@ -6,6 +6,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import { now } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
+import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
 
 /** `PLASMID_MESSAGE_TAKEN` and `PLASMID_MESSAGE_LEASED`, less the state before. */
 const TAKEN = 1;
@@ -47,6 +48,8 @@ export interface Received {
   readonly isSpilled: boolean;
   /** The place of a small message in that object, if it shares it with others. */
   readonly part: Part | undefined;
+  /** Only for a leased message of a fanout channel. */
+  original: Original | undefined;
 }
 
 /** Returns the error of a message that this program cannot decode. Throws others: the message may be read later. */
@@ -69,6 +72,8 @@ export class Inbox {
   #spins = false;
   /** Messages that the program gave back, in a channel that fans out: nobody else gets them. */
   readonly #again: Received[] = [];
+  /** The originals that keep an object in the store. */
+  readonly #pinned = new Set<Original>();
   /** So many of them come before the next batch. In a channel that is never empty, they would otherwise wait for ever. */
   #due = 0;
   /** The channel had ended at the last call, and nobody else had messages that may come back. */
@@ -137,6 +142,8 @@ export class Inbox {
     } else if (again && !this.#isStopped) {
       this.#again.push({ ...message, attempts: message.attempts + 1 });
       this.#calls.structures.look();
+    } else {
+      this.#release(message.original);
     }
     this.#closeAtEnd();
     return had;
@@ -161,6 +168,7 @@ export class Inbox {
     this.#isStopped = true;
     this.#onClose(this);
     if (this.#store.closed) return;
+    for (const original of this.#pinned) this.#release(original);
     this.#calls.leave(this.#row, false);
     this.#calls.structures.look();
   }
@@ -179,8 +187,18 @@ export class Inbox {
   #takeAgain(): Received | undefined {
     const message = this.#again.shift();
     if (this.#due > 0) this.#due--;
-    if (message !== undefined) this.#open++;
+    if (message === undefined) return undefined;
+    this.#open++;
+    try {
+      if (message.original !== undefined) return { ...message, value: message.original.decode(), error: undefined };
+    } catch (error) {
+      return { ...message, value: undefined, error };
+    }
     return message;
+  }
+
+  #release(original: Original | undefined): void {
+    if (original !== undefined && this.#pinned.delete(original) && !this.#store.closed) original.release!();
   }
 
   // Makes a message the program's. Returns false if another receiver has it.
@@ -225,17 +243,32 @@ export class Inbox {
     return this.#keepLarge(message) && this.#claim(message) ? message : this.take();
   }
 
-  #valueIn(object: unknown, { part }: Received): unknown {
+  #valueIn(object: unknown, message: Received): unknown {
+    const { part } = message;
     if (part === undefined) return object;
-    const { segment, structures } = this.#calls;
     const start = part.offset - BUNDLE_HEAD_BYTES;
-    segment.data.set((object as Uint8Array).subarray(start, start + part.bytes));
-    return structures.codec.copied(0, part.bytes, 0);
+    this.#calls.segment.data.set((object as Uint8Array).subarray(start, start + part.bytes));
+    return this.#decodeSmall(message, 0, part.bytes, part.bytes, 0);
+  }
+
+  // Decodes a message in the exchange.
+  #decodeSmall(message: Received, start: number, bytes: number, inband: number, buffers: number): unknown {
+    const { segment, structures } = this.#calls;
+    if (this.#fansOut && this.#leases)
+      message.original = smallOriginal(this.#store, segment.data.subarray(start, start + bytes), inband, buffers);
+    return structures.codec.copied(start, inband, buffers);
   }
 
   // The views keep the bytes now.
-  #keepLarge({ row }: Received): boolean {
-    return !this.#fansOut || this.#calls.settle(this.#row, row, false);
+  #keepLarge(message: Received): boolean {
+    if (!this.#fansOut) return true;
+    if (this.#leases && message.original === undefined && message.error === undefined) {
+      message.original = largeOriginal(this.#store, message.ref!, message.value);
+      if (message.original.release !== undefined) this.#pinned.add(message.original);
+    }
+    if (this.#calls.settle(this.#row, message.row, false)) return true;
+    this.#release(message.original);
+    return false;
   }
 
   #fetch(waits: boolean): boolean {
@@ -255,17 +288,16 @@ export class Inbox {
 
   // All at once, because the next call overwrites them.
   #decode(count: number): Received[] {
-    const { segment, structures } = this.#calls;
-    const { dataWords } = segment;
+    const { dataWords } = this.#calls.segment;
     const batch: Received[] = [];
     for (let i = 0, at = 0; i < count; i++) {
       const w = at >> 2;
       const bytes = dataWords[w]! | 0;
       const inband = dataWords[w + Message.inband / 4]!;
       const buffers = dataWords[w + Message.buffers / 4]!;
-      const message = {
-        value: undefined as unknown,
-        error: undefined as unknown,
+      const message: Received = {
+        value: undefined,
+        error: undefined,
         row: dataWords[w + Message.row / 4]!,
         attempts: dataWords[w + Message.attempts / 4]!,
         stateAt: dataWords[w + Message.stateAt / 4]!,
@@ -273,10 +305,11 @@ export class Inbox {
         ref: bytes < 0 ? this.#refAt(w + Message.ref / 4) : undefined,
         isSpilled: bytes === Code.SPILLED,
         part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
+        original: undefined,
       };
       if (bytes >= 0) {
         try {
-          message.value = structures.codec.copied(at + Message.size, inband, buffers);
+          message.value = this.#decodeSmall(message, at + Message.size, bytes, inband, buffers);
         } catch (error) {
           message.error = error;
         }

@@ -27,6 +27,8 @@ const SENT = Promise.resolve(undefined);
 interface Pending {
   /** It waits for space in the store. */
   isBusy: boolean;
+  /** It has values that are not encoded or stored yet. */
+  readonly needsSpace: boolean;
   /** Why it ends early. */
   error: unknown;
   /** Sends as much as possible: see `Parcel.send`. */
@@ -38,8 +40,10 @@ interface Pending {
 /** Values that are sent one after the other, as far as there is place for them. */
 class Parcel implements Pending {
   readonly #outbox: Outbox;
-  readonly #values: readonly unknown[];
+  #values: readonly unknown[];
   #next = 0;
+  /** Why the value after the last one could not be captured. */
+  #unencodable: { readonly error: unknown } | undefined;
   /** The messages that are encoded, but not sent. They are in the exchange unless `#copy` has them. */
   #count = 0;
   #copy: Uint8Array | undefined;
@@ -52,6 +56,10 @@ class Parcel implements Pending {
   constructor(outbox: Outbox, values: readonly unknown[]) {
     this.#outbox = outbox;
     this.#values = values;
+  }
+
+  get needsSpace(): boolean {
+    return this.isBusy || this.#next < this.#values.length;
   }
 
   /** Sends as much as possible. Returns 1 when all is sent, 0 if there is no place, ENDED or an error's code. A promise: it waits for a large message. */
@@ -67,6 +75,7 @@ class Parcel implements Pending {
         const code = this.#sendMessages(row);
         if (code !== 1) return code;
       } else if (this.#next === this.#values.length) {
+        if (this.#unencodable !== undefined) throw this.#unencodable.error;
         return 1;
       } else {
         const making = this.encode();
@@ -104,12 +113,31 @@ class Parcel implements Pending {
       return this.#outbox.encode(this.#values[this.#next]);
     } catch (error) {
       if (this.#count > 0) return undefined;
-      throw this.#values.length > 1 ? withPath(error, "$", `$[${this.#next}]`) : error;
+      throw this.#located(error, this.#next);
     }
   }
 
-  /** Copies the messages that are still in the exchange, because other calls need it. */
-  keep(): void {
+  #located(error: unknown, index: number): unknown {
+    return this.#values.length > 1 ? withPath(error, "$", `$[${index}]`) : error;
+  }
+
+  /** Preserves all that is not sent yet, because the parcel has to wait. The program may then change the list and its values. */
+  capture(): void {
+    this.#keep();
+    const snapshots: unknown[] = [];
+    try {
+      for (const value of this.#values.slice(this.#next)) snapshots.push(this.#outbox.codec.snapshot(value));
+    } catch (error) {
+      const index = this.#next + snapshots.length;
+      if (index === 0) throw this.#located(error, index);
+      this.#unencodable = { error: this.#located(error, index) };
+    }
+    this.#values = snapshots;
+    this.#next = 0;
+  }
+
+  // Copies the messages that are still in the exchange, because other calls need it.
+  #keep(): void {
     if (this.#count > 0 && this.#copy === undefined) this.#keepFrom(0);
   }
 
@@ -141,7 +169,7 @@ class Parcel implements Pending {
       return 1;
     }
     if (sent > 0 && sent !== ENDED) this.#keepFrom(sent);
-    else this.keep();
+    else this.#keep();
     return sent === ENDED || sent < 0 ? sent : 0;
   }
 
@@ -218,9 +246,8 @@ export class Outbox {
     checkSignal(options, this.segment.name);
     const parcel = new Parcel(this, values);
     if (this.#waiting.length > 0) {
-      // The program may change an encoded value afterwards.
-      this.#await(parcel, parcel.encode());
-      parcel.keep();
+      // Storing a large message now saves a copy, but it must not take the space that an earlier one needs.
+      if (!this.#waiting.at(-1)!.needsSpace) this.#await(parcel, parcel.encode());
     } else {
       const code = parcel.send(0);
       if (code === 1) return this.#sent(values.length);
@@ -232,6 +259,7 @@ export class Outbox {
         throw error;
       }
     }
+    parcel.capture();
     return this.#wait(parcel, options, refuse);
   }
 
@@ -244,7 +272,7 @@ export class Outbox {
     if (this.#waiting.length === 0) end();
     if (this.#waiting.length === 0) return SENT;
     if (this.#ending !== undefined) return this.#ending;
-    const parcel: Pending = { isBusy: false, error: undefined, send: end, drop() {} };
+    const parcel: Pending = { isBusy: false, needsSpace: false, error: undefined, send: end, drop() {} };
     const ended = this.#wait(parcel, undefined, () => this.calls.ended("has ended"));
     // The caller need not wait for it.
     ended.catch(() => {});
@@ -276,7 +304,7 @@ export class Outbox {
   }
 
   makeObject(encoded: EncodedValue): ObjectRef | Promise<ObjectRef> {
-    return this.#store.writer.putEncoded(encoded, { isCopied: true, timeoutMs: SPACE_TIMEOUT_MS });
+    return this.#store.writer.putEncoded(encoded, { timeoutMs: SPACE_TIMEOUT_MS });
   }
 
   /** Frees the object of a message that is not sent. */

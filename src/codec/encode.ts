@@ -80,22 +80,22 @@ export function encode(value: unknown, options?: EncodeOptions): Uint8Array<Arra
 }
 
 /**
- * Like `encode`, but also accepts Blobs and Files, whose bytes it awaits. The value must not change until the promise settles. Getters and
- * reduce methods may return new Blobs for each call, but in the same order, with the same types and sizes.
+ * Like `encode`, but also accepts Blobs and Files, whose bytes it awaits. The message has the value as it is at the call.
  *
  * @throws the errors of `encode`, as a rejection; EncodeError if a Blob cannot be read, with the original error as `cause`.
  * @example `const bytes = await encodeAsync({ file: new File(["a,b"], "table.csv") });`
  */
 export async function encodeAsync(value: unknown, options?: EncodeOptions): Promise<Uint8Array<ArrayBuffer>> {
-  const given = checked(options ?? {});
+  const given = { ...checked(options ?? {}) };
   const blobs = new Blobs();
-  return blobs.run(() => encodeWith(value, given, blobs));
+  const cloning = { ...given, keepsShared: true, keepsBuffers: given.buffers !== undefined };
+  return blobs.run(value, value => encodeWith(value, given, blobs), cloning);
 }
 
 /** @internal Returns the bytes of `encodeAsync` without a copy of large buffers. Only a value with Blobs needs a promise. */
 export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[]> {
   const blobs = new Blobs();
-  return blobs.run(() => {
+  const toPieces = (value: unknown) => {
     const encoder = spare ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     spare = null;
     encoder.blobs = blobs;
@@ -105,7 +105,8 @@ export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[
       encoder.blobs = null;
       spare = encoder;
     }
-  });
+  };
+  return blobs.run(value, toPieces, { keepsBuffers: true });
 }
 
 // A list in the place of the options would get no buffers.

@@ -22,7 +22,7 @@ export interface EncodedObject extends EncodedValue {
 }
 
 /** The approximate bytes of payload. */
-export function payloadBytes(object: EncodedObject): number {
+export function payloadBytes(object: EncodedValue): number {
   let bytes = object.inband.byteLength;
   for (const buffer of object.buffers) bytes += buffer.byteLength;
   return bytes;

@@ -1,4 +1,5 @@
 import type { Blobs } from "../codec/core/blobs.ts";
+import { type CloneOptions, Cloner } from "../codec/core/cloner.ts";
 import { Decoder, Encoder } from "../codec/index.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { Exchange, u64 } from "../native/layout.ts";
@@ -9,6 +10,7 @@ import { copiedLeases, endLeases, leasedBuffers, leasedReferences } from "./leas
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
+import { isImmutable, privateCopy, Snapshot } from "./snapshot.ts";
 
 /** A typed array of at least so many bytes is stored behind the encoded value and read in place. The core's PM_LARGE_BYTES. */
 export const BUFFER_THRESHOLD = 32768;
@@ -53,6 +55,7 @@ export class ObjectCodec {
   readonly #mode: CodecMode;
   #encoder: Encoder;
   #decoder: Decoder;
+  #cloner: Cloner | undefined;
   #depth = 0;
 
   constructor(segment: Segment, home: RefHome, mode: CodecMode) {
@@ -106,6 +109,7 @@ export class ObjectCodec {
    * then its length in bytes. `target`: the part of the exchange's data that it may use.
    */
   encodeSmall(value: unknown, target = this.#segment.data): number | EncodedValue {
+    if (value instanceof Snapshot) return smallOrWhole(value, target);
     const encoder = this.#encoder;
     this.busy = true;
     try {
@@ -116,6 +120,35 @@ export class ObjectCodec {
     } finally {
       this.busy = false;
     }
+  }
+
+  /** Encodes a value now, for a put that comes later. @throws EncodeError */
+  snapshot(value: unknown): Snapshot {
+    if (value instanceof Snapshot) return value;
+    if (this.busy) return this.reentrant(() => this.snapshot(value));
+    return new Snapshot(this.encode(value));
+  }
+
+  /** Decodes a snapshot. The result has its own buffers. */
+  decodeSnapshot({ inband, buffers, references }: Snapshot): unknown {
+    const copies = buffers.map(bytes => bytes.slice());
+    return this.#decoder.decode(inband, copies, references);
+  }
+
+  /** Preserves a value that will be a part of another one: see `Cloner`. */
+  clone(value: unknown): unknown {
+    if (isImmutable(value)) return value;
+    this.#cloner ??= new Cloner(this.cloneOptions);
+    try {
+      return this.#cloner.clone(value, privateCopy);
+    } catch {
+      // Encoding the whole value fails again, and that error has the right path.
+      return value;
+    }
+  }
+
+  get cloneOptions(): CloneOptions {
+    return { code: this.#mode === "code", bufferThreshold: BUFFER_THRESHOLD };
   }
 
   /**
@@ -275,6 +308,14 @@ export class ObjectCodec {
   #staysInPlace(message: Uint8Array): boolean {
     return this.#mode === "messages" || (this.keepsTexts && LongText.isWholeOf(message));
   }
+}
+
+/** The result of `encodeSmall` for a value that is encoded already. */
+function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedValue {
+  const { inband, buffers, references } = snapshot;
+  if (buffers.length > 0 || references.length > 0 || inband.length > target.length) return snapshot;
+  target.set(inband);
+  return inband.length;
 }
 
 /** Without the limits against hostile messages, because only processes of this user can put objects into the store. */

@@ -1,7 +1,4 @@
-import { checkOnlyOptions, shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
 import { isRef, type ObjectRef } from "../object/ref.ts";
-import { OptionNames } from "../option-names.ts";
 import { now, sleep } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
@@ -9,37 +6,16 @@ import type { RefsOfCall, TaskPool } from "./current.ts";
 import { cancelledCall, failureOf } from "./failure.ts";
 import { giveFailure } from "./give-failure.ts";
 import { jobOptionsOf } from "./job-options.ts";
+import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import type { ActorAddress } from "./messages.ts";
 import { freeParameters } from "./parameters.ts";
 import { refOf, wordsOf } from "./ref-words.ts";
-import { ResultReader } from "./result-reader.ts";
 import { Signals } from "./signals.ts";
 import { openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { isGenerator, type OrRef, type SubmitOptions, type Task } from "./task.ts";
 import type { TaskCall } from "./task-call.ts";
 import { endWhenDropped } from "./unread-streams.ts";
-import { putFunction } from "./worker/sent-functions.ts";
-
-/**
- * How `map` divides its items.
- *
- * @example `const options: MapOptions = { chunk: 16 };`
- */
-export interface MapOptions {
-  /** Items that one task gets. Default: 1. */
-  chunk?: number;
-}
-
-const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
-
-/** The items of `map` that wait or run, for each worker. If they are short, there may be more: as many as are done in `AHEAD_MS`. */
-const LEAST_AHEAD = 2;
-const MOST_AHEAD = 64;
-const AHEAD_MS = 10;
-/** More than a program can put in a millisecond, and a margin: the items that are sent ahead take a small part of the free space. */
-const BYTES_PER_MS = 2 ** 26;
-/** The weight of the last item in the mean time of an item. */
-const NEWEST = 0.1;
+import { SentFunctions } from "./worker/sent-functions.ts";
 
 /** Refs whose objects are there, the last one first, and others. */
 interface Found<T> {
@@ -53,6 +29,17 @@ const REFS_PER_MS = 500;
 
 /** How long the parameters of a task wait for space in the store. The tasks before it may take long. */
 const FULL_MS = 600_000;
+
+/** A call of a task, before its parameters are in the store. */
+interface Submission {
+  readonly task: Task;
+  readonly args: readonly unknown[];
+  /** What the worker reads: the parameters, after the function of a task with `code`. Or a snapshot of that list. */
+  readonly list: unknown;
+  readonly options: SubmitOptions;
+  /** The task runs once for each parameter, and the only result is a list. */
+  readonly each: boolean;
+}
 
 /** A call of an actor that cannot be sent yet. */
 interface DelayedCall {
@@ -76,8 +63,7 @@ export abstract class PoolClient implements TaskPool {
   /** @internal The workers of other nodes, which `map` keeps busy, too. */
   protected otherWorkers = 0;
 
-  /** The functions of tasks that travel as code. */
-  readonly #code = new WeakMap<Task, ObjectRef>();
+  readonly #functions = new SentFunctions();
   /** For each actor, the last of its calls that could not be sent at once. */
   readonly #delayed = new Map<string, Promise<void>>();
   /** All such calls, unless they are cancelled. */
@@ -105,29 +91,43 @@ export abstract class PoolClient implements TaskPool {
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options: SubmitOptions = {}): RefsOfCall {
     this.checkSpace();
-    const { list, send } = this.#prepare(task, args, options);
+    const list = this.#listOf(task)(args);
+    const send = this.#prepare({ task, args, list, options, each: false });
     return send(this.takesBareRefs ? this.store.writer.putBare(list) : this.store.put(list));
   }
 
-  /** @internal See `Task.submitAsync`, and `#prepare` for `each`. */
-  async submitAsync(
-    task: Task,
-    args: readonly unknown[],
-    options: SubmitOptions = {},
-    each = false,
-  ): Promise<RefsOfCall> {
+  /** @internal See `Task.submitAsync`. */
+  async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
+    if (!this.isQueueFull) this.checkSpace();
+    return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, each: false });
+  }
+
+  // Captures the parameters before it returns. Only a call that waits, for the queue or the store, returns a promise.
+  #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
+    const { writer } = this.store;
+    if (this.isQueueFull) {
+      // In the store, the parameters of waiting calls would take the space that running tasks need to finish.
+      const later = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
+      return this.#whenQueueHasSpace(() => this.#submitWhenFits(later));
+    }
+    this.checkSpace();
+    const send = this.#prepare(call);
+    // Tasks that end make space for the parameters of others.
+    const given = writer.putWhenFits(call.list, { timeoutMs: FULL_MS, isBare: this.takesBareRefs });
+    if (!(given instanceof Promise)) return send(given);
+    return given.then(stored =>
+      this.#whenQueueHasSpace(() => {
+        this.checkSpace();
+        return send(stored);
+      }),
+    );
+  }
+
+  async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
     try {
       // Other calls may take the space between the end of a wait and this turn.
-      do await this.#space();
-      while (this.isQueueFull);
-      this.checkSpace();
-      const { list, send } = this.#prepare(task, args, options, each);
-      const given = this.#putWhenFits(list);
-      if (!(given instanceof Promise)) return send(given);
-      const stored = await given;
-      while (this.isQueueFull) await this.#space();
-      this.checkSpace();
-      return send(stored);
+      while (this.isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
+      return await submit();
     } catch (error) {
       // This call leaves its space to the next one.
       this.wake(1);
@@ -135,23 +135,20 @@ export abstract class PoolClient implements TaskPool {
     }
   }
 
-  #space(): Promise<void> | undefined {
-    return this.isQueueFull ? new Promise(resolve => this.#waiting.push(resolve)) : undefined;
-  }
-
   /** @internal Lets so many of the calls that wait for space in the queue look again. */
   protected wake(count: number): void {
     for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
   }
 
-  // Makes the promises for the results. `send` takes the list of parameters. With `each` the task runs once for each of them, and
-  // the only result is a list.
-  #prepare(
-    task: Task,
-    args: readonly unknown[],
-    options: SubmitOptions,
-    each = false,
-  ): { readonly list: readonly unknown[]; readonly send: (given: ObjectRef) => RefsOfCall } {
+  // Captures the function of a task with `code`. The returned function builds the list of a `Submission`.
+  #listOf(task: Task): (args: readonly unknown[]) => readonly unknown[] {
+    if (!task.options.code) return args => args;
+    const code = this.#functions.put(this.store, task);
+    return args => [code, ...args];
+  }
+
+  // Makes the promises for the results. The returned function takes the stored list of parameters.
+  #prepare({ task, args, options, each }: Submission): (given: ObjectRef) => RefsOfCall {
     const { code = false } = task.options;
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
@@ -164,8 +161,8 @@ export abstract class PoolClient implements TaskPool {
     const { module, name } = task;
     const consumes = args.some(mayFreeSpace);
     const needs = this.isNode || rules.resources !== undefined ? args.filter(isRef) : [];
-    const { near } = options;
-    const send = (given: ObjectRef): RefsOfCall => {
+    const { near, signal } = options;
+    return given => {
       this.add({
         module,
         task: name,
@@ -180,19 +177,13 @@ export abstract class PoolClient implements TaskPool {
         ...(near !== undefined && { near }),
       });
       const [first, second] = results as [ObjectRef, ObjectRef];
-      if (options.signal !== undefined) this.#signals.watch(options.signal, first);
+      if (signal !== undefined) this.#signals.watch(signal, first);
       if (returns !== undefined) return results;
       if (!isStream) return first;
       const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
       endWhenDropped(stream, this, refOf(wordsOf(first)));
       return stream;
     };
-    return { list: code ? [this.#codeOf(task), ...args] : args, send };
-  }
-
-  // Tasks that end make space for the parameters of others.
-  #putWhenFits(list: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
-    return this.store.writer.putWhenFits(list, { timeoutMs: FULL_MS, isBare: this.takesBareRefs });
   }
 
   /**
@@ -240,9 +231,9 @@ export abstract class PoolClient implements TaskPool {
     return this.#unsent.delete(call);
   }
 
-  /** @internal The parameters of an actor. The program may change them after the call, although they still wait for space. */
+  /** @internal The parameters of an actor. */
   protected putForActor(args: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
-    return this.store.writer.putWhenFits(args, { timeoutMs: FULL_MS, isCopied: true });
+    return this.store.writer.putWhenFits(args, { timeoutMs: FULL_MS });
   }
 
   /** @internal */
@@ -310,6 +301,9 @@ export abstract class PoolClient implements TaskPool {
    * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
    * the store. The task gets the value of an item that is a ref. After a failure, the remaining tasks are cancelled.
    *
+   * An iterator's items are captured as it yields them. Those of an array, Set or Map are captured at the call, up to 32 MiB of waiting
+   * items: do not change the objects in a larger collection until the promise settles.
+   *
    * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
@@ -319,74 +313,17 @@ export abstract class PoolClient implements TaskPool {
     options?: MapOptions,
   ): Promise<Awaited<R>[]> {
     const chunk = checkMap(task, items, options);
-    const results: Awaited<R>[] = [];
-    const running: ObjectRef[] = [];
-    const { capacity, used } = this.store.stats();
-    const aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
-    let last = performance.now();
-    let meanMs = AHEAD_MS;
-    const reader = new ResultReader(this.store, capacity - used);
-    const take = async () => {
-      for (const result of (await reader.read(running.shift()!)) as Awaited<R>[]) results.push(result);
-      const now = performance.now();
-      meanMs += (now - last - meanMs) * NEWEST;
-      last = now;
+    const called = task as unknown as Task;
+    const pool: MapPool = {
+      store: this.store,
+      workers: () => this.workers + this.otherWorkers,
+      listOf: this.#listOf(called),
+      submit: (args, list) =>
+        this.#submitWhenFits({ task: called, args, list, options: {}, each: true }) as ObjectRef | Promise<ObjectRef>,
+      cancel: result => this.cancel(result),
     };
-    const mostRunning = () => {
-      const workers = Math.max(1, this.workers + this.otherWorkers);
-      return Math.min(workers * MOST_AHEAD, Math.max(workers * LEAST_AHEAD, aheadMs / meanMs));
-    };
-    let part: unknown[] = [];
-    const send = async () => {
-      running.push((await this.submitAsync(task as unknown as Task, part, {}, true)) as ObjectRef);
-      part = [];
-    };
-    try {
-      for await (const item of items) {
-        if (part.push(item) < chunk) continue;
-        await send();
-        while (running.length >= mostRunning()) await take();
-      }
-      if (part.length > 0) await send();
-      while (running.length > 0) await take();
-      return results;
-    } finally {
-      // The last one first, because the end of a task starts the next one.
-      while (running.length > 0 && !this.store.closed) this.cancel(running.pop()!);
-    }
+    return (await runMap(pool, items, chunk)) as Awaited<R>[];
   }
-
-  #codeOf(task: Task): ObjectRef {
-    let ref = this.#code.get(task);
-    if (ref === undefined) {
-      ref = putFunction(this.store, task);
-      this.#code.set(task, ref);
-    }
-    return ref;
-  }
-}
-
-/** Checks the arguments of `map`, and returns the items for each task. @throws InvalidArgumentError */
-function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
-  if (typeof (task as Task | undefined)?.run !== "function")
-    throw new InvalidArgumentError(
-      `map has no task, but ${shown(task)}`,
-      {},
-      'give the result of task(import.meta, "name", function)',
-    );
-  if (isGenerator((task as Task).run))
-    throw new InvalidArgumentError(
-      `map has the generator "${(task as Task).name}"`,
-      {},
-      "submit it for each item, or return a list",
-    );
-  const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
-  if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
-    throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "give an array, or another iterable");
-  checkOnlyOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
-  const chunk = options?.chunk ?? 1;
-  if (chunk >= 1 && (Number.isInteger(chunk) || chunk === Infinity)) return chunk;
-  throw new InvalidArgumentError(`chunk is ${shown(chunk)}`, {}, "give a whole number of items, at least 1");
 }
 
 /** Whether the end of a task with this parameter may free space: it is a ref, a generator's results, or a list that begins with one. */

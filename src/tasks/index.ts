@@ -12,7 +12,7 @@ export {
   actorProxy,
   sentActor,
 } from "./actor.ts";
-export { type MapOptions, PoolClient } from "./client.ts";
+export { PoolClient } from "./client.ts";
 export {
   ActorDiedError,
   TaskCancelledError,
@@ -25,6 +25,7 @@ export {
 export { failedTask } from "./failure.ts";
 export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 export { LinkedPool } from "./link/linked-pool.ts";
+export type { MapOptions } from "./map.ts";
 export { Pool, type PoolOptions } from "./pool.ts";
 export type { Progress } from "./progress.ts";
 export { RefStream, refStream } from "./stream.ts";

@@ -57,6 +57,6 @@ export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions
     retries,
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(cpus !== undefined && cpus !== 1 && { cpus }),
-    ...(resources !== undefined && { resources }),
+    ...(resources !== undefined && { resources: { ...resources } }),
   };
 }

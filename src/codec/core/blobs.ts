@@ -1,11 +1,6 @@
-import { bytesOfBlob, looksLike } from "../types/blob.ts";
+import { bytesOfBlob } from "../types/blob.ts";
+import { type CloneOptions, Cloner } from "./cloner.ts";
 import { UnsupportedValue } from "./unsupported-reasons.ts";
-
-/** A getter or a reduce may make other Blobs each time; what does so for longer never ends. */
-const MAX_READS = 8;
-
-const ENDLESS =
-  "its bytes take time to read, and each reading of the value returns another Blob; return the same Blob each time";
 
 interface Outcome {
   readonly bytes: Uint8Array<ArrayBuffer> | null;
@@ -13,63 +8,62 @@ interface Outcome {
   readonly error?: unknown;
 }
 
+/** How a value with Blobs is preserved while they are read. */
+export interface BlobOptions extends CloneOptions {
+  /** Large buffers stay views of the value's memory. Otherwise they are copied. */
+  readonly keepsBuffers: boolean;
+}
+
 /**
- * The bytes of Blobs that are being encoded. Reading them is asynchronous, so an encoding collects its Blobs, and the value is encoded again
- * after they were read. A new Blob then gets the bytes of the earlier one at the same position, if type and size are equal.
+ * The bytes of the Blobs in one value. Reading them is asynchronous, and the program may change the value meanwhile. So the value is cloned
+ * first, with a placeholder for the bytes of each Blob, and the clone is encoded after the reads.
  */
 export class Blobs {
-  private readonly known = new Map<Blob, Outcome>();
-  private readonly missing = new Set<Blob>();
-  /** The Blobs of this encoding and of the one before, in order. */
-  private met = new Set<Blob>();
-  private before: readonly Blob[] = [];
-  private reads = 0;
+  /** The Blobs of the value. A placeholder is an index into this list. */
+  private originals: Blob[] = [];
+  /** The original of each Blob in the clone. */
+  private readonly links = new Map<Blob, Blob>();
+  private readonly outcomes = new Map<Blob, Outcome>();
 
-  /** The bytes of a Blob; none if they have to be read first. Refuses one that can't be read, or not in time. */
+  /** The bytes of a Blob, or a placeholder if they have not been read. Refuses a Blob that could not be read. */
   bytesOf(blob: Blob): Uint8Array<ArrayBuffer> {
-    const outcome = this.known.get(blob) ?? this.outcomeAt(this.met.size, blob);
-    this.met.add(blob);
-    if (outcome?.bytes) return outcome.bytes;
-    if (outcome !== undefined) this.refuse(`it can't be read: ${outcome.error}; leave it out`, outcome.error);
-    if (this.reads === MAX_READS) this.refuse(ENDLESS);
-    this.missing.add(blob);
-    return new Uint8Array(0);
+    const outcome = this.outcomes.get(blob);
+    if (outcome === undefined) return new Uint8Array(Uint32Array.of(this.originals.push(blob) - 1).buffer);
+    if (outcome.bytes !== null) return outcome.bytes;
+    throw new UnsupportedValue(`it can't be read: ${outcome.error}; leave it out`, { cause: outcome.error });
   }
 
-  /** Whether some were asked for that were not read yet. */
+  /** Records that a Blob of the clone stands for the one that got this placeholder. */
+  link(clone: Blob, placeholder: Uint8Array): void {
+    this.links.set(clone, this.originals[new DataView(placeholder.buffer, placeholder.byteOffset).getUint32(0, true)]!);
+  }
+
+  /** Whether the last encoding has placeholders, so that it must be discarded. */
   get incomplete(): boolean {
-    return this.missing.size > 0;
+    return this.originals.length > 0;
   }
 
-  /** Reads the Blobs. The next encoding starts from the beginning. */
+  /** Encodes a value. Only one with Blobs needs a promise. `bounded` may limit the wait for their bytes. */
+  run<T>(
+    value: unknown,
+    encode: (value: unknown) => T,
+    options: BlobOptions,
+    bounded: (reading: Promise<void>) => Promise<void> = reading => reading,
+  ): T | Promise<T> {
+    const encoded = encode(value);
+    if (!this.incomplete) return encoded;
+    const clone = new Cloner(options).clone(
+      value,
+      bytes => (options.keepsBuffers ? bytes : new Uint8Array(bytes)),
+      this,
+    );
+    this.originals = [];
+    return bounded(this.read()).then(() => encode(clone));
+  }
+
   private async read(): Promise<void> {
-    const blobs = [...this.missing];
-    this.missing.clear();
-    this.reads++;
-    this.before = [...this.met];
-    this.met = new Set();
-    const outcomes = await Promise.all(blobs.map(bytesOrError));
-    blobs.forEach((blob, i) => void this.known.set(blob, outcomes[i]!));
-  }
-
-  /** Encodes until no Blob is left whose bytes are wanted; at once if there is none. `bounded` may bound each wait. */
-  run<T>(encode: () => T, bounded: (reading: Promise<void>) => Promise<void> = reading => reading): T | Promise<T> {
-    const encoded = encode();
-    return this.incomplete ? bounded(this.read()).then(() => this.run(encode, bounded)) : encoded;
-  }
-
-  private outcomeAt(index: number, blob: Blob): Outcome | undefined {
-    const earlier = this.met.has(blob) ? undefined : this.before[index];
-    if (earlier === undefined || !looksLike(earlier, blob)) return undefined;
-    const outcome = this.known.get(earlier);
-    if (outcome !== undefined) this.known.set(blob, outcome);
-    return outcome;
-  }
-
-  private refuse(reason: string, cause?: unknown): never {
-    // The path is looked for from the root on.
-    this.met = new Set();
-    throw new UnsupportedValue(reason, { cause });
+    const reads = Array.from(this.links, async ([clone, blob]) => this.outcomes.set(clone, await bytesOrError(blob)));
+    await Promise.all(reads);
   }
 }
 

@@ -6,7 +6,6 @@ import { UnsupportedValue } from "../core/unsupported-reasons.ts";
 const EngineBlob = engineClass<typeof Blob>("Blob");
 const EngineFile = engineClass<typeof File>("File");
 const readBytes = EngineBlob.prototype.arrayBuffer;
-const sizeOfBlob = getterOf<Blob, number>(EngineBlob.prototype, "size");
 const typeOfBlob = getterOf<Blob, string>(EngineBlob.prototype, "type");
 const nameOfFile = getterOf<File, string>(EngineFile.prototype, "name");
 const timeOfFile = getterOf<File, number>(EngineFile.prototype, "lastModified");
@@ -48,17 +47,6 @@ export function describeBlob(value: Blob): readonly [type: string, name: string 
   }
   const type = typeOfBlob.call(value);
   return value instanceof EngineFile ? [type, nameOfFile.call(value), timeOfFile.call(value)] : [type, null, null];
-}
-
-/** Whether two Blobs can't be told apart without reading them. */
-export function looksLike(one: Blob, other: Blob): boolean {
-  const [type, name] = describeBlob(one);
-  const [otherType, otherName] = describeBlob(other);
-  return type === otherType && name === otherName && sizeOf(one) === sizeOf(other);
-}
-
-function sizeOf(value: Blob): number {
-  return isForeign(EngineBlob, value) ? value.size : sizeOfBlob.call(value);
 }
 
 /** The bytes. A subclass may have a method of its own for them; a property of the object is no such method. */

@@ -10,6 +10,7 @@ import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem }
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { privateCopy } from "../../object/snapshot.ts";
 import { checkObjectName, nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import { now } from "../real-time.ts";
@@ -40,8 +41,6 @@ export interface MeasuredObject {
 export interface PatientPut extends WaitOptions {
   /** The ref of a small object may be a `BareRef`, as that of `putBare`. */
   readonly isBare?: boolean;
-  /** The caller may change the value while it waits. */
-  readonly isCopied?: boolean;
 }
 
 /** A condition under which an object gets its name: see `plasmid_put_if`. */
@@ -68,9 +67,9 @@ export interface MessageLayout {
 /** Makes objects: puts values, and allocates drafts. */
 export class Writer implements DraftHome {
   readonly segment: Segment;
+  readonly codec: ObjectCodec;
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
-  readonly #codec: ObjectCodec;
   readonly #refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
   readonly #gc: GcTrigger;
@@ -83,7 +82,7 @@ export class Writer implements DraftHome {
     this.segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
-    this.#codec = codec;
+    this.codec = codec;
     this.#refs = refs;
     this.#reclaimer = reclaimer;
     this.#gc = collector;
@@ -93,7 +92,7 @@ export class Writer implements DraftHome {
 
   /** See `Store.put`. */
   put(value: unknown, options?: PutOptions): ObjectRef {
-    const codec = this.#codec;
+    const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
     // Check the name before encoding. #putSmallWith writes it again, because encoding may call the store with other names.
     if (options?.name !== undefined) this.#refs.writeName(options.name);
@@ -106,7 +105,7 @@ export class Writer implements DraftHome {
 
   /** As `put`, but the ref of a small object is a `BareRef`, which is valid until the next call. */
   putBare(value: unknown): ObjectRef {
-    const codec = this.#codec;
+    const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putBare(value));
     const bytes = codec.encodeSmall(value);
     if (typeof bytes !== "number") return this.#putLarge(bytes);
@@ -120,7 +119,7 @@ export class Writer implements DraftHome {
    * @throws NameTakenError if the condition is not true.
    */
   putUnkept(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): Int32Array {
-    const codec = this.#codec;
+    const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putUnkept(value, options, condition));
     this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value);
@@ -147,15 +146,16 @@ export class Writer implements DraftHome {
     return this.#sealPromised(ref, this.#reclaim(attempt(), attempt, [object]));
   }
 
-  /** As `fulfil`, but waits for space without blocking the thread. The promise is only for a store without space. */
+  /** As `fulfil`, but waits for space as `putWhenFits` does. */
   fulfilAsync(ref: ObjectRef, value: unknown, options: WaitOptions): boolean | Promise<boolean> {
     const done = this.#beginToFulfil(ref, value);
     if (typeof done === "boolean") return done;
     const { object, attempt } = done;
     const code = attempt();
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
-    // The exchange is for the next call.
+    // The exchange is for the next call, and the program may reuse its buffers.
     object.inband = object.inband.slice();
+    object.buffers = object.buffers.map(privateCopy);
     const items = itemsOf(ref, object);
     const again = () => this.#core.plasmid_create(this.#at, items.words);
     return this.#reclaimer
@@ -165,8 +165,8 @@ export class Writer implements DraftHome {
 
   // Makes a small object at once. Otherwise returns the object, and the call that makes its draft.
   #beginToFulfil(ref: ObjectRef, value: unknown): boolean | { object: EncodedObject; attempt: () => number } {
-    if (this.#codec.busy) return this.#codec.reentrant(() => this.#beginToFulfil(ref, value));
-    const encoded = this.#codec.encodeSmall(value);
+    if (this.codec.busy) return this.codec.reentrant(() => this.#beginToFulfil(ref, value));
+    const encoded = this.codec.encodeSmall(value);
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
       const code = this.#core.plasmid_fulfil(this.#at, ref.slot, ref.a, ref.b, ref.c, ref.d, encoded);
       if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
@@ -206,7 +206,7 @@ export class Writer implements DraftHome {
 
   /** See `Store.putMany`. */
   putMany(values: readonly unknown[], names: readonly (string | undefined)[], options?: PutOptions): ObjectRef[] {
-    if (this.#codec.busy) return this.#codec.reentrant(() => this.putMany(values, names, options));
+    if (this.codec.busy) return this.codec.reentrant(() => this.putMany(values, names, options));
     if (!Array.isArray(values)) {
       const what = `the values are ${shown(values)}`;
       throw new InvalidArgumentError(what, { store: this.segment.name }, "give an array");
@@ -235,26 +235,27 @@ export class Writer implements DraftHome {
 
   /** See `Store.putAsync`. */
   async putAsync(value: unknown, options: PutOptions & WaitOptions): Promise<ObjectRef> {
-    return (await this.putMeasured(value, options)).ref;
+    return (await this.putMeasured(value, options, true)).ref;
   }
 
-  /** As `putAsync`, and tells the size. */
-  async putMeasured(value: unknown, options: PutOptions & WaitOptions): Promise<MeasuredObject> {
+  /** As `putAsync`, and returns the size too. Large buffers that have to wait are copied, unless `keepsBuffers` is true. */
+  async putMeasured(value: unknown, options: PutOptions & WaitOptions, keepsBuffers = false): Promise<MeasuredObject> {
     const deadline = now() + timeoutOf(options);
     checkSignal(options, this.segment.name);
     const put = async (object: EncodedObject) => {
-      return { ref: await this.#putInTime(object, options, deadline), bytes: payloadBytes(object) };
+      return { ref: await this.#putInTime(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
     };
-    const encoding = this.#encodeAsync(value, options, deadline);
+    const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
     // Without Blobs, the message is in memory of the next call. So the first attempt must not wait for a promise.
     return await (encoding instanceof Promise ? encoding.then(put) : put(encoding));
   }
 
   /**
-   * As `put`, but waits for space without blocking the thread. The promise is only for a store without space.
+   * As `put`, but waits for space without blocking the thread. The promise is only for a store without space. The caller may change the
+   * value as soon as the call returns.
    */
   putWhenFits(value: unknown, options: PatientPut): ObjectRef | Promise<ObjectRef> {
-    const codec = this.#codec;
+    const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options));
     const encoded = codec.encodeSmall(value);
     if (typeof encoded === "number") {
@@ -270,11 +271,15 @@ export class Writer implements DraftHome {
     const items = new Items([object]);
     const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#adoptFirst(items, code);
-    if (options.isCopied) object.buffers = object.buffers.map(buffer => buffer.slice());
-    return this.#putInTime(object, options, now() + timeoutOf(options));
+    return this.#putInTime(object, options, now() + timeoutOf(options), false);
   }
 
-  async #putInTime(object: EncodedObject, options: PutOptions & WaitOptions, deadline: number): Promise<ObjectRef> {
+  async #putInTime(
+    object: EncodedObject,
+    options: PutOptions & WaitOptions,
+    deadline: number,
+    keepsBuffers: boolean,
+  ): Promise<ObjectRef> {
     const lengths = object.buffers.map(buffer => buffer.byteLength);
     let items!: Items;
     // Take the addresses for each attempt: the caller may change its arrays meanwhile.
@@ -287,6 +292,7 @@ export class Writer implements DraftHome {
     if (SpaceReclaimer.isOutOfSpace(code)) {
       // Its memory is for the next call.
       object.inband = object.inband.slice();
+      if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
       const timeoutMs = Math.max(0, deadline - now());
       code = await this.#reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeoutMs });
     }
@@ -300,7 +306,7 @@ export class Writer implements DraftHome {
 
   /** See `Store.allocate`. */
   allocate<V extends View | Views>(type: ViewMaker<V>, length: number, zero: boolean, options?: PutOptions): Draft<V> {
-    if (this.#codec.busy) return this.#codec.reentrant(() => this.allocate(type, length, zero, options));
+    if (this.codec.busy) return this.codec.reentrant(() => this.allocate(type, length, zero, options));
     this.#gc.answer();
     const bytes = this.#viewBytes(type, length);
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
@@ -327,7 +333,7 @@ export class Writer implements DraftHome {
     wait: () => WaitOptions,
   ): Promise<Draft<V>> {
     const bytes = this.#viewBytes(type, length);
-    if (bytes === 0 || this.#codec.busy) return this.allocate(type, length, zero, options);
+    if (bytes === 0 || this.codec.busy) return this.allocate(type, length, zero, options);
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
     const item = this.#draftItem;
     let draft: Draft<V> | undefined;
@@ -410,7 +416,7 @@ export class Writer implements DraftHome {
   }
 
   #allocateNothing<V extends View | Views>(type: ViewMaker<V>, flags: number, options?: PutOptions): Draft<V> {
-    const items = new Items([this.#codec.encode(new type(0), flags, nameOf(options))]);
+    const items = new Items([this.codec.encode(new type(0), flags, nameOf(options))]);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
     // An empty view has no memory whose collection could end the draft. A buffer of one byte does that.
     this.segment.check(this.#core.plasmid_attach_buffer(this.#at, token));
@@ -434,7 +440,7 @@ export class Writer implements DraftHome {
   }
 
   #encode(value: unknown, options?: PutOptions, blobs?: Blobs, keep?: Keep): EncodedObject {
-    return this.#codec.encode(value, flagsOf(options), nameOf(options), blobs, keep);
+    return this.codec.encode(value, flagsOf(options), nameOf(options), blobs, keep);
   }
 
   /** As `#encode`, but reads the Blobs of the value first. */
@@ -442,18 +448,19 @@ export class Writer implements DraftHome {
     value: unknown,
     options: PutOptions & WaitOptions,
     deadline: number,
+    keepsBuffers: boolean,
   ): EncodedObject | Promise<EncodedObject> {
     const blobs = new Blobs();
     let keep: Keep | undefined = message => message;
-    const encode = () => {
-      if (this.#codec.busy) return this.#codec.reentrant(() => this.#encode(value, options, blobs));
+    const encode = (value: unknown) => {
+      if (this.codec.busy) return this.codec.reentrant(() => this.#encode(value, options, blobs));
       const object = this.#encode(value, options, blobs, keep);
       // Other calls run between a later encoding and its put.
       keep = undefined;
       return object;
     };
     const read = (reading: Promise<void>) => within(reading, "reading its Blobs", options, deadline, this.segment.name);
-    return blobs.run(encode, read);
+    return blobs.run(value, encode, { ...this.codec.cloneOptions, keepsBuffers }, read);
   }
 
   #putObjects(objects: readonly EncodedObject[], name?: string): ObjectRef[] {

@@ -452,7 +452,7 @@ export class TaskHost {
       value = failureOfRequest(error, { task: "actor", pid: process.pid });
     }
     if (value instanceof Failure) giveFailure(this.#store, [answer], value);
-    else if (!this.#isClosed) await fulfilWhenFits(this.#store, answer, value).catch(() => undefined);
+    else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
     // This process has no proxy of the actor, which must not live until a garbage collection here.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) this.#store.server.release(token === undefined ? [answer] : [answer, token]);

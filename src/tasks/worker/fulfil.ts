@@ -66,19 +66,15 @@ export async function putWhenFits(
   }
 }
 
-/** Makes a promised object, and waits for space. @throws (rejects) StoreFullError after a while, EncodeError */
-export async function fulfilWhenFits(
+/** Makes a promised object. Returns a promise if it has to wait for space. @throws EncodeError; (rejects) StoreFullError after a while */
+export function fulfilWhenFits(
   store: Store,
   result: ObjectRef,
   value: unknown,
   used?: UsedParameters,
-): Promise<void> {
+): Promise<unknown> | undefined {
   const done = store.writer.fulfilAsync(result, value, { timeoutMs: FULL_MS });
-  if (typeof done === "boolean") return;
+  if (typeof done === "boolean") return undefined;
   unstored++;
-  try {
-    await noticed(store, done, used);
-  } finally {
-    unstored--;
-  }
+  return noticed(store, done, used).finally(() => unstored--);
 }

@@ -13,7 +13,10 @@ export interface ResultsOf {
   readonly used: UsedParameters;
 }
 
-/** Makes the results of a task from what its function returned. `isList`: that has a value for each result. "failed": the results are a failure. */
+/**
+ * Makes the results of a task from what its function returned, which it captures before its first `await`. `isList`: that has a value for
+ * each result. "failed": the results are a failure.
+ */
 export async function giveResults(
   store: Store,
   { task, results, cancellation, used }: ResultsOf,
@@ -23,17 +26,31 @@ export async function giveResults(
   try {
     if (isIterator(value)) {
       if (!(await sendStream(store, { task, results, cancellation, used }, value))) return "cancelled";
-    } else if (!isList) {
-      await fulfilWhenFits(store, results[0]!, value, used);
     } else {
-      // The first one tells that the task is done.
-      const values = listOf(value, results.length);
-      for (let i = results.length - 1; i >= 0; i--) await fulfilWhenFits(store, results[i]!, values[i], used);
+      await fulfilAll(store, results, isList ? listOf(value, results.length) : [value], used);
     }
     return "done";
   } catch (error) {
     giveFailure(store, results, failureOf(error, { task, pid: process.pid }));
     return "failed";
+  }
+}
+
+// In reverse order, because the first result signals that the task is done.
+async function fulfilAll(
+  store: Store,
+  results: readonly ObjectRef[],
+  values: readonly unknown[],
+  used: UsedParameters,
+): Promise<void> {
+  for (let rest = [...values]; rest.length > 0; ) {
+    const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
+    if (waiting === undefined) continue;
+    try {
+      rest = rest.map(value => store.writer.codec.snapshot(value));
+    } finally {
+      await waiting;
+    }
   }
 }
 

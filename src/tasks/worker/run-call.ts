@@ -3,9 +3,10 @@ import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { awaitParameters, resolveParameters } from "../parameters.ts";
+import { whenReturned } from "../returned.ts";
 import { retriesOf } from "../task.ts";
 import { isAborted } from "./cancellation.ts";
-import { contextOf, type JobContext, runInContext } from "./context.ts";
+import { contextOf, runInContext } from "./context.ts";
 import { giveResults } from "./results.ts";
 import { functionOf, type TaskFunction } from "./sent-functions.ts";
 
@@ -33,21 +34,24 @@ export interface RunnableCall {
 /** How a call ended. "retry": it should run again. "cancelled": its host makes the results, because it knows the reason. */
 export type CallOutcome = "done" | "failed" | "retry" | "cancelled";
 
+/** The results of a function that has returned. They may still wait for space. */
+interface Delivery {
+  readonly outcome: Promise<CallOutcome>;
+}
+
 /** Runs a function on its parameters, and makes the results. `cancellation` has the signal for the function. See `CallOutcome`. */
 export async function runCall(
   store: Store,
   call: RunnableCall,
   cancellation: { readonly signal: AbortSignal },
 ): Promise<CallOutcome> {
-  const { task, job, args, results, mayRetry, each, outlivesDeath = false } = call;
-  const context = contextOf(task, job, cancellation);
-  let returned: { readonly value: unknown } | undefined;
+  const { task, results, mayRetry, each } = call;
   let { options } = call.defined;
   try {
-    returned = await callFunction(store, call, context, cancellation, sent => {
+    const delivery = await callFunction(store, call, cancellation, sent => {
       options = sent.options;
     });
-    if (returned === undefined) return "cancelled";
+    return delivery?.outcome ?? "cancelled";
   } catch (error) {
     // The error is mostly that of the signal.
     if (isAborted(cancellation)) return "cancelled";
@@ -60,32 +64,31 @@ export async function runCall(
     giveFailure(store, results, failureOf(reason, { task, pid: process.pid }));
     return "failed";
   }
-  const { value } = returned;
-  const used = { args, isNeeded: outlivesDeath };
-  const isList = results.length > 1 || (!each && options.returns === 1);
-  // The body of a generator runs here.
-  return await runInContext(context, () => giveResults(store, { task, results, cancellation, used }, value, isList));
 }
 
-// Undefined: the call was cancelled before the function began. `runCall` has no variables with the parameters, because its result may wait for
-// their space.
+// Undefined: the call was cancelled before the function began. This function ends before the results are stored, so that nothing refers to the
+// parameters: the results may wait for their space.
 async function callFunction(
   store: Store,
-  { code, each, defined, args, mayBegin }: RunnableCall,
-  context: JobContext,
+  { task, job, code, each, defined, args, results, mayBegin, outlivesDeath = false }: RunnableCall,
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
-): Promise<{ readonly value: unknown } | undefined> {
+): Promise<Delivery | undefined> {
   const [...list] = (await store.get(args)) as unknown[];
   const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
   if (code) onSent(found);
-  const { run } = found;
+  const { run, options } = found;
   let given = list as never[];
   if (each) await awaitParameters(store, list, cancellation.signal);
   else if (list.some(one => one instanceof ObjectRef)) given = await resolveParameters(store, list, cancellation);
   if (isAborted(cancellation) || mayBegin?.() === false) return undefined;
-  const work = () => (each ? runEach(store, found, list, cancellation.signal) : run(...given));
-  return { value: await runInContext(context, work) };
+  const isList = results.length > 1 || (!each && options.returns === 1);
+  const resultsOf = { task, results, cancellation, used: { args, isNeeded: outlivesDeath } };
+  // The body of a generator runs in `giveResults`, so that needs the context too.
+  const deliver = (value: unknown): Delivery => ({ outcome: giveResults(store, resultsOf, value, isList) });
+  return await runInContext(contextOf(task, job, cancellation), () =>
+    each ? runEach(store, found, { args, list }, cancellation.signal, deliver) : whenReturned(run(...given), deliver),
+  );
 }
 
 // Refs are read one by one, because the store may not hold all of their objects at once. Each item has its own retries, because those before it
@@ -93,20 +96,29 @@ async function callFunction(
 async function runEach(
   store: Store,
   { run, options }: TaskFunction,
-  items: readonly unknown[],
+  { args, list: items }: { readonly args: ObjectRef; readonly list: unknown[] },
   signal: AbortSignal,
-): Promise<unknown[]> {
+  deliver: (results: unknown[]) => Delivery,
+): Promise<Delivery> {
   const results: unknown[] = [];
-  for (let retries = retriesOf(options); results.length < items.length; ) {
+  const collect = (result: unknown): Delivery | undefined => {
+    if (results.length + 1 >= items.length) return deliver([...results, result]);
+    // The next item may reuse this result's objects and buffers.
+    results.push(store.writer.codec.clone(result));
+    return undefined;
+  };
+  for (let retries = retriesOf(options); ; ) {
     signal.throwIfAborted();
     const item = items[results.length];
     const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
     try {
-      results.push(await run(value as never));
+      const delivery = await whenReturned(run(value as never), collect);
+      if (delivery !== undefined) return delivery;
       retries = retriesOf(options);
     } catch (error) {
       if (retries-- === 0 || options.retryOn?.(error) !== true) throw error;
+      // The failed attempt may have changed its item. The stored list may begin with the function, so count from the end.
+      items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }
   }
-  return results;
 }

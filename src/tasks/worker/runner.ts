@@ -240,13 +240,19 @@ export class Runner {
 }
 
 /** A task of a module that could not be imported completely. It may miss variables, and then the reason is that of the import. */
-function explained(run: (...args: never[]) => unknown, why: string): (...args: never[]) => Promise<unknown> {
-  return async (...args) => {
+function explained(run: (...args: never[]) => unknown, why: string): (...args: never[]) => unknown {
+  const explain = (error: unknown) => {
+    if (error instanceof ReferenceError)
+      error.message = `${error.message.replace(/\.$/, "")}, because the module ${why}`;
+  };
+  // Not an async function, which would delay the capture of the result.
+  return (...args) => {
     try {
-      return await run(...args);
+      const returned = run(...args);
+      if (returned instanceof Promise) returned.catch(explain);
+      return returned;
     } catch (error) {
-      if (error instanceof ReferenceError)
-        error.message = `${error.message.replace(/\.$/, "")}, because the module ${why}`;
+      explain(error);
       throw error;
     }
   };

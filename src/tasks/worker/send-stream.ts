@@ -4,6 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { wordsOf } from "../ref-words.ts";
+import { whenReturned } from "../returned.ts";
 import { MOST_IN_GROUP, type StreamCell } from "../stream.ts";
 import { fulfilWhenFits, putWhenFits } from "./fulfil.ts";
 import type { ResultsOf } from "./results.ts";
@@ -48,10 +49,10 @@ export async function sendStream(
   let isDone: boolean | undefined;
   try {
     for (let gate: ObjectRef | undefined; !cancellation.signal.aborted; ) {
-      const { done, value } = await values.next();
-      isDone = done === true;
-      if (isDone) break;
-      const made = await putWhenFits(store, value, cancellation.signal, used);
+      const made = await whenReturned(values.next(), ({ done, value }) => {
+        isDone = done === true;
+        return isDone ? undefined : putWhenFits(store, value, cancellation.signal, used);
+      });
       if (made === undefined) break;
       const { ref: item, bytes } = made;
       const next = store.promise();

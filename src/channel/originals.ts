@@ -1,0 +1,52 @@
+import { ExportFlag } from "../native/code.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import type { Store } from "../store/store.ts";
+
+/**
+ * A leased message of a fanout channel, as it was sent. Such a message leaves the channel when it is received, and a failed attempt may
+ * have changed its decoded value, so a retry decodes it again from here.
+ */
+export interface Original {
+  /** @throws the errors of `Store.peek` */
+  decode(): unknown;
+  /** Called when no further attempt can follow. */
+  release?(): void;
+}
+
+/** Keeps a copy of a small message, in the layout of `ObjectCodec.copied`. */
+export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, buffers: number): Original {
+  const { segment, codec } = store.writer;
+  const copy = bytes.slice();
+  return {
+    decode() {
+      segment.data.set(copy);
+      return codec.copied(0, inband, buffers);
+    },
+  };
+}
+
+/** Keeps the object of a large message without copying it. Call it while the channel still has the message. `value`: its decoded value. */
+export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Original {
+  const { segment, codec } = store.writer;
+  const { core, at, words } = segment;
+  const { slot, a, b, c, d } = ref;
+  // A ref would not do: the channel ends a message that is not pinned. This pin ends with the process.
+  if (core.plasmid_export(at, slot, a, b, c, d, ExportFlag.OWNED, 0) < 0) {
+    // A pin needs an entry in the table of objects. Waiting for one could block the receiver that has to free it.
+    const snapshot = codec.snapshot(value);
+    return { decode: () => codec.decodeSnapshot(snapshot) };
+  }
+  const [pin, first, second] = [words[0]!, words[1]!, words[2]!];
+  return {
+    decode: () => store.peek(ref),
+    release() {
+      const token = core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second);
+      // The object or the store has ended.
+      if (token < 0) return;
+      core.plasmid_forget(at, token);
+      // The last receiver frees the message, as the channel would have.
+      const info = store.server.objectInfo(ref);
+      if (info?.pins === 0 && info.contained === 0) core.plasmid_free(at, slot, a, b, c, d);
+    },
+  };
+}

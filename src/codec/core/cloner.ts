@@ -1,0 +1,65 @@
+import type { Blobs } from "./blobs.ts";
+import * as c from "./constants.ts";
+import { Decoder } from "./decoder.ts";
+import { Encoder, type EncoderOptions } from "./encoder.ts";
+import type { Composite } from "./extension.ts";
+import type { Name } from "./names.ts";
+import { OpaqueName } from "./opaque.ts";
+
+/** Smaller buffers go through the message, which copies them twice but needs no bookkeeping. */
+const MIN_BUFFER_BYTES = 4096;
+
+/** The options of the encoder that will encode the clones. */
+export interface CloneOptions extends Pick<EncoderOptions, "code" | "errorStacks" | "plainErrors" | "bufferThreshold"> {
+  /** SharedArrayBuffers stay shared. Otherwise views of them are copied. */
+  readonly keepsShared?: boolean;
+}
+
+/**
+ * Preserves values that are encoded later. A clone encodes like the original did at the time of cloning, and has no other use: instances
+ * of classes become OpaqueValues, so that none of the program's code runs to rebuild them.
+ */
+export class Cloner {
+  readonly #encoder: Encoder;
+  readonly #decoder: CloneDecoder;
+  readonly #scratch = new Uint8Array(MIN_BUFFER_BYTES);
+
+  constructor({ code, errorStacks, plainErrors, bufferThreshold = MIN_BUFFER_BYTES, keepsShared }: CloneOptions) {
+    const shared = keepsShared ? [] : undefined;
+    this.#encoder = new Encoder({ code, errorStacks, plainErrors, shared, bufferThreshold, acceptReferences: true });
+    this.#encoder.copiesShared = !keepsShared;
+    const unlimited = Number.POSITIVE_INFINITY;
+    this.#decoder = new CloneDecoder({ code, shared, maxWorkMs: unlimited, maxResizable: unlimited });
+  }
+
+  /**
+   * `copy` gets each large buffer, and returns the one for the clone. With `blobs` the value may contain Blobs.
+   *
+   * @throws EncodeError
+   */
+  clone(value: unknown, copy: (bytes: Uint8Array) => Uint8Array, blobs: Blobs | null = null): unknown {
+    const encoder = this.#encoder;
+    encoder.blobs = this.#decoder.blobs = blobs;
+    const encoded = encoder.encodeIntoOwn(value, this.#scratch);
+    const [source, end] = typeof encoded === "number" ? [this.#scratch, encoded] : [encoded, encoded.length];
+    // `splice` empties the encoder's lists, which would otherwise keep the value's buffers and refs alive.
+    const buffers = encoder.buffers.length === 0 ? null : encoder.buffers.splice(0).map(bytes => copy(bytes));
+    const references = encoder.references.length === 0 ? null : encoder.references.splice(0);
+    return this.#decoder.decodeFrom(source, 0, end, buffers, references);
+  }
+}
+
+class CloneDecoder extends Decoder {
+  blobs: Blobs | null = null;
+
+  override resolve(name: Name, at: number): unknown {
+    // Source text needs the real classes and functions that it refers to.
+    return this.code ? super.resolve(name, at) : new OpaqueName(name.name, name.module);
+  }
+
+  override create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
+    const object = super.create(type, parts, slot, at);
+    if (type.code === c.EXT_BLOB) this.blobs?.link(object as Blob, parts[3] as Uint8Array);
+    return object;
+  }
+}
