@@ -144,6 +144,16 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(error.message).toMatch(/^Node \w+ has published the name \(object "mine"\)\. Pass [^.]+\.$/);
   });
 
+  test("a failed precondition leaves a published name as it is", async () => {
+    await a.store.putAsync(1, { name: "guarded", anywhere: true, pin: "name" });
+    const body = JSON.stringify({ ref: String(a.store.put(2)), replace: true });
+    for (const headers of [{ "if-none-match": "*" }, { "if-match": '"other"' }] as Record<string, string>[]) {
+      for (const init of [{ method: "PUT", body }, { method: "DELETE" }])
+        expect((await a.server.fetch("/v1/cluster/names/guarded", { ...init, headers })).status).toBe(412);
+    }
+    expect(await b.connection.get<number>("guarded", { anywhere: true })).toBe(1);
+  });
+
   test("a published name ends with its object, and a refused put leaves nothing behind", async () => {
     const role = { name: "role", anywhere: true, pin: "name" } as const;
     await a.store.putAsync("a", role);

@@ -1,4 +1,5 @@
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { testRoot } from "../../scripts/leftovers.ts";
 import { Log } from "../../src/server/log.ts";
@@ -34,6 +35,19 @@ export class TestServer implements AsyncDisposable {
     const response = await fetch(url, { ...init, unix: join(this.directory, "serve.sock") } as RequestInit);
     expectDescribed(init.method ?? "GET", new URL(url), response);
     return response;
+  }
+
+  /** Sends text on a separate connection. Returns all that arrives until the server closes the connection, or until `last` arrives. */
+  async exchange(request: string | Uint8Array, last?: string): Promise<string> {
+    const socket = connect(join(this.directory, "serve.sock"));
+    socket.write(request);
+    let answer = "";
+    for await (const part of socket) {
+      answer += part;
+      if (last !== undefined && answer.includes(last)) break;
+    }
+    socket.destroy();
+    return answer;
   }
 
   stop(): Promise<void> {

@@ -170,26 +170,13 @@ test("an encoded or partial body creates no object", async () => {
   for (const [name, value, status] of [
     ["content-encoding", "gzip", 415],
     ["content-range", "bytes 0-3/10", 400],
-    ["if-match", '"0d483471fb5ed066565dd84b38b1b4dc"', 400],
+    ["if-match", '"0d483471fb5ed066565dd84b38b1b4dc"', 412],
   ] as const) {
     const response = await server.fetch(`${OBJECTS}/a`, { method: "PUT", body: "part", headers: { [name]: value } });
     expect([name, response.status]).toEqual([name, status]);
   }
   expect((await server.fetch(`${OBJECTS}/a`)).status).toBe(404);
 });
-
-/** Sends text on a separate connection. Returns all that arrives until the server closes the connection, or until `last` arrives. */
-async function exchange(server: TestServer, request: string, last?: string): Promise<string> {
-  const socket = connect(`${server.directory}/serve.sock`);
-  socket.write(request);
-  let answer = "";
-  for await (const part of socket) {
-    answer += part;
-    if (last !== undefined && answer.includes(last)) break;
-  }
-  socket.destroy();
-  return answer;
-}
 
 test('a client that sends "Expect: 100-continue" learns of a refusal before it sends the body', async () => {
   await using server = await TestServer.start();
@@ -200,17 +187,17 @@ test('a client that sends "Expect: 100-continue" learns of a refusal before it s
     [`${OBJECTS}/taken`, 10, 409],
     [`${OBJECTS}/large`, 2 ** 32 + 1, 413],
   ] as const) {
-    const answer = await exchange(server, `PUT ${path} HTTP/1.1\r\n${headers(length)}`);
+    const answer = await server.exchange(`PUT ${path} HTTP/1.1\r\n${headers(length)}`);
     expect(answer).toStartWith(`HTTP/1.1 ${status} `);
   }
-  const accepted = await exchange(server, `PUT ${OBJECTS}/new HTTP/1.1\r\n${headers(1)}x`, '"new"}');
+  const accepted = await server.exchange(`PUT ${OBJECTS}/new HTTP/1.1\r\n${headers(1)}x`, '"new"}');
   expect(accepted).toMatch(/^HTTP\/1\.1 100 Continue\r\n\r\nHTTP\/1\.1 201 /);
 });
 
 test("an error response leaves the connection open if no body is pending", async () => {
   await using server = await TestServer.start();
   const get = (name: string) => `GET ${OBJECTS}/${name} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
-  const answers = await exchange(server, get("one") + get("two"), '\\"two\\"');
+  const answers = await server.exchange(get("one") + get("two"), '\\"two\\"');
   expect(answers.match(/HTTP\/1\.1 404 /g)).toHaveLength(2);
   expect(answers.toLowerCase()).not.toContain("connection: close");
 });

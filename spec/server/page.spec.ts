@@ -308,6 +308,19 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
+  test("gets each form of an object through the browser's cache", async () => {
+    await using opened = await open({});
+    const path = "/v1/stores/main/objects/cached?pin";
+    await server.fetch(path, { method: "PUT", body: "text", headers: { "content-type": "text/plain" } });
+    const get = (accept: string) =>
+      opened.page.evaluate(`fetch("${path}", { headers: { accept: "${accept}", authorization: "Bearer ${READ}" } })
+        .then(response => response.text())`);
+    const texts: unknown[] = [];
+    for (const accept of ["text/plain", "application/json", "application/json", "*/*"]) texts.push(await get(accept));
+    expect(texts).toEqual(["text", '"text"', '"text"', "text"]);
+    await server.fetch("/v1/stores/main/objects/cached", { method: "DELETE" });
+  }, 60_000);
+
   test("shows workers, actors and a chart of the latest tasks", async () => {
     await using opened = await open({}, READ);
     const { page, faults } = opened;

@@ -9,6 +9,7 @@ import { Housekeeping } from "./housekeeping.ts";
 import { askForBody } from "./http/body.ts";
 import { checkAccess, checkSender, type Guard } from "./http/guard.ts";
 import { HttpError, httpErrorOf } from "./http/http-error.ts";
+import { checkFraming, normalizeTarget } from "./http/message.ts";
 import { openApi } from "./http/openapi.ts";
 import { type Route, Router } from "./http/router.ts";
 import { sendError, sendJson } from "./http/send.ts";
@@ -161,8 +162,12 @@ export class PlasmidServer {
       this.#running++;
       response.once("close", () => this.#running--);
       response.setHeader("x-content-type-options", "nosniff");
+      // A name may get another object at any time, so caches must not guess how long a response is fresh.
+      response.setHeader("cache-control", "no-cache");
       let store: string | undefined;
       try {
+        checkFraming(request);
+        normalizeTarget(request);
         checkSender(request, guard);
         const { route, path, query } = this.#router.find(request);
         if (route.access !== null) {

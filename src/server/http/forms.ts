@@ -1,30 +1,40 @@
 import type { IncomingMessage } from "node:http";
 import { EncodeError } from "../../codec/index.ts";
 import { InvalidArgumentError } from "../../errors.ts";
+import { isTable, toArrow, toArrowPieces } from "../../forms/arrow.ts";
 import { explainFormat, JSON_LINES_TO_JSON, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import type { Pieces } from "../../forms/pieces.ts";
 import { toJson } from "../../forms/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
+import { accepted } from "./accept.ts";
+import { decodeExactly } from "./charset.ts";
+import { essenceOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
 
 export const OCTETS = "application/octet-stream";
 export const NPY = "application/x-npy";
 export const ARROW = "application/vnd.apache.arrow.stream";
+export const ARROW_FILE = "application/vnd.apache.arrow.file";
 
-export const FORM_TYPES: readonly string[] = FORMS.map(({ type }) => type);
-
-/** Decodes a text as it is. @throws HttpError if its charset is unknown */
-function decodeExactly(body: Uint8Array, contentType = ""): string {
-  const charset = /;\s*charset="?([^\s;"]+)/i.exec(contentType)?.[1] ?? "utf-8";
-  let decoder: TextDecoder;
-  try {
-    decoder = new TextDecoder(charset as Bun.Encoding, { fatal: true, ignoreBOM: true });
-  } catch {
-    throw new HttpError(415, "ERR_PLASMID_TYPE", `the charset ${charset} is unknown: send the text in utf-8`);
-  }
-  return decoder.decode(body);
+/** A form that a response can have. */
+export interface Offer extends Pick<Form, "type" | "fits" | "write" | "pieces"> {
+  readonly name: Form["name"] | "arrow-file";
 }
+
+/** In the server's order of preference. The Arrow file is last, because every table has a stream. */
+export const OFFERS: readonly Offer[] = [
+  ...FORMS,
+  {
+    name: "arrow-file",
+    type: ARROW_FILE,
+    fits: isTable,
+    write: value => toArrow(value as Parameters<typeof toArrow>[0], "file"),
+    pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0], "file"),
+  },
+];
+
+export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
 /** The value of a body. @throws HttpError if the type is unknown, or the body is not of that type */
 export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
@@ -63,35 +73,16 @@ function howToSend(format: OwnFormat): string {
 
 /** The media type of a body, without parameters. curl says that any file is a form, unless it is told the type. */
 export function typeOf({ headers }: IncomingMessage): string {
-  const type = (headers["content-type"] ?? OCTETS).split(";")[0]!.trim().toLowerCase();
+  const type = essenceOf(headers["content-type"] ?? OCTETS);
   return type === "application/x-www-form-urlencoded" ? OCTETS : type;
 }
 
-/** A part of an Accept header: `text/*;q=0.5`. */
-interface MediaRange {
-  type: string;
-  quality: number;
-}
+/** Clients repeat their Accept header, and parsing it takes longer than writing a small body. */
+let lastAccepted = { header: undefined as string | undefined, offers: OFFERS };
 
-function mediaRanges(header: string): MediaRange[] {
-  return header.split(",").map(range => {
-    const [type = "", ...parameters] = range.split(";").map(part => part.trim().toLowerCase());
-    const quality = parameters.find(parameter => parameter.startsWith("q="));
-    return { type, quality: quality === undefined ? 1 : Number(quality.slice(2)) || 0 };
-  });
-}
-
-/** The forms that the client accepts, the preferred first. The most specific range decides about a type, wherever it is in the header. */
-function accepted(header: string | undefined): readonly Form[] {
-  if (header === undefined || header === "" || header === "*/*") return FORMS;
-  const ranges = mediaRanges(header);
-  return FORMS.flatMap(form => {
-    const names = [form.type, `${form.type.split("/")[0]}/*`, "*/*"];
-    const place = names.map(name => ranges.findIndex(({ type }) => type === name)).find(at => at >= 0);
-    return place === undefined || ranges[place]!.quality === 0 ? [] : [{ form, place }];
-  })
-    .sort((a, b) => ranges[b.place]!.quality - ranges[a.place]!.quality || a.place - b.place)
-    .map(({ form }) => form);
+function acceptedOffers(header: string | undefined): readonly Offer[] {
+  if (header !== lastAccepted.header) lastAccepted = { header, offers: accepted(header, OFFERS) };
+  return lastAccepted.offers;
 }
 
 /** Without a charset, some clients take a text for Latin-1. */
@@ -99,6 +90,8 @@ const TEXT = "text/plain; charset=utf-8";
 
 export interface Body {
   type: string;
+  /** Undefined for the nearest JSON. */
+  form?: Offer["name"];
   bytes: Uint8Array | Pieces;
 }
 
@@ -109,26 +102,27 @@ export interface Body {
  * @throws HttpError if the value has no accepted form
  */
 export function bodyOf(value: unknown, accept: string | undefined): Body | Promise<Body> {
-  const forms = accepted(accept);
+  const forms = acceptedOffers(accept);
   if (value instanceof LongText) {
     const isPlain = forms.find(({ fits }) => fits(""))?.name === "text";
-    return isPlain ? { type: TEXT, bytes: value.bytes } : bodyOf(String(value), accept);
+    return isPlain ? { type: TEXT, form: "text", bytes: value.bytes } : bodyOf(String(value), accept);
   }
   const form = forms.find(({ fits }) => fits(value));
   const hasJson = forms.some(({ name }) => name === "json");
   if (form === undefined) {
-    const fitting = FORMS.filter(form => form.fits(value));
+    const fitting = OFFERS.filter(form => form.fits(value));
     if (hasJson && fitting.length === 1) return nearestJson(value);
     throw unacceptable(`the value has these forms: ${fitting.map(({ type }) => type).join(", ")}`);
   }
   const type = form.name === "text" ? TEXT : form.type;
   try {
     const bytes = form.pieces?.(value) ?? form.write(value);
-    return bytes instanceof Promise ? bytes.then(bytes => ({ type, bytes })) : { type, bytes };
+    const bodyWith = (bytes: Body["bytes"]) => ({ type, form: form.name, bytes });
+    return bytes instanceof Promise ? bytes.then(bodyWith) : bodyWith(bytes);
   } catch (error) {
     if (error instanceof RangeError && form.name === "json")
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
-    if (error instanceof InvalidArgumentError && form.name === "arrow") throw unacceptable(error.message);
+    if (error instanceof InvalidArgumentError && form.name.startsWith("arrow")) throw unacceptable(error.message);
     // A message can't have refs in it.
     if (!(error instanceof EncodeError)) throw error;
     if (!hasJson)

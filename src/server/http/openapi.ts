@@ -62,6 +62,7 @@ function operationOf<Context>({
   about,
   access,
   query = [],
+  headers = [],
   accepts,
   answers,
   gives,
@@ -77,7 +78,11 @@ function operationOf<Context>({
     operationId: [method.toLowerCase(), ...words].join("-"),
     summary: about,
     ...(access === null && { security: [] }),
-    parameters: [...inPath, ...query.map(each => parameter(each, "query"))],
+    parameters: [
+      ...inPath,
+      ...query.map(each => parameter(each, "query")),
+      ...headers.map(each => parameter(each, "header")),
+    ],
     ...(accepts !== undefined && { requestBody: { required: true, content: contentOf(accepts) } }),
     responses: {
       ...Object.fromEntries(
@@ -90,7 +95,7 @@ function operationOf<Context>({
   };
 }
 
-function parameter({ name, about, type = "string" }: Parameter, where: "path" | "query"): object {
+function parameter({ name, about, type = "string" }: Parameter, where: "path" | "query" | "header"): object {
   return { name, in: where, description: about, schema: { type }, ...(where === "path" && { required: true }) };
 }
 

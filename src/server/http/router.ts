@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { HttpError } from "./http-error.ts";
 import type { Access } from "./tokens.ts";
 
-/** A query parameter, as the OpenAPI document describes it. */
+/** A query parameter or request header, as the OpenAPI document describes it. */
 export interface Parameter {
   name: string;
   about: string;
@@ -17,6 +17,7 @@ export interface Route<Context> {
   /** null: it needs no token. */
   access: Access | null;
   query?: readonly Parameter[];
+  headers?: readonly Parameter[];
   /** The media types of the request's body. */
   accepts?: readonly string[];
   /** The meaning of the response, by status. Errors that every route may have are left out. */
@@ -39,6 +40,20 @@ export interface Found<Context> {
   route: Route<Context>;
   path: Record<string, string>;
   query: URLSearchParams;
+}
+
+function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw new HttpError(400, "ERR_PLASMID_ROUTE", `${text} is not percent-encoded UTF-8`);
+  }
+}
+
+/** @throws HttpError for invalid UTF-8, which URLSearchParams would replace: different names would then mean the same object */
+function queryOf(text: string): URLSearchParams {
+  if (text.includes("%")) text.match(/(?:%[0-9a-f]{2})+/gi)?.forEach(percentDecoded);
+  return new URLSearchParams(text);
 }
 
 /** A route with its path in parts, which are the same for each request. */
@@ -73,11 +88,7 @@ class Known<Context> {
     const path: Record<string, string> = {};
     for (const [at, name] of this.#names) {
       const segment = segments[at]!;
-      try {
-        path[name] = segment.includes("%") ? decodeURIComponent(segment) : segment;
-      } catch {
-        throw new HttpError(400, "ERR_PLASMID_ROUTE", `${segment} is not percent-encoded UTF-8`);
-      }
+      path[name] = segment.includes("%") ? percentDecoded(segment) : segment;
     }
     return path;
   }
@@ -106,8 +117,7 @@ export class Router<Context> {
       if (!known.fits(segments)) continue;
       const { route } = known;
       if (route.method === wanted) {
-        const query = new URLSearchParams(end < 0 ? "" : url.slice(end + 1));
-        return { route, path: known.valuesOf(segments), query };
+        return { route, path: known.valuesOf(segments), query: queryOf(end < 0 ? "" : url.slice(end + 1)) };
       }
       allowed.push(...(route.method === "GET" ? ["GET", "HEAD"] : [route.method]));
     }

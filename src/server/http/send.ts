@@ -81,7 +81,7 @@ interface Range {
 
 /** The range that a GET asks for; undefined for the whole. @throws HttpError if it has no byte */
 function rangeOf({ headers, method }: IncomingMessage, length: number, etag: string): Range | undefined {
-  const match = method === "GET" ? /^bytes=(\d*)-(\d*)$/.exec(headers.range ?? "") : null;
+  const match = method === "GET" ? /^bytes=(\d*)-(\d*)$/i.exec(headers.range ?? "") : null;
   const condition = headers["if-range"];
   if (match === null || (match[1] === "" && match[2] === "") || (condition !== undefined && condition !== etag))
     return undefined;
@@ -89,6 +89,8 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
   const from = first === "" ? Math.max(0, length - Number(last)) : Number(first);
   const to = first === "" || last === "" ? length : Math.min(length, Number(last) + 1);
   if (from < to) return { from, to };
+  // A suffix of an empty representation is all of it, which Content-Range cannot express.
+  if (first === "" && Number(last) > 0) return undefined;
   throw new HttpError(416, "ERR_PLASMID_RANGE", `the representation has ${length} bytes`, {
     "content-range": `bytes */${length}`,
   });

@@ -4,6 +4,7 @@ import { ObjectNotFoundError } from "../../errors.ts";
 import type { ServerContext } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
+import { evaluatePreconditions, isConditional, isCreateOnly, UNTAGGED } from "../http/preconditions.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { endOf } from "./end-of.ts";
@@ -55,6 +56,15 @@ async function lookUp(call: ClusterCall): Promise<void> {
   sendJson(response, 200, { ref });
 }
 
+const UNMET = "If-Match or If-None-Match is not met; a published name has no ETag, so only * matches";
+
+/** @throws HttpError */
+async function checkPreconditions(call: ClusterCall): Promise<void> {
+  if (!isConditional(call.request)) return;
+  const exists = (await nodeOf(call).lookUp(nameOf(call))) !== undefined;
+  if (exists || call.request.method === "PUT") evaluatePreconditions(call.request, exists ? UNTAGGED : undefined);
+}
+
 const NAMES = "/v1/cluster/names";
 
 /** The routes for one name, which is in the path or in the query. */
@@ -81,11 +91,13 @@ function routesFor(path: string): Route<ServerContext>[] {
       about: "Publishes a name for an object of this node in the whole cluster.",
       access: "write",
       accepts: ["application/json"],
-      answers: { 204: "it is published", 409: "the name is taken", 503: "the directory cannot be reached" },
+      answers: { 204: "it is published", 409: "the name is taken", 412: UNMET, 503: "the directory cannot be reached" },
       async handle(call) {
         const node = nodeOf(call);
         const { ref, replace } = await readPublication(call.request, call.context);
-        await node.publish(nameOf(call), ref, replace);
+        await checkPreconditions(call);
+        // The directory decides between racing requests for a new name.
+        await node.publish(nameOf(call), ref, replace && !isCreateOnly(call.request));
         call.response.writeHead(204).end();
       },
     },
@@ -95,9 +107,10 @@ function routesFor(path: string): Route<ServerContext>[] {
       query: named,
       about: "Ends a name that this node has published.",
       access: "write",
-      answers: { 204: "it is gone", 404: "this node has not published it" },
+      answers: { 204: "it is gone", 404: "this node has not published it", 412: UNMET },
       async handle(call) {
         const name = nameOf(call);
+        await checkPreconditions(call);
         if (!(await nodeOf(call).unpublish(name)))
           throw new ObjectNotFoundError("this node has not published the name", { object: JSON.stringify(name) });
         call.response.writeHead(204).end();

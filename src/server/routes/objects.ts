@@ -1,17 +1,20 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { ServerResponse } from "node:http";
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../errors.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerContext } from "../context.ts";
-import { FORM_TYPES } from "../http/forms.ts";
+import { checkAfterBody } from "../http/body.ts";
+import { FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
+import { checkContent } from "../http/message.ts";
+import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { endOf, goneOf } from "./end-of.ts";
-import { checkMatch, etagOf, lookUp } from "./object-tags.ts";
+import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { sendObject } from "./send-object.ts";
 import { sendReportText } from "./send-report.ts";
@@ -29,12 +32,14 @@ function targetOf({ path, query }: ObjectCall): string {
   return name;
 }
 
-/** The object to change. With If-Match it is a ref, because another object may get the name meanwhile. */
+/** The object to change. With preconditions it is a ref, because another object may get the name meanwhile. @throws HttpError */
 function changeOf(call: ObjectCall, store: Store): string {
   const text = targetOf(call);
-  if (call.request.headers["if-match"] === undefined) return text;
+  if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
-  checkMatch(call, ref);
+  // Preconditions don't apply to a request that fails anyway. In a cluster, it may succeed on another node.
+  if (isRefText(text) && call.context.node === undefined && store.server.localRef(ref) === undefined) return text;
+  evaluatePreconditions(call.request, objectValidators(ref));
   return isRefText(text) ? text : ref.toString();
 }
 
@@ -76,27 +81,24 @@ function read(call: ObjectCall): Promise<void> | undefined {
   return arriving === undefined ? sendObject(call, store, name) : arriving.then(() => sendObject(call, store, name));
 }
 
-/** @throws HttpError for headers that change what the request means, and that a name of a store cannot follow */
-function checkWhole({ headers }: IncomingMessage): void {
-  if (headers["if-match"] !== undefined)
-    throw new HttpError(400, "ERR_PLASMID_INVALID", "a PUT replaces any object, so it has no If-Match");
-  if (headers["content-range"] !== undefined)
-    throw new HttpError(400, "ERR_PLASMID_INVALID", "an object is put as a whole, without Content-Range");
-  const encoding = headers["content-encoding"] ?? "identity";
-  if (encoding !== "identity") {
-    const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;
-    throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": "identity" });
-  }
-}
-
 async function write(call: ObjectCall): Promise<void> {
   const { request, response, context, query } = call;
-  checkWhole(request);
+  checkContent(request);
   const store = context.stores.get(call.path.store!);
   const name = targetOf(call);
-  const onlyNew = request.headers["if-none-match"] === "*";
+  const onlyNew = isCreateOnly(request);
   const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
-  const options: PutOptions = { name, replace: flag(query, "replace") && !onlyNew, pin };
+  const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
+  const options: PutOptions = { name, replace, pin };
+  if (isConditional(request) && !onlyNew) {
+    const check = () => {
+      const owner = store.server.lookUp(name);
+      evaluatePreconditions(request, owner && objectValidators(owner));
+    };
+    // The first check spares the client an upload that would be refused.
+    check();
+    checkAfterBody(request, check);
+  }
   let ref: ObjectRef;
   try {
     ref = await putBody(call, store, options);
@@ -108,7 +110,8 @@ async function write(call: ObjectCall): Promise<void> {
   const location = `/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
   // Without a pin the object is a cache from now on.
   store.server.release([ref]);
-  sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: etagOf(ref) });
+  const form = OFFERS.find(({ type }) => type === typeOf(request))!;
+  sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: formTag(ref, form.name) });
 }
 
 function remove(call: ObjectCall): void {
@@ -138,17 +141,30 @@ interface Action {
   act(store: Store, name: string, context: ServerContext): void | Promise<void>;
 }
 
+const CONDITIONS = [
+  { name: "If-Match", about: "only if the object has one of these ETags, in any form; *: only if it exists" },
+  { name: "If-None-Match", about: "only if the object has none of these ETags; *: only if it does not exist" },
+] as const;
+
+const UNMET = "If-Match or If-None-Match is not met";
+
 const GET = {
   method: "GET",
+  headers: [
+    CONDITIONS[0],
+    { name: "If-None-Match", about: "304 if the chosen form has one of these ETags" },
+    { name: "Range", about: "one range of bytes, such as bytes=0-99" },
+    { name: "If-Range", about: "ignore Range unless the chosen form has this ETag" },
+  ],
   about: "Returns an object by its name or ref. Accept chooses the form; without it, the value has its natural one.",
   access: "read",
   gives: FORM_TYPES,
   answers: {
-    200: "the value",
+    200: "the value; each form has its own ETag",
     206: "the range of it",
     304: "If-None-Match has its ETag",
     406: "it has no accepted form",
-    412: "If-Match has not its ETag",
+    412: "If-Match is not met",
     416: "it is shorter",
   },
   handle: read,
@@ -159,15 +175,18 @@ const WAIT = { name: "wait", about: "wait for the object so long, such as 5s" } 
 const PUT = {
   method: "PUT",
   about:
-    "Makes an object of the body. With Content-Length, an octet stream, a .npy file or an Arrow stream goes straight into the store.",
+    "Makes an object of the body. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store.",
   access: "write",
+  headers: CONDITIONS,
   accepts: FORM_TYPES,
   answers: {
     201: "it exists now; Location has its path",
     409: "the name is taken",
-    412: "If-None-Match is *, and the name is taken",
+    411: "a request in HTTP/1.0 has no Content-Length",
+    412: UNMET,
     413: "the body is too large",
-    415: "there is no value for its media type, or it is compressed",
+    415: "there is no value for its media type or charset, or it has a Content-Encoding",
+    501: "it has another Transfer-Encoding than chunked",
     503: "other long bodies take all memory for them",
     507: "the store is full",
   },
@@ -175,7 +194,7 @@ const PUT = {
 } as const;
 
 const FLAGS = [
-  { name: "replace", about: "rebind the name if it is taken", type: "boolean" },
+  { name: "replace", about: "rebind the name if it is taken; If-Match implies it", type: "boolean" },
   { name: "pin", about: "true: keep the object until it is unpinned or freed; name: as long as it has the name" },
 ] as const;
 
@@ -208,9 +227,10 @@ function routesFor(path: string): Route<ServerContext>[] {
       method: "DELETE",
       path,
       query: named,
+      headers: CONDITIONS,
       about: "Frees an object.",
       access: "write",
-      answers: { 204: "it is gone", 412: "If-Match has not its ETag" },
+      answers: { 204: "it is gone", 412: UNMET },
       handle: remove,
     },
     ...Object.entries(ACTIONS).map(
@@ -218,9 +238,10 @@ function routesFor(path: string): Route<ServerContext>[] {
         method: "POST",
         path: `${path}/${action}`,
         query: named,
+        headers: CONDITIONS,
         about,
         access: "write",
-        answers: { 204: "done", 412: "If-Match has not its ETag", ...errors },
+        answers: { 204: "done", 412: UNMET, ...errors },
         async handle(call) {
           const store = call.context.stores.get(call.path.store!);
           await act(store, changeOf(call, store), call.context);
@@ -254,8 +275,9 @@ export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
       NAME,
       WAIT,
     ],
+    headers: GET.headers,
     gives: FORM_TYPES,
-    answers: { 200: "the objects, and the cursor of the next page" },
+    answers: { ...GET.answers, 200: "the objects, and the cursor of the next page" },
     handle: listOrRead,
   },
   // Before the routes with a name: a POST to .../objects/pin?name=NAME has no other object in its path.

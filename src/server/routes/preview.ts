@@ -5,10 +5,12 @@ import { Store } from "../../store/store.ts";
 import type { StructureName } from "../../store/structure-name.ts";
 import type { ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
+import { evaluatePreconditions } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
 import { previewOf } from "../preview/preview.ts";
 import { finishInTurns } from "../turns.ts";
+import { objectValidators } from "./object-tags.ts";
 import { sendReport } from "./send-report.ts";
 
 const MOST_RELATED = 1000;
@@ -45,11 +47,12 @@ export const PREVIEW_ROUTE: Route<ServerContext> = {
   ],
   answers: {
     200: "as JSON. `object.site` is the line of the program that made the object. It is there while that program has the store open with `callSites`.",
+    412: "If-Match has no ETag of the object",
   },
   handle: call => sendReport(call, () => describe(call)),
 };
 
-async function describe({ context, path, query }: Call<ServerContext>): Promise<object> {
+async function describe({ context, request, path, query }: Call<ServerContext>): Promise<object> {
   const store = context.stores.get(path.store!);
   const name = query.get("name");
   if (name === null || name === "") throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: ?name=NAME");
@@ -59,6 +62,8 @@ async function describe({ context, path, query }: Call<ServerContext>): Promise<
   const holders = store.holders(ref);
   const object = store.server.objectInfo(ref);
   if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
+  // The description changes while the object does not, so it is never a 304.
+  evaluatePreconditions(request, objectValidators(ref));
   if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
   const containers = object.contained === 0 ? [] : await finishInTurns(store.server.containerSteps(ref));
   const containedIn = relatedOf(store, containers);

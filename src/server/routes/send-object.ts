@@ -5,10 +5,11 @@ import type { Store } from "../../store/store.ts";
 import type { Release } from "../budget.ts";
 import type { ServerContext } from "../context.ts";
 import { type Body, bodyOf } from "../http/forms.ts";
+import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
 import type { Call } from "../http/router.ts";
 import { isLong, SMALL, sendBytes } from "../http/send.ts";
 import { endOf } from "./end-of.ts";
-import { checkMatch, etagOf, hasTag, lookUp } from "./object-tags.ts";
+import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
 type ObjectCall = Call<ServerContext>;
 
@@ -23,7 +24,6 @@ interface Get {
 
 interface Leased {
   readonly ref: ObjectRef;
-  readonly etag: string;
   readonly lease: Lease<unknown>;
 }
 
@@ -35,34 +35,33 @@ export function sendObject(
   reserved?: Release,
 ): Promise<void> | undefined {
   const get = { call, store, name, reserved };
-  const sending = sendShared(get);
+  const sending = sendKnown(get);
   if (sending !== undefined) return sending;
   const leased = leaseOf(store, name);
-  const { ref, etag, lease } = leased;
   const fail = (error: unknown) => {
-    lease.finish();
+    leased.lease.finish();
     throw error;
   };
-  let body: Body | Promise<Body> | undefined;
+  let body: Body | Promise<Body>;
   try {
-    if (!answerUnchanged(call, ref, etag)) body = bodyOf(lease.value, call.request.headers.accept);
+    body = bodyOf(leased.lease.value, call.request.headers.accept);
   } catch (error) {
-    fail(error);
+    return fail(error);
   }
-  if (body instanceof Promise) return body.then(body => sendMade(get, leased, body), fail);
-  if (body !== undefined) return sendMade(get, leased, body);
-  lease.finish();
-  return undefined;
+  return body instanceof Promise ? body.then(body => sendMade(get, leased, body), fail) : sendMade(get, leased, body);
 }
 
 /** Sends a new body, and ends its lease. */
-function sendMade(get: Get, { ref, etag, lease }: Leased, body: Body): Promise<void> | undefined {
+function sendMade(get: Get, { ref, lease }: Leased, body: Body): Promise<void> | undefined {
   const { call, store, reserved } = get;
   const { bodies } = call.context;
   let hasViews = false;
   try {
-    if (!isLong(call.request, body.bytes, etag)) return sendBody(call, body, etag);
+    const etag = etagOf(ref, body, lease.buffers);
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
+    if (bytesIn(pieces) > SMALL) bodies.noteTag(keyOf(call, store, ref), etag);
+    if (answerUnchanged(call, ref, etag)) return undefined;
+    if (!isLong(call.request, body.bytes, etag)) return sendBody(call, body, etag);
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // An object that is still on disk was read into the memory of this process.
@@ -73,7 +72,7 @@ function sendMade(get: Get, { ref, etag, lease }: Leased, body: Body): Promise<v
     if (release === undefined) return sendLater(get, bytes);
     // Views stay in place until the responses have closed: the system may send them late. A copy needs no decoded value beside it.
     hasViews = copies.length < pieces.length;
-    const shared = bodies.share(keyOf(call, store, ref), body, () => {
+    const shared = bodies.share(keyOf(call, store, ref), body, etag, () => {
       release();
       if (hasViews) lease.finish();
     });
@@ -97,7 +96,7 @@ async function sendLater({ call, store, name }: Get, bytes: number): Promise<voi
 function leaseOf(store: Store, text: string): Leased {
   const ref = lookUp(store, text);
   try {
-    return { ref, etag: etagOf(ref), lease: store.server.keepingTexts(() => store.lease(ref)) };
+    return { ref, lease: store.server.keepingTexts(() => store.lease(ref)) };
   } catch (error) {
     if (lookUp(store, text).equals(ref)) throw error;
     return leaseOf(store, text);
@@ -109,12 +108,12 @@ function keyOf({ request }: ObjectCall, store: Store, ref: ObjectRef): string {
   return `${store.name}/${idText(ref)}/${request.headers.accept ?? "*/*"}`;
 }
 
-/** Answers with 304 if the client has the object, and returns whether it did. @throws HttpError if the client wants another one */
-function answerUnchanged(call: ObjectCall, ref: ObjectRef, etag: string): boolean {
-  checkMatch(call, ref);
-  const known = call.request.headers["if-none-match"];
-  if (known === undefined || !hasTag(known, etag)) return false;
-  call.response.writeHead(304, { etag, vary: "accept" }).end();
+/** Answers with 304 if the client has the representation, and returns whether it did. @throws HttpError if the client wants another one */
+function answerUnchanged({ request, response }: ObjectCall, ref: ObjectRef, etag: string): boolean {
+  if (!isConditional(request)) return false;
+  const validators = representationValidators(ref, etag, request.headers.range !== undefined);
+  if (!evaluatePreconditions(request, validators)) return false;
+  response.writeHead(304, { etag, vary: "accept" }).end();
   return true;
 }
 
@@ -122,16 +121,19 @@ function sendBody({ request, response, context }: ObjectCall, { type, bytes }: B
   return sendBytes(request, response, bytes, { "content-type": type, etag }, context.stalls);
 }
 
-/** Sends the body that another response is sending. Returns undefined if there is none. */
-function sendShared({ call, store, name, reserved }: Get): Promise<void> | undefined {
+/** Answers without decoding the object: with 304, or with the body that another response is sending. Returns undefined if it cannot. */
+function sendKnown({ call, store, name, reserved }: Get): Promise<void> | undefined {
   const { bodies } = call.context;
-  if (bodies.isEmpty) return undefined;
+  if (bodies.isEmpty && !(bodies.hasTags && isConditional(call.request))) return undefined;
   const ref = lookUp(store, name);
-  const shared = bodies.find(keyOf(call, store, ref));
+  const key = keyOf(call, store, ref);
+  const shared = bodies.find(key);
+  const etag = shared?.etag ?? bodies.findTag(key);
   // The body of a freed object is only for the responses that have begun.
-  if (shared === undefined || !store.contains(ref)) return undefined;
-  reserved?.();
+  if (etag === undefined || !store.contains(ref)) return undefined;
   store.touch(ref);
-  const etag = etagOf(ref);
-  return shared.use(body => (answerUnchanged(call, ref, etag) ? undefined : sendBody(call, body, etag)));
+  if (answerUnchanged(call, ref, etag)) return Promise.resolve();
+  if (shared === undefined) return undefined;
+  reserved?.();
+  return shared.use(body => sendBody(call, body, etag));
 }

@@ -1,0 +1,40 @@
+import { essenceOf, listOf, parametersOf } from "./fields.ts";
+
+/** A part of an Accept header: `text/*;q=0.5`. */
+interface MediaRange {
+  type: string;
+  quality: number;
+  /** 1 with `charset=utf-8`, which all text has; 0 without parameters; -1 with parameters that no form has. */
+  fit: number;
+}
+
+function mediaRangeOf(range: string): MediaRange {
+  const parameters = parametersOf(range);
+  const quality = Math.min(1, Number(parameters.get("q") ?? 1) || 0);
+  parameters.delete("q");
+  const isUtf8 = parameters.size === 1 && /^utf-?8$/.test(parameters.get("charset") ?? "");
+  return { type: essenceOf(range), quality, fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
+}
+
+/** The forms that the ranges accept, the preferred first. The most specific range decides about a type, wherever it is in the header. */
+function ranked<F extends { type: string }>(ranges: readonly MediaRange[], forms: readonly F[]): F[] {
+  const byFit = ranges.toSorted((a, b) => b.fit - a.fit);
+  return forms
+    .flatMap(form => {
+      const names = [form.type, `${form.type.split("/")[0]}/*`, "*/*"];
+      const range = names.map(name => byFit.find(({ type }) => type === name)).find(found => found !== undefined);
+      return range !== undefined && range.quality > 0 ? [{ form, range }] : [];
+    })
+    .sort((a, b) => b.range.quality - a.range.quality || ranges.indexOf(a.range) - ranges.indexOf(b.range))
+    .map(({ form }) => form);
+}
+
+/** The forms that an Accept header permits, the preferred first. */
+export function accepted<F extends { type: string }>(header: string | undefined, forms: readonly F[]): readonly F[] {
+  if (header === undefined || header === "" || header === "*/*") return forms;
+  const ranges = listOf(header).map(mediaRangeOf);
+  const fitting = ranges.filter(({ fit }) => fit >= 0);
+  if (fitting.length === ranges.length) return ranked(ranges, forms);
+  // A range such as `application/json;version=2` matches no form. Its type is still a better answer than 406.
+  return [...new Set([...ranked(fitting, forms), ...ranked(ranges, forms)])];
+}

@@ -1,0 +1,22 @@
+/** The closing quote is optional, so that a missing one causes no backtracking. */
+const LIST_ELEMENT = /(?:"(?:[^"\\]|\\.)*"?|[^",])+/g;
+const PARAMETER = /;\s*([^\s;=]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"?|([^\s;]*))/g;
+
+/** The non-empty elements of a comma-separated header. A comma in a quoted string separates nothing. */
+export function listOf(header: string): string[] {
+  return (header.match(LIST_ELEMENT) ?? []).map(element => element.trim()).filter(element => element !== "");
+}
+
+/** The parameters of a media type or range, in lower case: `text/plain; Charset="UTF-8"` has `charset` with `utf-8`. */
+export function parametersOf(mediaType: string): Map<string, string> {
+  const parameters = new Map<string, string>();
+  if (!mediaType.includes(";")) return parameters;
+  for (const [, name, quoted, token] of mediaType.toLowerCase().matchAll(PARAMETER))
+    parameters.set(name!, quoted?.replace(/\\(.)/g, "$1") ?? token!);
+  return parameters;
+}
+
+/** A media type or range without its parameters, in lower case. */
+export function essenceOf(mediaType: string): string {
+  return mediaType.split(";", 1)[0]!.trim().toLowerCase();
+}

@@ -1,0 +1,52 @@
+import type { IncomingMessage } from "node:http";
+import { listOf } from "./fields.ts";
+import { HttpError } from "./http-error.ts";
+
+/** After an error in the framing, the start of the next request is unknown. */
+const CLOSE = { connection: "close" };
+
+/** The codings of a Transfer-Encoding or Content-Encoding that change the bytes. */
+function codingsOf(header: string): string[] {
+  return listOf(header.toLowerCase()).filter(coding => coding !== "identity");
+}
+
+/** Refuses the framings that Bun's parser accepts although it does not deliver the client's bytes (RFC 9112, section 6). @throws HttpError */
+export function checkFraming({ headers, httpVersion, method }: IncomingMessage): void {
+  const header = headers["transfer-encoding"];
+  if (httpVersion === "1.0" && (header !== undefined || (method === "PUT" && !("content-length" in headers)))) {
+    const message = "a body in HTTP/1.0 needs a Content-Length and no Transfer-Encoding";
+    throw new HttpError(header === undefined ? 411 : 400, "ERR_PLASMID_BODY", message, CLOSE);
+  }
+  if (header === undefined) return;
+  const codings = codingsOf(header);
+  if (codings.pop() !== "chunked")
+    throw new HttpError(400, "ERR_PLASMID_BODY", "Transfer-Encoding must end with chunked", CLOSE);
+  if (codings.length > 0) {
+    const message = `the server does not decode ${codings.join(", ")}: send the bytes as they are, with Transfer-Encoding: chunked`;
+    throw new HttpError(501, "ERR_PLASMID_BODY", message, CLOSE);
+  }
+}
+
+/** @throws HttpError unless the body is the whole, unencoded content of one media type */
+export function checkContent({ headers, rawHeaders }: IncomingMessage): void {
+  if (headers["content-range"] !== undefined)
+    throw new HttpError(400, "ERR_PLASMID_INVALID", "an object is put as a whole, without Content-Range");
+  const encoding = headers["content-encoding"];
+  if (encoding !== undefined && codingsOf(encoding).length > 0) {
+    const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;
+    throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": "identity" });
+  }
+  // `headers` has only the first Content-Type.
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    if (rawHeaders[i]!.toLowerCase() === "content-type" && rawHeaders[i + 1] !== headers["content-type"])
+      throw new HttpError(400, "ERR_PLASMID_TYPE", "the request has different Content-Type headers: send one");
+  }
+}
+
+/** Turns a target such as `http://host/path` into a path. Its host replaces the Host header (RFC 9112, section 3.2.2). */
+export function normalizeTarget(request: IncomingMessage): void {
+  const match = request.url![0] === "/" ? null : /^https?:\/\/([^/?]*)\/?(.*)/i.exec(request.url!);
+  if (match === null) return;
+  request.headers.host = match[1]!;
+  request.url = `/${match[2]}`;
+}

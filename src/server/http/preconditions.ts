@@ -1,0 +1,54 @@
+import type { IncomingMessage } from "node:http";
+import { HttpError } from "./http-error.ts";
+
+/** The entity tags of a resource that exists. The functions get a tag with its quotes. */
+export interface Validators {
+  /** Whether the tag satisfies If-Match. It may begin with `W/`. */
+  satisfies(tag: string): boolean;
+  /** Whether the tag is current for If-None-Match, whose comparison ignores `W/`. */
+  isCurrent(tag: string): boolean;
+}
+
+/** A resource without entity tags, which only `*` matches. */
+export const UNTAGGED: Validators = { satisfies: () => false, isCurrent: () => false };
+
+/** Unlike a quoted string, an entity tag has no escapes. It may contain commas. */
+const TAG = /(?:"[^"]*"?|[^",])+/g;
+
+function tagsOf(header: string): string[] {
+  return header.includes(",") ? (header.match(TAG) ?? []).map(tag => tag.trim()) : [header];
+}
+
+/** Conditions with dates don't count: they are ignored for resources without a Last-Modified. */
+export function isConditional({ headers }: IncomingMessage): boolean {
+  return headers["if-match"] !== undefined || headers["if-none-match"] !== undefined;
+}
+
+/**
+ * Evaluates the preconditions of a request (RFC 9110, section 13.2.2). `current` is undefined if the resource does not exist. Returns true
+ * if the response to a GET or HEAD is 304.
+ *
+ * @throws HttpError 412
+ */
+export function evaluatePreconditions({ headers, method }: IncomingMessage, current: Validators | undefined): boolean {
+  const { "if-match": required, "if-none-match": excluded } = headers;
+  if (required !== undefined) {
+    if (current === undefined) throw failed("If-Match needs an object, and nothing has this name");
+    if (!tagsOf(required).some(tag => tag === "*" || current.satisfies(tag)))
+      throw failed("If-Match has no current, strong ETag of the object: GET it again");
+  }
+  if (excluded === undefined || current === undefined) return false;
+  const match = tagsOf(excluded).find(tag => tag === "*" || current.isCurrent(tag.replace(/^W\//, "")));
+  if (match === undefined) return false;
+  if (method === "GET" || method === "HEAD") return true;
+  throw failed(match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match has an ETag of the object");
+}
+
+/** Whether the request may only create its resource. */
+export function isCreateOnly({ headers }: IncomingMessage): boolean {
+  return headers["if-none-match"] === "*" && headers["if-match"] === undefined;
+}
+
+function failed(message: string): HttpError {
+  return new HttpError(412, "ERR_PLASMID_MATCH", message);
+}
