@@ -11,7 +11,6 @@ export interface ApacheArrow {
   readonly Schema: Constructor;
   readonly Vector: Constructor;
   readonly Data: Constructor;
-  tableFromIPC(bytes: Uint8Array): object;
 }
 
 /**
@@ -24,7 +23,6 @@ export interface Flechette {
   readonly Column: Constructor;
   readonly batchType: AnyFunction;
   readonly dictionary: AnyFunction;
-  readonly tableFromIPC: AnyFunction;
 }
 
 /**
@@ -43,6 +41,8 @@ export interface FlechetteOptions {
   readonly useDecimalInt?: boolean;
   /** 64-bit integers are BigInts, not numbers. Default: false. */
   readonly useBigInt?: boolean;
+  /** Timestamps are BigInts in their own unit, without rounding. Older versions of flechette ignore it. Default: false. */
+  readonly useBigIntTimestamp?: boolean;
   /** Arrow's maps are Maps, not arrays of pairs. Default: false. */
   readonly useMap?: boolean;
   /** Rows and structs are proxies, which read a column only when it is asked for. Default: false. */

@@ -2,28 +2,11 @@ import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
-import { decode, encode } from "../../src/codec/index.ts";
+import { encode } from "../../src/codec/index.ts";
 import { StoredStream } from "../../src/forms/arrow.ts";
-
-type Row = Record<string, unknown>;
-
-/** Converts a value of either library to plain data, so that values of different classes can be equal. */
-function plain(value: unknown): unknown {
-  if (typeof value === "bigint") return `${value}n`;
-  if (typeof value !== "object" || value === null || value instanceof Date) return value;
-  if (Symbol.iterator in value) return Array.from(value as Iterable<unknown>, plain);
-  const data = "toJSON" in value ? (value as { toJSON(): Row }).toJSON() : (value as Row);
-  return Object.fromEntries(Object.entries(data).map(([key, part]) => [key, plain(part)]));
-}
+import { plain, through } from "./support.ts";
 
 const columnOf = (table: unknown) => plain((table as flechette.Table).getChildAt(0));
-
-/** Encodes a table, and decodes it with a library. */
-function through(table: unknown, library: typeof arrow | typeof flechette): unknown {
-  const bytes = encode(table);
-  useArrow(library);
-  return decode(bytes);
-}
 
 const toApache = (table: flechette.Table) => arrow.tableFromIPC(flechette.tableToIPC(table, { format: "stream" })!);
 const toFlechette = (table: arrow.Table) => flechette.tableFromIPC(arrow.tableToIPC(table));
@@ -99,10 +82,10 @@ describe("a column of type", () => {
       // Each library reads the other's file with its own reader, which gives the expected values.
       const [inFlechette, inApache] = [columnOf(toFlechette(apache)), columnOf(apache)];
       for (const one of [table, apache]) {
-        const read = through(one, flechette) as flechette.Table;
+        const read = through(one, flechette);
         expect(columnOf(read)).toEqual(inFlechette);
         expect(columnOf(through(read, arrow))).toEqual(inApache);
-        const again = through(one, arrow) as arrow.Table;
+        const again = through<arrow.Table>(one, arrow);
         expect(columnOf(again)).toEqual(inApache);
         expect(String(again.schema)).toBe(String(apache.schema));
         expect(columnOf(toFlechette(again))).toEqual(inFlechette);

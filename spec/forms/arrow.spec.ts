@@ -4,6 +4,7 @@ import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import { fromArrow, loadArrow, toArrow } from "../../src/forms/arrow.ts";
+import { compressed, int64Bytes } from "../arrow/support.ts";
 import { scaled } from "../support/long.ts";
 
 beforeAll(async () => {
@@ -62,13 +63,12 @@ test("an empty stream and a truncated file are refused", () => {
   for (const length of [0, 8]) expect(() => fromArrow(new Uint8Array(length))).toThrow("it is empty");
 });
 
-test("a compressed stream is refused with the advice to save it without compression", () => {
-  const { ZSTD } = flechette.CompressionType;
-  const table = flechette.tableFromArrays({ x: new Int32Array(1000) });
-  flechette.setCompressionCodec(ZSTD, { encode: Bun.zstdCompressSync, decode: Bun.zstdDecompressSync });
-  const bytes = flechette.tableToIPC(table, { codec: ZSTD })!;
-  flechette.setCompressionCodec(ZSTD, undefined as never);
-  expect(() => fromArrow(bytes)).toThrow("it is compressed: save it without compression");
+test("a compressed stream is read, with the buffers that its writer left uncompressed", () => {
+  const columns = { x: new Int32Array(1000).fill(7), some: Array.from({ length: 1000 }, (_, i) => (i ? "a" : "b")) };
+  const table = flechette.tableFromArrays(columns);
+  const bytes = compressed(table);
+  expect(bytes.includes(int64Bytes(-1))).toBe(true);
+  expect(rowsOf(fromArrow(bytes))).toEqual(rowsOf(table));
 });
 
 const BITS = [1, 64, 128];

@@ -2,10 +2,10 @@ import { InvalidArgumentError } from "../errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { hasOffsets, hasValidity, parseFormat, Type } from "./format.ts";
 import { describe, type Library, type LibraryField, type LibraryType } from "./library.ts";
-import { carryOwnBytes } from "./own-bytes.ts";
 import {
   type Elements,
   type ElementsConstructor,
+  emptyArray,
   type StoredArray,
   type StoredBatch,
   type StoredField,
@@ -27,7 +27,6 @@ export interface ApacheArrow {
   readonly Schema: Constructor;
   readonly Vector: Constructor;
   readonly Data: Constructor;
-  tableFromIPC(bytes: Uint8Array): object;
 }
 
 /** Its class `Data`. */
@@ -77,7 +76,6 @@ export class Apache implements Library {
       length: numRows,
       columns: fields.map((field, i) => writer.store(field, chunkOf(data.children[i]!))),
     }));
-    carryOwnBytes(writer.arrays);
     return [{ fields, ...(schema.metadata.size > 0 && { metadata: new Map(schema.metadata) }) }, stored];
   }
 
@@ -91,25 +89,20 @@ export class Apache implements Library {
     const dictionaries = new Map<readonly StoredArray[], object>();
     const made = batches.map(({ length, columns }) => {
       const children = columns.map((column, i) => this.#data(schema.fields[i]!.type, fields[i]!, column, dictionaries));
-      return new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as Table["batches"][number];
+      // The constructor gives columns with the same name the type and metadata of the last one.
+      return Object.assign(new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as object, { schema });
     });
-    // A batch gives columns with the same name one type in its schema, and a table must have the same one.
-    return new Table(made[0]?.schema ?? schema, made) as object;
-  }
-
-  parse(bytes: Uint8Array): object {
-    try {
-      return this.#arrow.tableFromIPC(bytes);
-    } catch (error) {
-      const name = /^Unrecognized type: "(\w+)"/.exec((error as Error).message)?.[1];
-      throw name === undefined ? error : missingType(name);
-    }
+    return new Table(schema, made) as object;
   }
 
   #make(name: string, ...args: unknown[]): LibraryType {
     const type = (this.#arrow as unknown as Makers)[name];
     if (type !== undefined) return new type(...args) as LibraryType;
-    throw missingType(name);
+    throw new InvalidArgumentError(
+      `this version of apache-arrow has no type ${name}`,
+      {},
+      "Read the table with a newer version, or with @uwdata/flechette.",
+    );
   }
 
   #field(field: StoredField): LibraryField {
@@ -173,7 +166,7 @@ export class Apache implements Library {
     const facts = parseFormat(field.format);
     const [validity, ...rest] = (hasValidity(facts) ? buffers : [null, ...buffers]) as (Elements | null)[];
     const { ArrayType, OffsetArrayType } = (type.indices ?? type) as unknown as Record<string, ElementsConstructor>;
-    const typeIds = facts.typeId === Type.Union ? rest.shift() : undefined;
+    const typeIds = facts.typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined;
     const offsets = hasOffsets(facts) ? rest.shift()! : undefined;
     const values = rest.shift();
     const below = children.map((child, i) =>
@@ -183,7 +176,9 @@ export class Apache implements Library {
     if (dictionary !== undefined) {
       vector = dictionaries.get(dictionary);
       vector ??= new this.#arrow.Vector(
-        dictionary.map(part => this.#data(type.dictionary!, field.dictionary!, part, dictionaries)),
+        (dictionary.length > 0 ? dictionary : [emptyArray(field.dictionary!)]).map(part =>
+          this.#data(type.dictionary!, field.dictionary!, part, dictionaries),
+        ),
       ) as object;
       dictionaries.set(dictionary, vector);
     }
@@ -195,14 +190,6 @@ export class Apache implements Library {
     ];
     return new this.#arrow.Data(type, 0, length, nullCount, parts, below, vector, rest) as object;
   }
-}
-
-function missingType(name: string): InvalidArgumentError {
-  return new InvalidArgumentError(
-    `this version of apache-arrow has no type ${name}`,
-    {},
-    "Read the table with a newer version, or with @uwdata/flechette.",
-  );
 }
 
 function chunkOf(data: Data): Chunk {

@@ -9,6 +9,8 @@ export function bitsOf(bitmap: Uint8Array, start: number, length: number): Uint8
   return moved;
 }
 
+export const hasBit = (bitmap: Uint8Array, index: number) => (bitmap[index >> 3]! & (1 << (index % 8))) !== 0;
+
 /** Returns how many of the first `length` bits are 0. */
 export function zeros(bitmap: Uint8Array, length: number): number {
   let ones = 0;

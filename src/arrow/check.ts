@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../errors.ts";
-import { elementBytes, hasValidity, parseFormat, Type, type TypeFacts } from "./format.ts";
+import { elementBytes, hasValidity, isBinary, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
 /**
@@ -9,32 +9,45 @@ import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stor
  * @throws InvalidArgumentError if a column does not have the elements that its batch announces.
  */
 export function checkBatches({ fields }: StoredSchema, batches: readonly StoredBatch[]): void {
+  const checked: Dictionaries = new Map();
   for (const { length, columns } of batches) {
     if (columns.length !== fields.length) throw new InvalidArgumentError("an Arrow table lacks some of its columns");
     for (const [i, column] of columns.entries()) {
       if (column.length !== length) throw damaged(fields[i]!, `${column.length} elements for ${length} rows`);
-      checkColumn(fields[i]!, column, length);
+      checkColumn(fields[i]!, column, length, checked);
     }
   }
 }
 
+/** The last dictionary of each field, which many batches may share. */
+type Dictionaries = Map<StoredField, readonly StoredArray[]>;
+
 /** Checks that a column has at least `needed` elements. */
-function checkColumn(field: StoredField, column: StoredArray, needed: number): void {
+function checkColumn(field: StoredField, column: StoredArray, needed: number, checked: Dictionaries): void {
   const { length, buffers, children = [], dictionary = [] } = column;
   if (!Number.isSafeInteger(length) || length < needed) throw damaged(field, `${length} elements of ${needed}`);
   const type = parseFormat(field.format);
   const sizes = length === 0 ? [] : leastBytes(type, length);
   if (hasValidity(type)) sizes.unshift(buffers[0] === null ? 0 : Math.ceil(length / 8));
-  for (const [i, bytes] of sizes.entries()) {
-    const buffer = buffers[i];
-    const found = ArrayBuffer.isView(buffer) ? buffer.byteLength : 0;
-    if (found < bytes) throw damaged(field, `${found} bytes of ${bytes} in buffer ${i}`);
-  }
+  for (const [i, bytes] of sizes.entries()) checkBuffer(field, column, i, bytes);
+  if (length > 0 && isBinary(type)) checkBuffer(field, column, 2, lastOffset(type, column));
   const below = field.children ?? [];
   if (children.length !== below.length) throw damaged(field, `${children.length} children of ${below.length}`);
-  for (const [i, child] of children.entries()) checkColumn(below[i]!, child, leastElements(type, length));
-  if (field.dictionary === undefined) return;
-  for (const part of dictionary) checkColumn(field.dictionary, part, 0);
+  for (const [i, child] of children.entries()) checkColumn(below[i]!, child, leastElements(type, length), checked);
+  if (field.dictionary === undefined || checked.get(field) === dictionary) return;
+  checked.set(field, dictionary);
+  for (const part of dictionary) checkColumn(field.dictionary, part, 0, checked);
+}
+
+function checkBuffer(field: StoredField, { buffers }: StoredArray, index: number, bytes: number): void {
+  const buffer = buffers[index];
+  const found = ArrayBuffer.isView(buffer) ? buffer.byteLength : 0;
+  if (found < bytes) throw damaged(field, `${found} bytes of ${bytes} in buffer ${index}`);
+}
+
+function lastOffset(type: TypeFacts, { length, buffers }: StoredArray): number {
+  const offsets = new DataView(buffers[1]!.buffer, buffers[1]!.byteOffset);
+  return offsetBytes(type) === 8 ? Number(offsets.getBigUint64(length * 8, true)) : offsets.getUint32(length * 4, true);
 }
 
 /** The least bytes of each buffer after the bitmap of the nulls. Buffers that offsets point into may have any size. */

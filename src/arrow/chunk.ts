@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../errors.ts";
 import { bitsOf, zeros } from "./bits.ts";
-import { elementBytes, hasValidity, parseFormat, Type, type TypeFacts } from "./format.ts";
+import { elementBytes, hasValidity, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
 import type { Elements, StoredArray, StoredField } from "./stored.ts";
 import { shownTexts } from "./texts.ts";
 
@@ -35,8 +35,6 @@ export interface Dictionary {
 
 /** Stores the rows of columns, and each dictionary once. Nothing is copied but bitmaps and offsets that begin inside of a buffer. */
 export class ChunkWriter {
-  /** All arrays that were stored. */
-  readonly arrays: StoredArray[] = [];
   readonly #dictionaries = new Map<object, readonly StoredArray[]>();
 
   /** Stores the rows `[start, start + length)` of a chunk. */
@@ -45,15 +43,13 @@ export class ChunkWriter {
     const validity = hasValidity(type) ? validityOf(chunk, start, length) : undefined;
     const [buffers, children] = this.#contents(field, type, chunk, start, length, validity ?? null);
     if (validity !== undefined) buffers.unshift(validity);
-    const array: StoredArray = {
+    return {
       length,
       nullCount: type.typeId === Type.Null ? length : validity ? zeros(validity, length) : 0,
       buffers,
       ...(children.length > 0 && { children }),
       ...(field.dictionary !== undefined && { dictionary: this.#dictionary(field.dictionary, chunk.dictionary) }),
     };
-    this.arrays.push(array);
-    return array;
   }
 
   #dictionary(field: StoredField, dictionary: Dictionary | undefined): readonly StoredArray[] {
@@ -145,11 +141,8 @@ function validityOf({ validity, nullCount, firstBit }: Chunk, start: number, len
 }
 
 /** The offsets of some rows, from 0 on, and the elements between them. */
-function offsetsOf({ typeId }: TypeFacts, { offsets }: Chunk, start: number, length: number) {
-  if (length === 0) {
-    const isLarge = typeId === Type.LargeBinary || typeId === Type.LargeUtf8 || typeId === Type.LargeList;
-    return { offsets: new (isLarge ? BigInt64Array : Int32Array)(1), first: 0, end: 0 };
-  }
+function offsetsOf(type: TypeFacts, { offsets }: Chunk, start: number, length: number) {
+  if (length === 0) return { offsets: new (offsetBytes(type) === 8 ? BigInt64Array : Int32Array)(1), first: 0, end: 0 };
   const own = offsets!.subarray(start, start + length + 1);
   const [first, end] = [Number(own[0]), Number(own[length])];
   if (first === 0) return { offsets: own, first, end };

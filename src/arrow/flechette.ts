@@ -1,10 +1,7 @@
 import { InvalidArgumentError } from "../errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
-import { hasOffsets, hasValidity, parseFormat, Type } from "./format.ts";
-import { isFile } from "./ipc/metadata.ts";
-import { partsOfStream } from "./ipc/parts.ts";
+import { hasOffsets, hasValidity, isView, parseFormat, Type } from "./format.ts";
 import { describe, type Library, type LibraryField, type LibraryType } from "./library.ts";
-import { carryOwnBytes } from "./own-bytes.ts";
 import {
   type Elements,
   type ElementsConstructor,
@@ -30,7 +27,6 @@ export interface Flechette {
   readonly Column: Constructor;
   readonly batchType: AnyFunction;
   readonly dictionary: AnyFunction;
-  readonly tableFromIPC: AnyFunction;
 }
 
 /**
@@ -49,6 +45,8 @@ export interface FlechetteOptions {
   readonly useDecimalInt?: boolean;
   /** 64-bit integers are BigInts, not numbers. Default: false. */
   readonly useBigInt?: boolean;
+  /** Timestamps are BigInts in their own unit, without rounding. Older versions of flechette ignore it. Default: false. */
+  readonly useBigIntTimestamp?: boolean;
   /** Arrow's maps are Maps, not arrays of pairs. Default: false. */
   readonly useMap?: boolean;
   /** Rows and structs are proxies, which read a column only when it is asked for. Default: false. */
@@ -68,10 +66,12 @@ interface Batch {
   readonly validity?: Uint8Array;
   readonly data?: readonly Uint8Array[];
   readonly dictionary?: Column;
+  value(index: number): unknown;
 }
 
 interface Column {
   readonly data: readonly Batch[];
+  cache(): unknown;
 }
 
 interface Table {
@@ -79,8 +79,11 @@ interface Table {
   readonly children: readonly Column[];
 }
 
-/** The last dictionary of each type. Columns with the same one get a column each, or flechette could not write them. */
-type Dictionaries = Map<LibraryType, { parts: readonly StoredArray[]; column: object }>;
+/** The columns over each dictionary. They share their batches, but each type needs its own column, or flechette could not write them. */
+type Dictionaries = Map<readonly StoredArray[], Map<LibraryType, Column>>;
+
+/** The batch lengths of loaded tables without columns, for which flechette has no place. */
+const lengthsWithoutColumns = new WeakMap<object, number[]>();
 
 /** Version 5 of Arrow's metadata, and little-endian numbers. */
 const SCHEMA = { version: 4, endianness: 0 };
@@ -100,7 +103,7 @@ export class FlechetteLibrary implements Library {
   store(table: object): [StoredSchema, StoredBatch[]] {
     const { schema, children } = table as Table;
     const fields = schema.fields.map(describe);
-    const lengths = (children[0]?.data ?? []).map(batch => batch.length);
+    const lengths = children[0]?.data.map(batch => batch.length) ?? lengthsWithoutColumns.get(table) ?? [];
     if (children.some(({ data }) => data.length !== lengths.length || data.some((b, i) => b.length !== lengths[i]))) {
       throw new InvalidArgumentError(
         "the columns of the table have parts of different lengths",
@@ -113,7 +116,6 @@ export class FlechetteLibrary implements Library {
       length,
       columns: fields.map((field, i) => writer.store(field, chunkOf(children[i]!.data[part]!))),
     }));
-    carryOwnBytes(writer.arrays);
     return [{ fields, ...(schema.metadata?.size && { metadata: new Map(schema.metadata) }) }, batches];
   }
 
@@ -126,25 +128,19 @@ export class FlechetteLibrary implements Library {
       const parts = batches.map(({ columns }) => this.#batch(type, field, columns[i]!, dictionaries));
       return new Column(parts, type) as object;
     });
-    return new Table(schema, columns, this.#options.useProxy) as object;
-  }
-
-  parse(bytes: Uint8Array): object {
-    const { Column, Table, tableFromIPC } = this.#flechette;
-    // A file cannot replace a dictionary.
-    const parts = isFile(bytes) ? [] : partsOfStream(bytes);
-    if (parts.length < 2) return tableFromIPC(bytes, this.#options) as object;
-    const tables = parts.map(part => tableFromIPC(part, this.#options) as Table);
-    const { schema } = tables[0]!;
-    const columns = schema.fields.map(({ type }, i) => {
-      const batches = tables.flatMap(({ children }) => children[i]!.data);
-      return new Column(batches, type) as object;
-    });
-    return new Table(schema, columns, this.#options.useProxy) as object;
+    const table = new Table(schema, columns, this.#options.useProxy) as object;
+    if (fields.length === 0)
+      lengthsWithoutColumns.set(
+        table,
+        batches.map(({ length }) => length),
+      );
+    return table;
   }
 
   #make(name: string, ...args: unknown[]): LibraryType {
-    return (this.#flechette as unknown as Record<string, AnyFunction>)[name]!(...args) as LibraryType;
+    const make = (this.#flechette as unknown as Record<string, AnyFunction | undefined>)[name];
+    if (make !== undefined) return make(...args) as LibraryType;
+    throw new InvalidArgumentError(`this version of @uwdata/flechette has no type ${name}`, {}, "Upgrade it.");
   }
 
   #field(field: StoredField): LibraryField {
@@ -198,34 +194,58 @@ export class FlechetteLibrary implements Library {
     field: StoredField,
     { length, nullCount, buffers, children, dictionary }: StoredArray,
     dictionaries: Dictionaries,
-  ): object {
+  ): Batch {
     const facts = parseFormat(field.format);
     const { typeId } = facts;
     const [validity, ...rest] = (hasValidity(facts) ? buffers : [null, ...buffers]) as (Elements | null)[];
     const own = (type.indices ?? type) as unknown as { values?: ElementsConstructor; offsets: ElementsConstructor };
-    const typeIds = typeId === Type.Union ? rest.shift() : undefined;
+    const typeIds = typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined;
     const offsets = hasOffsets(facts) ? viewAs(own.offsets, rest.shift()!) : undefined;
-    const sizes = typeId === Type.ListView || typeId === Type.LargeListView ? rest.shift() : undefined;
-    const values = rest.shift();
-    const BatchType = this.#flechette.batchType(type, this.#options) as Constructor;
+    const sizes =
+      typeId === Type.ListView || typeId === Type.LargeListView ? viewAs(own.offsets, rest.shift()!) : undefined;
+    const data = rest.shift();
+    const values = data && viewAs(own.values ?? Uint8Array, data);
+    const BatchType = this.#flechette.batchType(type, this.#options, field.metadata) as Constructor;
+    // flechette cannot construct a decimal batch with a negative scale.
+    const factor = typeId === Type.Decimal && facts.scale! < 0 ? 10 ** -facts.scale! : undefined;
     const batch = new BatchType({
-      ...{ length, nullCount, type, typeIds, offsets, sizes },
+      ...{ length, nullCount, typeIds, offsets, sizes },
+      type: factor === undefined ? type : { ...type, scale: 0 },
       validity: validity ?? new Uint8Array(0),
-      values: values && viewAs(own.values ?? Uint8Array, values),
-      children: children?.map((child, i) =>
-        this.#batch(type.children![i]!.type, field.children![i]!, child, dictionaries),
+      // Run ends are searched to the end of their array, so it must not include padding.
+      values: typeId === Type.Int && values && values.length > length ? values.subarray(0, length) : values,
+      children: field.children?.map((child, i) =>
+        this.#batch(type.children![i]!.type, child, children![i]!, dictionaries),
       ),
-      ...((typeId === Type.BinaryView || typeId === Type.Utf8View) && { data: rest }),
-    }) as { setDictionary(column: object): object };
-    if (dictionary === undefined) return batch;
-    const known = dictionaries.get(type);
-    if (known?.parts === dictionary) return batch.setDictionary(known.column);
-    const column = new this.#flechette.Column(
-      dictionary.map(part => this.#batch(type.dictionary!, field.dictionary!, part, dictionaries)),
-      type.dictionary,
-    ) as object;
-    dictionaries.set(type, { parts: dictionary, column });
-    return batch.setDictionary(column);
+      ...(isView(facts) && { data: rest }),
+    }) as Batch;
+    if (factor !== undefined) {
+      const unscaled = batch.value.bind(batch);
+      Object.assign(
+        batch,
+        { type },
+        this.#options.useDecimalInt || { value: (i: number) => Number(unscaled(i)) * factor },
+      );
+    }
+    if (dictionary !== undefined) this.#setDictionary(batch, field.dictionary!, dictionary, dictionaries);
+    return batch;
+  }
+
+  /** Replaces flechette's `setDictionary`, which decodes all values at once, and throws if one has no JavaScript form. */
+  #setDictionary(batch: Batch, field: StoredField, parts: readonly StoredArray[], dictionaries: Dictionaries): void {
+    const type = batch.type.dictionary!;
+    const columns = dictionaries.getOrInsertComputed(parts, () => new Map());
+    const [first] = columns.values();
+    const dictionary = columns.getOrInsertComputed(type, () => {
+      const data = first?.data ?? parts.map(part => this.#batch(type, field, part, dictionaries));
+      return new this.#flechette.Column(data, type) as Column;
+    });
+    const get = () => {
+      const value = (first ?? dictionary).cache();
+      Object.defineProperty(batch, "cache", { value });
+      return value;
+    };
+    Object.defineProperty(Object.assign(batch, { dictionary }), "cache", { get, configurable: true });
   }
 }
 
@@ -248,6 +268,6 @@ function chunkOf(batch: Batch): Chunk {
     typeIds: batch.typeIds,
     texts: batch.data,
     children: (batch.children ?? []).map(chunkOf),
-    dictionary: dictionary && { key: dictionary, parts: () => dictionary.data.map(chunkOf) },
+    dictionary: dictionary && { key: dictionary.data, parts: () => dictionary.data.map(chunkOf) },
   };
 }

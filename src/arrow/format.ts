@@ -180,7 +180,46 @@ export function hasOffsets({ typeId, mode }: TypeFacts): boolean {
   return withOffsets.has(typeId) || (typeId === Type.Union && mode === 1);
 }
 
+/** The bytes of one offset, for a type that has offsets. */
+export function offsetBytes({ typeId }: TypeFacts): 4 | 8 {
+  const isLarge =
+    typeId === Type.LargeBinary ||
+    typeId === Type.LargeUtf8 ||
+    typeId === Type.LargeList ||
+    typeId === Type.LargeListView;
+  return isLarge ? 8 : 4;
+}
+
 /** Whether arrays of a type have a bitmap of their nulls. */
 export function hasValidity({ typeId }: TypeFacts): boolean {
   return typeId !== Type.Null && typeId !== Type.Union && typeId !== Type.RunEndEncoded;
+}
+
+/** Whether a type has offsets into a buffer of bytes. */
+export function isBinary({ typeId }: TypeFacts): boolean {
+  return typeId === Type.Binary || typeId === Type.Utf8 || typeId === Type.LargeBinary || typeId === Type.LargeUtf8;
+}
+
+/** Whether a type has views, which any number of data buffers may follow. */
+export function isView({ typeId }: TypeFacts): boolean {
+  return typeId === Type.BinaryView || typeId === Type.Utf8View;
+}
+
+/** The number of buffers in an array of a type, including the bitmap of the nulls, without the data buffers of views. */
+export function bufferCount(type: TypeFacts): number {
+  switch (type.typeId) {
+    case Type.Null:
+    case Type.RunEndEncoded:
+      return 0;
+    case Type.Struct:
+    case Type.FixedSizeList:
+      return 1;
+    case Type.Union:
+      return type.mode === 1 ? 2 : 1;
+    case Type.ListView:
+    case Type.LargeListView:
+      return 3;
+    default:
+      return isBinary(type) ? 3 : 2;
+  }
 }

@@ -4,8 +4,9 @@ import { InvalidArgumentError } from "../errors.ts";
 import { Apache, type ApacheArrow } from "./apache.ts";
 import { checkBatches } from "./check.ts";
 import { type Flechette, FlechetteLibrary, type FlechetteOptions } from "./flechette.ts";
-import { checkArrow } from "./ipc/check.ts";
+import { IpcReader } from "./ipc/read.ts";
 import type { Library } from "./library.ts";
+import { carryOwnBytes } from "./own-bytes.ts";
 import type { StoredBatch, StoredSchema } from "./stored.ts";
 
 export type { ApacheArrow } from "./apache.ts";
@@ -32,7 +33,9 @@ export function useArrow(library: ApacheArrow | Flechette, options: FlechetteOpt
   reader = used;
   Object.defineProperty(used.prototype, Symbol.for("plasmid.reduce"), {
     value(this: object) {
-      return [tableOf, used.store(this)];
+      const [schema, batches] = used.store(this);
+      carryOwnBytes(batches);
+      return [tableOf, [schema, batches]];
     },
     configurable: true,
     writable: true,
@@ -64,12 +67,11 @@ export function tableOf(schema: StoredSchema, batches: readonly StoredBatch[]): 
 /**
  * @internal Returns the table of a message that has its IPC stream or file: see docs/format.md.
  *
- * @throws InvalidArgumentError if the program has not chosen a library; the library's errors if the bytes do not make a table.
+ * @throws InvalidArgumentError if the program has not chosen a library, or the bytes are not supported; RangeError if they are damaged.
  */
 export function tableOfStream(bytes: Uint8Array): object {
-  const library = chosen();
-  checkArrow(bytes);
-  return library.parse(bytes);
+  const ipc = new IpcReader(bytes);
+  return tableOf(ipc.schema, ipc.read());
 }
 
 function chosen(): Library {

@@ -9,8 +9,6 @@ export interface Library {
   store(table: object): [schema: StoredSchema, batches: readonly StoredBatch[]];
   /** Returns a table over the parts of a message. */
   load(schema: StoredSchema, batches: readonly StoredBatch[]): object;
-  /** Returns a table over an IPC stream or file that `checkArrow` has accepted. */
-  parse(bytes: Uint8Array): object;
 }
 
 /** A column's name and type, as both libraries have them. */

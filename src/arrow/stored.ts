@@ -1,4 +1,4 @@
-import type { LoneView } from "../codec/core/lone-view.ts";
+import { bufferCount, hasValidity, parseFormat } from "./format.ts";
 
 /** The typed arrays of Arrow's buffers. */
 export type Elements =
@@ -43,7 +43,7 @@ export interface StoredArray {
   readonly length: number;
   readonly nullCount: number;
   /** In the order of Arrow's columnar format. The bitmap of the nulls is null without any. */
-  readonly buffers: (Elements | LoneView | null)[];
+  readonly buffers: (Elements | null)[];
   readonly children?: readonly StoredArray[];
   /** The parts of the dictionary. */
   readonly dictionary?: readonly StoredArray[];
@@ -53,6 +53,20 @@ export interface StoredArray {
 export interface StoredBatch {
   readonly length: number;
   readonly columns: readonly StoredArray[];
+}
+
+/** Returns an array of a field without elements. */
+export function emptyArray({ format, children, dictionary }: StoredField): StoredArray {
+  const type = parseFormat(format);
+  // 8 bytes hold the only offset of either width.
+  const buffer = (i: number) => (i === 0 && hasValidity(type) ? null : new Uint8Array(8));
+  return {
+    length: 0,
+    nullCount: 0,
+    buffers: Array.from({ length: bufferCount(type) }, (_, i) => buffer(i)),
+    children: children?.map(emptyArray),
+    dictionary: dictionary && [emptyArray(dictionary)],
+  };
 }
 
 /** Returns the same bytes as elements of another type. They are copied only if their address does not allow it. */

@@ -1,3 +1,5 @@
+import { hasBit } from "./bits.ts";
+
 /** A view has 16 bytes: the length, then the text itself if it is short, else 4 bytes of it, the buffer and the offset. */
 const VIEW_BYTES = 16;
 const LONGEST_INSIDE = 12;
@@ -16,7 +18,7 @@ export function shownTexts(
   /** Calls `visit` for each row whose text is in a buffer. */
   const each = (visit: (at: number, range: { first: number; end: number }, offset: number) => void) => {
     for (let i = 0, at = 0; i < length; i++, at += VIEW_BYTES) {
-      if (validity !== null && (validity[i >> 3]! & (1 << (i % 8))) === 0) continue;
+      if (validity !== null && !hasBit(validity, i)) continue;
       if (from.getInt32(at, true) <= LONGEST_INSIDE) continue;
       visit(at, ranges[from.getInt32(at + 8, true)]!, from.getInt32(at + 12, true));
     }
@@ -27,7 +29,8 @@ export function shownTexts(
   });
   const shown = texts.map((text, i) => text.subarray(ranges[i]!.first, Math.max(ranges[i]!.first, ranges[i]!.end)));
   if (ranges.every(({ first, end }) => first === 0 || end === 0)) return [own, ...shown];
-  const moved = own.slice();
+  // `slice` of a Buffer would not copy.
+  const moved = new Uint8Array(own);
   const to = new DataView(moved.buffer);
   each((at, range, offset) => to.setInt32(at + 12, offset - range.first, true));
   return [moved, ...shown];

@@ -2,15 +2,12 @@ import type * as flechette from "@uwdata/flechette";
 import { checkBatches } from "../arrow/check.ts";
 import { FlechetteLibrary } from "../arrow/flechette.ts";
 import { tableOfStream, useArrow } from "../arrow/index.ts";
-import { checkArrow } from "../arrow/ipc/check.ts";
-import { InvalidArgumentError } from "../errors.ts";
-import { joinStreams, partsOfTable } from "./arrow-parts.ts";
+import { checkRest } from "../arrow/ipc/messages.ts";
+import { IpcReader } from "../arrow/ipc/read.ts";
+import { type IpcFormat, writeIpc } from "../arrow/ipc/write.ts";
 import type { Pieces } from "./pieces.ts";
 
 const OPTIONS = { useBigInt: true, useDate: true };
-
-/** flechette pads a buffer with 32-bit arithmetic, so it gives a longer one a negative length. */
-const MOST_BUFFER = 2 ** 31 - 8;
 
 let library: typeof flechette | undefined;
 
@@ -29,54 +26,52 @@ export function isTable(value: unknown): value is flechette.Table {
   return library !== undefined && value instanceof library.Table;
 }
 
-/** The rows of a table from one part to another. */
-function slice({ schema, children }: flechette.Table, from: number, to: number | undefined): flechette.Table {
-  const columns = children.map(({ data, type }) => new library!.Column(data.slice(from, to), type));
-  return new library!.Table(schema, columns);
-}
-
-export function toArrow(table: flechette.Table, format: "stream" | "file" = "stream"): Uint8Array {
+export function toArrow(table: flechette.Table, format: IpcFormat = "stream"): Uint8Array {
   return Buffer.concat(toArrowPieces(table, format));
 }
 
-/** The stream of a table. The buffers of its columns are not copied. @throws InvalidArgumentError if one is too long */
-export function toArrowPieces(given: flechette.Table, format: "stream" | "file" = "stream"): Pieces {
-  // In a table of `parse`, columns can share a dictionary, and parts have types of their own. flechette cannot write that.
-  const adapter = new FlechetteLibrary(library!, OPTIONS);
-  const table = adapter.load(...adapter.store(given)) as flechette.Table;
-  const starts = partsOfTable(table);
-  if (starts.length < 2) return streamOf(table, format);
-  if (format === "file")
-    throw new InvalidArgumentError("an Arrow file cannot replace a dictionary", {}, "Get the table as a stream.");
-  return joinStreams(starts.map((from, i) => streamOf(slice(table, from, starts[i + 1]), format)));
+/** The stream or file of a table. The buffers of its columns are not copied. @throws InvalidArgumentError if it has no such form */
+export function toArrowPieces(table: flechette.Table, format: IpcFormat = "stream"): Pieces {
+  return writeIpc(...adapter().store(table), format);
 }
 
-function streamOf(table: flechette.Table, format: "stream" | "file"): Pieces {
-  const pieces: Uint8Array[] = [];
-  const write = (bytes: Uint8Array) => void pieces.push(bytes);
-  const sink = { write, pad: (bytes: number) => write(new Uint8Array(bytes)), finish: () => null };
-  library!.tableToIPC(table, { format, sink });
-  if (pieces.every(({ length }) => length <= MOST_BUFFER)) return pieces;
-  throw new InvalidArgumentError(
-    "a column has 2 GiB or more in one batch, which cannot be written as an Arrow stream",
-    {},
-    "Put the table in smaller batches, or read it in a program.",
-  );
-}
-
+/** Returns the table of a stream or file. @throws if the bytes are damaged or not supported */
 export function fromArrow(bytes: Uint8Array): flechette.Table {
-  if (library === undefined) throw new Error("Arrow's tables need the package @uwdata/flechette: install it");
-  const adapter = new FlechetteLibrary(library, OPTIONS);
-  try {
-    checkArrow(bytes);
-    const table = adapter.parse(bytes) as flechette.Table;
-    // A stream that ends before it begins would be a table without columns.
-    if (table.schema.version === undefined) throw new Error("it is empty");
-    checkBatches(...adapter.store(table));
+  return openArrow(bytes).read();
+}
+
+/** A stream or file of which only the metadata has been read. */
+export interface ArrowInput {
+  /** What `read` will allocate; undefined if nothing is compressed. */
+  readonly decompressedBytes: number | undefined;
+  read(): flechette.Table;
+}
+
+/** `fromArrow` in two steps, for a caller that limits decompression. */
+export function openArrow(bytes: Uint8Array): ArrowInput {
+  const tables = adapter();
+  const ipc = reportingDamage(() => new IpcReader(bytes));
+  const read = () => {
+    checkRest(ipc.rest);
+    const batches = ipc.read();
+    checkBatches(ipc.schema, batches);
+    const table = tables.load(ipc.schema, batches) as flechette.Table;
+    // Storing follows the offsets of lists, views and unions, so this finds those that point outside of their data.
+    checkBatches(...tables.store(table));
     return table;
+  };
+  return { decompressedBytes: ipc.decompressedBytes, read: () => reportingDamage(read) };
+}
+
+function adapter(): FlechetteLibrary {
+  if (library === undefined) throw new Error("Arrow's tables need the package @uwdata/flechette: install it");
+  return new FlechetteLibrary(library, OPTIONS);
+}
+
+function reportingDamage<T>(read: () => T): T {
+  try {
+    return read();
   } catch (error) {
-    if (/compression codec/.test((error as Error).message))
-      throw new Error("it is compressed: save it without compression");
     throw error instanceof TypeError || error instanceof RangeError ? new Error("it is damaged or cut off") : error;
   }
 }

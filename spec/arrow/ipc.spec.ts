@@ -1,0 +1,253 @@
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import * as flechette from "@uwdata/flechette";
+import * as arrow from "apache-arrow";
+import { useArrow } from "../../src/arrow/index.ts";
+import { decompressLz4 } from "../../src/arrow/ipc/lz4.ts";
+import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
+import { scaled } from "../support/long.ts";
+import { columnsOf, compressed, fileOf, int64Bytes, plain, through } from "./support.ts";
+
+beforeAll(async () => {
+  await loadArrow();
+  useArrow(flechette);
+  useArrow(arrow);
+});
+afterAll(() => useArrow(arrow));
+
+const FORMATS = ["stream", "file"] as const;
+const DAMAGED = "it is damaged or cut off";
+
+/** What `put --arrow` and `get --arrow` do to a file. */
+const roundTrip = (bytes: Uint8Array, format?: "stream" | "file") =>
+  toArrow(through(fromArrow(bytes), flechette), format);
+
+describe("files of other writers", () => {
+  const long = "a string that does not fit into a view";
+  const TYPES = [
+    [null, null, null],
+    [long, null, "short"],
+    [[1, 2], null, []],
+    [["a"], null, []],
+    ["a", "a", "b"],
+    [1.5, "x", null],
+    [[["k", 1]], null, []],
+    [2.5, null, -1],
+    [1200, null, -300],
+    [[], null, []],
+    [{}, null, {}],
+    ["b", null, "a"],
+    [{ d: ["1n"] }, { d: ["2n", "3n"] }, null],
+  ];
+
+  test.each(["types.arrows", "types-lz4.arrow", "types-zstd.arrows", "types-v4.arrows"])(
+    "%s keeps every type",
+    name => {
+      const bytes = fileOf(`pyarrow-${name}`);
+      const { schema } = fromArrow(fileOf("pyarrow-types.arrows"));
+      for (const table of [bytes, ...FORMATS.map(format => roundTrip(bytes, format))].map(fromArrow)) {
+        expect(columnsOf(table)).toEqual(TYPES);
+        expect(table.schema).toEqual(schema);
+      }
+    },
+  );
+
+  const lists = [["2n", "3n"], ["1n"], ["4n"], null, ["2n", "3n"]];
+  test.each([
+    ["default.feather", ["1n", "2n", "3n"]],
+    ["30-batches.arrows", plain(arrow.tableFromIPC(fileOf("30-batches.arrows")).getChildAt(0))],
+    ["dictionary-of-lists.arrows", plain(arrow.tableFromIPC(fileOf("dictionary-of-lists.arrows")).getChildAt(0))],
+    ["pyarrow-deltas.arrows", lists],
+    ["pyarrow-replaced.arrows", lists],
+    ["pyarrow-blocks-lz4.arrows", Array.from({ length: 60_000 }, (_, i) => i % 100)],
+    ["polars-lz4.arrow", [long.repeat(9), null, "b"]],
+  ])("%s comes back for apache-arrow", (name, values) => {
+    for (const format of FORMATS)
+      expect(columnsOf(arrow.tableFromIPC(roundTrip(fileOf(name), format)))).toEqual([values]);
+  });
+
+  test("names, nullability and metadata survive both libraries", () => {
+    const bytes = fileOf("pyarrow-names.arrows");
+    for (const stored of [fromArrow(bytes), new StoredStream(bytes)]) {
+      for (const library of [flechette, arrow]) {
+        const written = toArrow(through(through(stored, library), flechette));
+        const { schema } = flechette.tableFromIPC(written, { useBigInt: true });
+        expect(schema).toEqual(flechette.tableFromIPC(bytes, { useBigInt: true }).schema);
+        expect(Buffer.from(written).includes(Buffer.of(3, 0, 0, 0, 0x80, 4, 0xff))).toBe(true);
+      }
+    }
+  });
+
+  test("big-endian data is refused, also where it was stored as it came", () => {
+    const bytes = fileOf("big-endian.arrows");
+    expect(() => fromArrow(bytes)).toThrow("big-endian");
+    for (const library of [flechette, arrow])
+      expect(() => through(new StoredStream(bytes), library)).toThrow("big-endian");
+  });
+
+  test("Feather version 1 is named, with a conversion", () => {
+    expect(() => fromArrow(Buffer.from("FEA1\0\0\0\0FEA1"))).toThrow(/Feather version 1.*read_feather/);
+  });
+});
+
+describe("a stream", () => {
+  const bytes = fileOf("30-batches.arrows");
+  const withoutEnd = bytes.subarray(0, -8);
+
+  test("is read at any alignment, and without its end marker", () => {
+    const shifted = Buffer.concat([Buffer.of(0), fileOf("pyarrow-types.arrows")]).subarray(1);
+    expect(columnsOf(fromArrow(shifted))).toEqual(columnsOf(fromArrow(fileOf("pyarrow-types.arrows"))));
+    expect(fromArrow(withoutEnd).numRows).toBe(30);
+  });
+
+  test("is refused if rows would be lost or misread", () => {
+    expect(() => fromArrow(Buffer.concat([bytes, bytes]))).toThrow("second Arrow stream");
+    expect(() => fromArrow(bytes.subarray(0, -6))).toThrow(DAMAGED);
+    const other = flechette.tableToIPC(flechette.tableFromArrays({ x: Float64Array.of(1) }), {})!;
+    expect(() => fromArrow(Buffer.concat([withoutEnd, other]))).toThrow(DAMAGED);
+  });
+
+  test("is refused if its strings end after their buffer", () => {
+    const table = flechette.tableFromArrays({ s: ["abc"] }, { types: { s: flechette.utf8() } });
+    const stream = Buffer.from(flechette.tableToIPC(table, {})!);
+    stream[stream.indexOf("abc") - 4] = 99;
+    expect(() => fromArrow(stream)).toThrow("bytes of 99 in buffer 2");
+  });
+
+  test("may lack the dictionary of a column only if all its rows are null", () => {
+    const withoutDictionary = (values: (string | null)[]) => {
+      const table = flechette.tableFromArrays({ s: values }, { types: { s: flechette.dictionary(flechette.utf8()) } });
+      const stream = Buffer.from(toArrow(table));
+      const schemaEnd = 8 + stream.readInt32LE(4);
+      const batchStart = stream.lastIndexOf(Buffer.of(255, 255, 255, 255), -9);
+      return Buffer.concat([stream.subarray(0, schemaEnd), stream.subarray(batchStart)]);
+    };
+    expect(columnsOf(arrow.tableFromIPC(roundTrip(withoutDictionary([null, null]))))).toEqual([[null, null]]);
+    expect(() => fromArrow(withoutDictionary([null, "a"]))).toThrow(DAMAGED);
+  });
+});
+
+describe("compressed data", () => {
+  const zeros = flechette.tableFromArrays({ x: new Int32Array(77_777) });
+
+  test("must have the length that it declares", () => {
+    for (const [bytes, length] of [
+      [compressed(zeros), 4 * 77_777],
+      [fileOf("pyarrow-blocks-lz4.arrows"), 240_000],
+    ] as const) {
+      const at = bytes.indexOf(int64Bytes(length));
+      for (const wrong of [length - 4, length + 4, -2]) {
+        int64Bytes(wrong).copy(bytes, at);
+        expect(() => fromArrow(bytes)).toThrow(DAMAGED);
+      }
+      int64Bytes(2 ** 40).copy(bytes, at);
+      expect(() => fromArrow(bytes)).toThrow("expands to 1.0 TiB, and the limit is 4.0 GiB");
+    }
+  });
+
+  test("with a wrong checksum is refused", () => {
+    const bytes = fileOf("polars-lz4.arrow");
+    bytes[bytes.indexOf("does not fit")]! ^= 1;
+    expect(() => fromArrow(bytes)).toThrow(DAMAGED);
+  });
+
+  test.each(["pyarrow-types-lz4.arrow", "pyarrow-types-zstd.arrows"])(
+    "%s with a flipped bit is written back or refused",
+    name => {
+      const bytes = fileOf(name);
+      const outcomes = new Set<string>();
+      for (let at = 0; at < bytes.length; at += scaled(29, 1)) {
+        const damaged = Buffer.from(bytes);
+        damaged[at]! ^= 1 << (at % 8);
+        let table: flechette.Table;
+        try {
+          table = fromArrow(damaged);
+        } catch {
+          outcomes.add("refused");
+          continue;
+        }
+        expect(fromArrow(toArrow(table)).numRows).toBe(table.numRows);
+        outcomes.add("read");
+      }
+      expect(outcomes).toEqual(new Set(["read", "refused"]));
+    },
+  );
+
+  const word = (value: number) => [...new Uint8Array(Uint32Array.of(value).buffer)];
+  const frame = (...blocks: number[][]) => [...word(0x184d2204), 0x40, 0x40, 0, ...blocks.flat(), ...word(0)];
+  const block = (...bytes: number[]) => [...word(bytes.length), ...bytes];
+  const raw = (...bytes: number[]) => [...word(2 ** 31 + bytes.length), ...bytes];
+  const lz4 = (bytes: number[], length: number) => [...decompressLz4(Uint8Array.from(bytes), length)];
+
+  test("in LZ4 may have raw blocks, overlapping matches, several frames and skippable ones", () => {
+    // 4 + 15 + 255 + 1 bytes from a distance of 3, and then one literal.
+    const first = frame(raw(1, 2, 3), block(0x0f, 3, 0, 255, 1, 0x10, 9));
+    const skippable = [...word(0x184d2a53), ...block(7, 7)];
+    const repeated = Array.from({ length: 278 }, (_, i) => 1 + (i % 3));
+    expect(lz4([...first, ...skippable, ...frame(raw(8))], 280)).toEqual([...repeated, 9, 8]);
+  });
+
+  test("in LZ4 may not match outside of its frame, or end early", () => {
+    for (const bytes of [
+      frame(block(0x10, 1, 2, 0)),
+      frame(block(0x10, 1, 0, 0)),
+      frame(block(0x50, 1, 2)),
+      [...frame(raw(1)), ...frame(block(0x00, 1, 0))],
+      frame(raw(1, 2, 3, 4, 5)).slice(0, -4),
+    ])
+      expect(() => lz4(bytes, 5)).toThrow(RangeError);
+  });
+});
+
+describe("a file of batches with different dictionaries", () => {
+  function tableOf(type: flechette.DataType, ...parts: unknown[][]): flechette.Table {
+    const data = parts.flatMap(part => flechette.columnFromArray(part, { ...type } as never).data);
+    return flechette.tableFromColumns({ x: new flechette.Column(data) as never });
+  }
+  const strings = (ordered = false) => flechette.dictionary(flechette.utf8(), flechette.int8(), ordered);
+
+  test.each([
+    ["strings", strings(), ["a", "b", null], ["c", "a"]],
+    ["large strings", flechette.dictionary(flechette.largeUtf8(), flechette.uint32()), ["é", "b", null], ["", "é"]],
+    ["numbers", flechette.dictionary(flechette.float64(), flechette.int16()), [1.5, 2, null], [3, 1.5]],
+  ])("of %s has one dictionary without duplicates", (_, type, first, second) => {
+    const read = arrow.tableFromIPC(toArrow(tableOf(type, first, second), "file"));
+    expect(columnsOf(read)).toEqual([[...first, ...second]]);
+    const { dictionary } = read.getChildAt(0)!.data[1]!;
+    expect([dictionary!.data.length, plain(dictionary)]).toEqual([1, [first[0], first[1], second[0]]]);
+  });
+
+  test("is refused if the indexes would overflow, or the order would change", () => {
+    const hundred = (prefix: string) => Array.from({ length: 100 }, (_, i) => prefix + i);
+    expect(() => toArrow(tableOf(strings(), hundred("a"), hundred("b")), "file")).toThrow("too many values");
+    expect(() => toArrow(tableOf(strings(true), ["a", "b"], ["b", "a"]), "file")).toThrow("their orders differ");
+  });
+});
+
+test("a table without columns keeps its rows", () => {
+  const bytes = arrow.tableToIPC(arrow.tableFromArrays({ x: new Int8Array(5) }).select([]));
+  for (const format of FORMATS) expect(arrow.tableFromIPC(roundTrip(bytes, format)).numRows).toBe(5);
+});
+
+test("a dictionary with a value that flechette cannot show is stored and written", () => {
+  const table = through(new StoredStream(fileOf("pyarrow-names.arrows")), flechette);
+  expect(() => table.getChildAt(3).at(0)).toThrow("BigInt");
+  expect(fromArrow(toArrow(table)).getChildAt(3).at(0)).toBe(2n ** 62n);
+});
+
+test("storing views over a Buffer does not change it", () => {
+  const texts = ["the first long string", "the second long string"];
+  const stream = arrow.tableToIPC(new arrow.Table({ x: arrow.vectorFromArray(texts, new arrow.Utf8View()) }));
+  const bytes = Buffer.from(stream);
+  // Without the first row, the offset of the second one moves.
+  bytes.writeInt32LE(0, bytes.indexOf(Buffer.from("\x15\0\0\0the ")));
+  const before = Buffer.from(bytes);
+  expect(columnsOf(through(flechette.tableFromIPC(bytes), flechette))).toEqual([["", texts[1]]]);
+  expect(bytes).toEqual(before);
+});
+
+test("a type that an older flechette lacks is named", () => {
+  const older = { ...flechette, utf8View: undefined };
+  expect(() => through(new StoredStream(fileOf("pyarrow-types.arrows")), older as never)).toThrow(
+    "version of @uwdata/flechette has no type utf8View",
+  );
+});

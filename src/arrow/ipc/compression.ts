@@ -1,0 +1,47 @@
+import { zstdDecompressSync } from "node:zlib";
+import { check, type FlatTable, viewOf } from "./flatbuffers.ts";
+import { decompressLz4 } from "./lz4.ts";
+
+/** A buffer of a compressed batch begins with its uncompressed length. */
+const PREFIX_BYTES = 8;
+
+/** The length of a buffer that the writer has left uncompressed. */
+const UNCOMPRESSED = -1n;
+
+type Codec = (input: Uint8Array, length: number) => Uint8Array;
+
+function decompressZstd(input: Uint8Array, length: number): Uint8Array {
+  let output: Uint8Array | undefined;
+  try {
+    // Unlike Bun.zstdDecompressSync, this stops at a limit.
+    output = zstdDecompressSync(input, { maxOutputLength: length });
+  } catch {
+    check(false);
+  }
+  check(output.length === length);
+  // A short result lies in a larger buffer, which would be stored with it.
+  return output.buffer.byteLength === length ? new Uint8Array(output.buffer) : new Uint8Array(output);
+}
+
+/** The codec of a table `BodyCompression`. @throws RangeError */
+export function codecOf(compression: FlatTable): Codec {
+  const codec = [decompressLz4, decompressZstd][compression.number(0, 1)];
+  check(codec !== undefined && compression.number(1, 1) === 0);
+  return codec;
+}
+
+/** The length that a buffer of a compressed batch declares for its content. @throws RangeError */
+export function declaredLength(buffer: Uint8Array): number {
+  if (buffer.length === 0) return 0;
+  const length = viewOf(buffer).getBigInt64(0, true);
+  check(length >= UNCOMPRESSED);
+  return length === UNCOMPRESSED ? buffer.length - PREFIX_BYTES : Number(length);
+}
+
+/** Returns the content of a buffer of a compressed batch. Allocates no more than its declared length. @throws RangeError */
+export function decompress(codec: Codec, buffer: Uint8Array): Uint8Array {
+  const length = declaredLength(buffer);
+  if (length === 0) return new Uint8Array(0);
+  const content = buffer.subarray(PREFIX_BYTES);
+  return viewOf(buffer).getBigInt64(0, true) === UNCOMPRESSED ? content : codec(content, length);
+}

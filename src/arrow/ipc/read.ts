@@ -1,0 +1,162 @@
+import { InvalidArgumentError } from "../../errors.ts";
+import { sizeText } from "../../size-text.ts";
+import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
+import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
+import { codecOf, declaredLength, decompress } from "./compression.ts";
+import { check } from "./flatbuffers.ts";
+import { Kind, type Message, readMessages, Version } from "./messages.ts";
+import { readSchema } from "./schema.ts";
+
+// The libraries' own readers trust the lengths in the metadata, and each of them misreads or refuses some valid input.
+
+/** The most that the compressed buffers of a stream or file may expand to. It is also the limit for uncompressed input. */
+const MAX_DECOMPRESSED_BYTES = 2 ** 32;
+
+/** An IPC stream or file whose framing and schema have been read. The columns are views of its bytes, unless they are compressed. */
+export class IpcReader {
+  readonly schema: StoredSchema;
+  /** The bytes after the last message of a stream. */
+  readonly rest: Uint8Array;
+  /** The total length that the compressed buffers declare; undefined if no batch is compressed. */
+  readonly decompressedBytes: number | undefined;
+  readonly #isFile: boolean;
+  readonly #ids = new Map<StoredField, bigint>();
+  readonly #bodies: Body[] = [];
+  readonly #dictionaries = new Map<bigint, StoredArray[]>();
+  /** Dictionaries that an index points into, but that have not arrived yet. */
+  readonly #awaited = new Set<StoredArray[]>();
+
+  /** @throws RangeError if the bytes are damaged, InvalidArgumentError if they are not supported */
+  constructor(bytes: Uint8Array) {
+    // Not a Buffer, whose `slice` does not copy.
+    const { isFile, schema, messages, rest } = readMessages(
+      new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
+    );
+    this.schema = readSchema(schema, this.#ids);
+    this.rest = rest;
+    this.#isFile = isFile;
+    for (const message of messages) {
+      if (message.kind === Kind.SCHEMA) check(Bun.deepEquals(readSchema(message.header, new Map()), this.schema));
+      else this.#bodies.push(new Body(message));
+    }
+    const compressed = this.#bodies.filter(({ codec }) => codec !== undefined);
+    if (compressed.length === 0) return;
+    this.decompressedBytes = compressed
+      .flatMap(({ buffers }) => buffers)
+      .reduce((sum, buffer) => sum + declaredLength(buffer), 0);
+  }
+
+  /** Reads the record batches, once. `checkBatches` must accept them before they are used. @throws as the constructor */
+  read(): StoredBatch[] {
+    if ((this.decompressedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
+      throw new InvalidArgumentError(
+        `the Arrow data expands to ${sizeText(this.decompressedBytes!)}, and the limit is ${sizeText(MAX_DECOMPRESSED_BYTES)}`,
+        {},
+        "Split the table.",
+      );
+    }
+    const valueFields = new Map<bigint, StoredField>();
+    for (const [{ dictionary }, id] of this.#ids) {
+      check(layoutOf(valueFields.getOrInsert(id, dictionary!)) === layoutOf(dictionary!));
+      this.#dictionaries.set(id, []);
+    }
+    const batches: StoredBatch[] = [];
+    for (const body of this.#bodies) {
+      if (body.message.kind === Kind.DICTIONARY) this.#dictionary(body, valueFields);
+      else batches.push({ length: body.length, columns: this.schema.fields.map(field => this.#array(field, body)) });
+    }
+    for (const [id, parts] of this.#dictionaries) {
+      if (parts.length > 0) continue;
+      check(!this.#awaited.has(parts));
+      parts.push(emptyArray(valueFields.get(id)!));
+    }
+    return batches;
+  }
+
+  #dictionary(body: Body, valueFields: ReadonlyMap<bigint, StoredField>): void {
+    const { header } = body.message;
+    const id = header.bigint(0);
+    const isDelta = header.number(2, 1) !== 0;
+    const parts = this.#dictionaries.get(id);
+    check(parts !== undefined && (parts.length > 0 ? isDelta || !this.#isFile : !isDelta));
+    const part = this.#array(valueFields.get(id)!, body);
+    // Earlier batches see a delta too. It does not change their values, and all batches share one dictionary.
+    if (isDelta || parts.length === 0) parts.push(part);
+    else this.#dictionaries.set(id, [part]);
+  }
+
+  #array(field: StoredField, body: Body): StoredArray {
+    const type = parseFormat(field.format);
+    const [length, nulls] = body.nextNode();
+    // Until version 5, unions and runs had a bitmap of their own.
+    if (!hasValidity(type) && type.typeId !== Type.Null && body.message.version < Version.V5) {
+      body.nextBuffer();
+      check(nulls === 0);
+    }
+    const buffers: (Uint8Array | null)[] = [];
+    for (let left = bufferCount(type) + (isView(type) ? body.nextVariadicCount() : 0); left > 0; left--)
+      buffers.push(body.nextBuffer());
+    if (hasValidity(type) && nulls === 0) buffers[0] = null;
+    const nullCount = type.typeId === Type.Null ? length : hasValidity(type) ? nulls : 0;
+    const children = field.children?.map(child => this.#array(child, body));
+    const dictionary = field.dictionary && this.#dictionaries.get(this.#ids.get(field)!)!;
+    if (dictionary?.length === 0 && nullCount < length) this.#awaited.add(dictionary);
+    return { length, nullCount, buffers, children, dictionary };
+  }
+}
+
+/** Fields with the same layout can share a dictionary. */
+function layoutOf({ format, children = [], dictionary }: StoredField): string {
+  return `${format}(${(dictionary ? [dictionary] : children).map(layoutOf)})`;
+}
+
+/** The arrays of a record batch or dictionary, in the order of a depth-first walk of their fields. */
+class Body {
+  readonly message: Message;
+  readonly length: number;
+  readonly codec: ReturnType<typeof codecOf> | undefined;
+  readonly buffers: Uint8Array[] = [];
+  readonly #nodes: number[];
+  readonly #variadicCounts: number[];
+  #node = 0;
+  #buffer = 0;
+  #variadic = 0;
+
+  constructor(message: Message) {
+    const { kind, header, version, body } = message;
+    const batch = kind === Kind.DICTIONARY ? header.table(1) : header;
+    check(batch !== undefined && (kind === Kind.DICTIONARY || kind === Kind.BATCH));
+    this.message = message;
+    this.length = batch.number(0, 8);
+    this.#nodes = batch.numbers(1, 8, 2);
+    this.#variadicCounts = batch.numbers(4, 8);
+    check(this.length >= 0 && (this.#nodes[0] ?? this.length) === this.length);
+    const compression = batch.table(3);
+    this.codec = compression && codecOf(compression);
+    // Until version 4, a page number came before the offset and the length.
+    const members = version < Version.V4 ? 3 : 2;
+    const regions = batch.numbers(2, 8, members);
+    for (let i = members - 2; i < regions.length; i += members) {
+      const [offset, length] = [regions[i]!, regions[i + 1]!];
+      check(offset >= 0 && length >= 0 && offset + length <= body.length);
+      this.buffers.push(body.subarray(offset, offset + length));
+    }
+  }
+
+  nextNode(): [length: number, nullCount: number] {
+    check(this.#node < this.#nodes.length);
+    return [this.#nodes[this.#node++]!, this.#nodes[this.#node++]!];
+  }
+
+  nextBuffer(): Uint8Array {
+    const buffer = this.buffers[this.#buffer++];
+    check(buffer !== undefined);
+    return this.codec === undefined ? buffer : decompress(this.codec, buffer);
+  }
+
+  nextVariadicCount(): number {
+    const count = this.#variadicCounts[this.#variadic++] ?? 0;
+    check(count >= 0);
+    return count;
+  }
+}

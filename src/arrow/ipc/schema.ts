@@ -1,0 +1,144 @@
+import { InvalidArgumentError } from "../../errors.ts";
+import { formatOf, parseFormat, Type, type TypeFacts } from "../format.ts";
+import type { StoredField, StoredSchema } from "../stored.ts";
+import { check, type Fields, type FlatTable } from "./flatbuffers.ts";
+
+// The positions of the fields in this file are those of Arrow's Schema.fbs.
+
+type Parameter = readonly [name: keyof TypeFacts, bytes: 1 | 2 | 4, fallback?: number];
+
+/** The integers with which the table of a type begins. */
+const PARAMETERS: Readonly<Record<number, readonly Parameter[]>> = {
+  [Type.Int]: [
+    ["bitWidth", 4],
+    ["signed", 1],
+  ],
+  [Type.Float]: [["precision", 2]],
+  [Type.Decimal]: [
+    ["precision", 4],
+    ["scale", 4],
+    ["bitWidth", 4, 128],
+  ],
+  [Type.Date]: [["unit", 2, 1]],
+  [Type.Time]: [
+    ["unit", 2, 1],
+    ["bitWidth", 4, 32],
+  ],
+  [Type.Timestamp]: [["unit", 2]],
+  [Type.Interval]: [["unit", 2]],
+  [Type.Duration]: [["unit", 2, 1]],
+  [Type.FixedSizeBinary]: [["stride", 4]],
+  [Type.FixedSizeList]: [["stride", 4]],
+  [Type.Union]: [["mode", 2]],
+};
+
+const LISTS: readonly number[] = [Type.List, Type.LargeList, Type.ListView, Type.LargeListView, Type.FixedSizeList];
+
+/** The largest decimals have 76 digits. The libraries compute a power of ten. */
+const MAX_SCALE = 1000;
+
+/** Reads a schema, and notes the id of each dictionary-encoded field in `ids`. @throws RangeError, InvalidArgumentError */
+export function readSchema(schema: FlatTable, ids: Map<StoredField, bigint>): StoredSchema {
+  if (schema.number(0, 2) !== 0) {
+    throw new InvalidArgumentError(
+      "the byte order of the Arrow data is big-endian, and only little-endian is supported",
+      {},
+      "Read it with pyarrow on a little-endian machine, which converts it, and write it again.",
+    );
+  }
+  return { fields: schema.tables(1).map(field => readField(field, ids)), ...readMetadata(schema, 2) };
+}
+
+function readMetadata(owner: FlatTable, index: number): { metadata?: Map<string, string> } {
+  const pairs = owner.tables(index);
+  return pairs.length === 0 ? {} : { metadata: new Map(pairs.map(pair => [pair.string(0), pair.string(1)])) };
+}
+
+function readField(table: FlatTable, ids: Map<StoredField, bigint>): StoredField {
+  const typeId = table.number(2, 1);
+  const type = table.table(3);
+  const children = table.tables(5).map(child => readField(child, ids));
+  const format = readFormat(typeId, type, children.length);
+  checkChildren(parseFormat(format), children);
+  const values = {
+    format,
+    ...(children.length > 0 && { children }),
+    ...(typeId === Type.Map && { keysSorted: Boolean(type?.number(0, 1)) }),
+  };
+  const own = { name: table.string(0), nullable: table.number(1, 1) !== 0, ...readMetadata(table, 6) };
+  const encoding = table.table(4);
+  if (encoding === undefined) return { ...own, ...values };
+  const indexType = encoding.table(1);
+  const field = {
+    ...own,
+    format: indexType === undefined ? "i" : readFormat(Type.Int, indexType, 0),
+    dictionary: { name: "", nullable: true, ...values },
+    ordered: encoding.number(2, 1) !== 0,
+  };
+  ids.set(field, encoding.bigint(0));
+  return field;
+}
+
+function readFormat(typeId: number, type: FlatTable | undefined, childCount: number): string {
+  const parameters = (PARAMETERS[typeId] ?? []).map(
+    ([name, bytes, fallback = 0], i) => [name, type?.number(i, bytes, fallback) ?? fallback] as const,
+  );
+  const typeIds = typeId === Type.Union ? type?.numbers(1, 4) : undefined;
+  const format = formatOf({
+    typeId,
+    ...Object.fromEntries(parameters),
+    timezone: typeId === Type.Timestamp ? type?.string(1) : undefined,
+    typeIds: typeIds?.length ? typeIds : Array.from({ length: childCount }, (_, i) => i),
+  });
+  // A parameter that is out of range does not survive the format string.
+  const facts = parseFormat(format);
+  check(parameters.every(([name, value]) => Number(facts[name]) === value));
+  check((facts.stride ?? 0) >= 0 && Math.abs(facts.scale ?? 0) <= MAX_SCALE);
+  check(typeId !== Type.Decimal || [32, 64, 128, 256].includes(facts.bitWidth!));
+  return format;
+}
+
+function checkChildren({ typeId, typeIds }: TypeFacts, children: readonly StoredField[]): void {
+  const [first] = children;
+  if (typeId === Type.Map) check(children.length === 1 && first!.format === "+s" && first!.children?.length === 2);
+  else if (typeId === Type.RunEndEncoded) check(children.length === 2 && /^[sil]$/.test(first!.format));
+  else if (typeId !== Type.Struct) check(children.length === (typeIds?.length ?? (LISTS.includes(typeId) ? 1 : 0)));
+}
+
+/** Returns the table of a schema, and assigns an id to each dictionary-encoded field in `ids`. @throws InvalidArgumentError */
+export function writeSchema({ fields, metadata }: StoredSchema, ids: Map<StoredField, number>): Fields {
+  return [undefined, { tables: fields.map(field => writeField(field, ids)) }, writeMetadata(metadata)];
+}
+
+function writeMetadata(metadata: ReadonlyMap<string, string> | undefined): Fields[number] {
+  return metadata && { tables: Array.from(metadata, pair => pair.map(String)) };
+}
+
+function writeField(field: StoredField, ids: Map<StoredField, number>): Fields {
+  const values = field.dictionary ?? field;
+  if (values.dictionary !== undefined) {
+    throw new InvalidArgumentError(
+      `column ${JSON.stringify(field.name)} is a dictionary of a dictionary, which Arrow's IPC format cannot describe`,
+      {},
+      "Read the table in a program.",
+    );
+  }
+  if (field.dictionary !== undefined) ids.set(field, ids.size);
+  return [
+    field.name,
+    field.nullable,
+    parseFormat(values.format).typeId,
+    { table: writeType(values) },
+    field.dictionary && { table: [ids.get(field), { table: writeType(field) }, field.ordered] },
+    { tables: (values.children ?? []).map(child => writeField(child, ids)) },
+    writeMetadata(field.metadata),
+  ];
+}
+
+function writeType({ format, keysSorted }: StoredField): Fields {
+  const facts = parseFormat(format);
+  const parameters = (PARAMETERS[facts.typeId] ?? []).map(([name]) => Number(facts[name]));
+  if (facts.timezone) return [...parameters, facts.timezone];
+  if (facts.typeIds) return [...parameters, { numbers: facts.typeIds, bytes: 4 }];
+  return facts.typeId === Type.Map ? [keysSorted] : parameters;
+}
