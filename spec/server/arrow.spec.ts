@@ -1,11 +1,13 @@
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, beforeEach, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
+import { loadArrow } from "../../src/forms/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { type Body, bodyOf } from "../../src/server/http/forms.ts";
+import { compressed, fileOf } from "../arrow/support.ts";
 import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";
 
@@ -26,11 +28,14 @@ const single = batchOf(["a", "b"]);
 const double = single.concat(batchOf(["x", "y", "z"]));
 const columnsOf = (table: arrow.Table) => ["id", "word"].map(name => [...table.getChild(name)!]);
 
-function put(server: TestServer, name: string, body: Uint8Array): Promise<Response> {
+function put(server: TestServer, name: string, body: Uint8Array | ReadableStream): Promise<Response> {
   return server.fetch(`${OBJECTS}/${name}`, { method: "PUT", headers: { "content-type": TYPE }, body });
 }
 
-afterAll(() => useArrow(flechette, { useBigInt: true, useDate: true }));
+// The server runs in this process, and sends only tables of flechette.
+const useFlechette = () => useArrow(flechette, { useBigInt: true, useDate: true });
+beforeEach(useFlechette);
+afterAll(useFlechette);
 
 test("an Arrow body with a length becomes a table for both libraries, whatever max-body is", async () => {
   await using server = await TestServer.start({ "max-body": "1KiB" });
@@ -101,10 +106,52 @@ test("a table is sent from the memory of its columns, as a whole and in ranges",
   }
 });
 
-test("a table with 2 GiB in one buffer is refused, instead of sent with a negative length", () => {
+test("a table with 2 GiB in one buffer is sent with its true length", async () => {
+  await loadArrow();
   // Nothing touches the pages of the array, so they take no memory.
   const table = flechette.tableFromArrays({ x: new Float64Array(2 ** 28) });
-  expect(() => bodyOf(table, TYPE)).toThrow(
-    expect.objectContaining({ status: 406, message: expect.stringContaining("smaller batches") }),
-  );
+  const pieces = (bodyOf(table, TYPE) as Body).bytes as Uint8Array[];
+  const metadata = pieces[pieces.findIndex(({ length }) => length === 2 ** 31) - 1]!;
+  expect(arrow.Message.decode(metadata).bodyLength).toBe(2 ** 31);
+});
+
+/** A table whose compressed form is about `noise` bytes long, and expands to 16 times that. */
+function sparse(noise: number): flechette.Table {
+  const x = new Uint8Array(16 * noise);
+  crypto.getRandomValues(x.subarray(0, noise));
+  return flechette.tableFromArrays({ x });
+}
+
+const chunked = (body: Uint8Array) => new Blob([body]).stream().pipeThrough(new TransformStream());
+
+test("a compressed Arrow body is stored uncompressed, up to max-body", async () => {
+  await using server = await TestServer.start({ "max-body": "1MiB" });
+  using store = Store.open("main", { directory: server.directory });
+  const [short, long] = [sparse(100), sparse(60_000)];
+  for (const [name, table, body] of [
+    ["short", short, compressed(short)],
+    ["long", long, compressed(long, "file")],
+    ["chunked", long, chunked(compressed(long))],
+  ] as const) {
+    expect((await put(server, name, body)).status).toBe(201);
+    const values = store.peek<flechette.Table>(name)!.getChild("x").toArray() as Uint8Array;
+    expect(values).toEqual(table.getChild("x").toArray() as Uint8Array);
+    // Each read of a stored compressed stream would decompress it again.
+    expect(store.objects().find(object => object.name === name)!.bytes).toBeGreaterThan(values.length);
+  }
+  const zeros = compressed(flechette.tableFromArrays({ x: new Uint8Array(2 ** 20 + 1) }));
+  for (const body of [zeros, chunked(zeros), compressed(sparse(70_000))]) {
+    const answer = await put(server, "n", body);
+    expect([answer.status, await answer.text()]).toEqual([413, expect.stringContaining("--max-body")]);
+  }
+  expect(store.stats().objects).toBe(3);
+});
+
+test("a big-endian Arrow body is refused at any length", async () => {
+  await using server = await TestServer.start();
+  const bytes = fileOf("big-endian.arrows");
+  for (const body of [bytes, Buffer.concat([bytes], 100_000)]) {
+    const answer = await put(server, "n", body);
+    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("big-endian")]);
+  }
 });

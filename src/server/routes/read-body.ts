@@ -8,16 +8,26 @@ import { goneOf } from "./end-of.ts";
 /** So long a long body waits for the end of others. */
 const TURN_MS = 30_000;
 
-/** Reads a body of up to `max-body` into memory. A long one holds a share of the budget until `use` settles. @throws HttpError */
-export async function withWholeBody<T>(call: Call<ServerContext>, use: (body: Uint8Array) => Promise<T>): Promise<T> {
+/**
+ * Reads a body of up to `max-body` into memory. A long one holds a share of the budget until `use` settles. `use` may wait for a share of
+ * another size with `resize`.
+ *
+ * @throws HttpError
+ */
+export async function withWholeBody<T>(
+  call: Call<ServerContext>,
+  use: (body: Uint8Array, resize: (bytes: number) => Promise<void>) => Promise<T>,
+): Promise<T> {
   const { request, context } = call;
   const { maxBody } = context.settings;
   let release: Release | undefined;
+  const resize = async (bytes: number) => {
+    release?.();
+    release = await shareOf(call, bytes);
+  };
   try {
-    const body = await readBody(request, maxBody, context.stalls, async () => {
-      release = await shareOf(call, lengthOf(request) ?? maxBody);
-    });
-    return await use(body);
+    const body = await readBody(request, maxBody, context.stalls, () => resize(lengthOf(request) ?? maxBody));
+    return await use(body, resize);
   } finally {
     release?.();
   }
