@@ -251,3 +251,10 @@ test("a type that an older flechette lacks is named", () => {
     "version of @uwdata/flechette has no type utf8View",
   );
 });
+
+test("an older flechette, which assumes times of 32 bits, reads nanoseconds", () => {
+  const time = (unit: number, bitWidth = 32) =>
+    bitWidth === 64 ? flechette.timeNanosecond() : { ...flechette.timeSecond(), unit };
+  const table = flechette.tableFromArrays({ x: [1n, 2n] }, { types: { x: flechette.timeNanosecond() } });
+  expect(columnsOf(through(table, { ...flechette, time } as never))).toEqual([[1, 2]]);
+});

@@ -168,8 +168,10 @@ export class FlechetteLibrary implements Library {
         return this.#make("decimal", precision, scale, bitWidth);
       case Type.Timestamp:
         return this.#make("timestamp", unit, timezone);
-      case Type.Date:
       case Type.Time:
+        // Older versions do not derive the width from the unit.
+        return this.#make("time", unit, bitWidth);
+      case Type.Date:
       case Type.Interval:
       case Type.Duration:
         return this.#make(nameOf(typeId), unit);
