@@ -57,7 +57,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await Promise.all(upTo(10).map(id => renderer.describe(id)))).toEqual(upTo(10).map(stateOf));
   });
 
-  test.each([tasks.describe, tasks.describeAsync, tasks.describeLater])(
+  test.each([tasks.describe, tasks.describeAsync, tasks.describeSoon, tasks.describeLater])(
     "captures the results of tasks that run at the same time: $name",
     async each => {
       const refs = upTo(8).map(id => each.with({ cpus: 0 }).submit(id));
@@ -65,10 +65,10 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     },
   );
 
-  test("captures each value of generators that run at the same time", async () => {
+  test.each([tasks.states, tasks.asyncStates])("captures each value of concurrent generators: $name", async each => {
     const read = async (first: number) => {
       const values = [];
-      for await (const ref of tasks.states.with({ cpus: 0 }).submit(first, 5)) values.push(await pool.get(ref));
+      for await (const ref of each.with({ cpus: 0 }).submit(first, 5)) values.push(await pool.get(ref));
       return values;
     };
     expect(await Promise.all([read(1), read(11)])).toEqual([upTo(5).map(stateOf), upTo(5, 11).map(stateOf)]);
@@ -88,7 +88,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
   test("map captures each result of a chunk", async () => {
     expect((await pool.map(tasks.render, upTo(4), { chunk: 2 })).map(tasks.bytesIn)).toEqual(upTo(4));
     expect((await pool.map(tasks.renderSmall, upTo(7), { chunk: 3 })).map(tasks.bytesIn)).toEqual(upTo(7));
-    for (const each of [tasks.describe, tasks.describeAsync, tasks.describeLater])
+    for (const each of [tasks.describe, tasks.describeAsync, tasks.describeSoon, tasks.describeLater])
       expect(await pool.map(each as typeof tasks.describe, upTo(7), { chunk: 3 })).toEqual(upTo(7).map(stateOf));
   });
 

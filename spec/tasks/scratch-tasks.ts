@@ -14,6 +14,10 @@ export const renderBuffer = task(import.meta, "renderBuffer", (id: number) => Bu
 export const renderSmall = task(import.meta, "renderSmall", (id: number) => scratch.subarray(0, 10).fill(id));
 export const describe = task(import.meta, "describe", fillState);
 export const describeAsync = task(import.meta, "describeAsync", async (id: number) => fillState(id));
+export const describeSoon = task(import.meta, "describeSoon", async (id: number) => {
+  await Promise.resolve();
+  return fillState(id);
+});
 export const describeLater = task(import.meta, "describeLater", async (id: number) => {
   await Bun.sleep(1);
   return fillState(id);
@@ -26,6 +30,9 @@ export const frames = task(import.meta, "frames", function* (first: number, coun
 });
 export const states = task(import.meta, "states", function* (first: number, count: number) {
   for (let id = first; id < first + count; id++) yield fillState(id);
+});
+export const asyncStates = task(import.meta, "asyncStates", async function* (first: number, count: number) {
+  yield* states.run(first, count);
 });
 export const echo = task(import.meta, "echo", (value: unknown) => value);
 export const firstByte = task(import.meta, "firstByte", bytesIn);

@@ -1,11 +1,47 @@
 /**
- * Calls `capture` with what a function returned, as early as possible: at once, unless it is a pending promise. After an `await`, other calls
- * could have run, and reused a buffer of the value.
+ * Captures what the program's functions return before other calls can change it. Calls that run at the same time in one process may all use
+ * one buffer for their results.
  */
+import { inNextTurn } from "../store/real-time.ts";
+
+/** The promises that functions returned in this turn of the event loop, until their values are captured. */
+const uncaptured = new Set<Promise<unknown>>();
+let isClearScheduled = false;
+let waitingCalls = 0;
+
+/** Calls `capture` with what a function returned, as early as possible: at once, unless it is a pending promise. */
 export function whenReturned<V, T>(returned: V | PromiseLike<V>, capture: (value: V) => T): T | Promise<T> {
   if (!isThenable(returned)) return capture(returned);
   const promise = Promise.resolve(returned) as Promise<V>;
-  return Bun.peek.status(promise) === "fulfilled" ? capture(Bun.peek(promise) as V) : promise.then(capture);
+  if (Bun.peek.status(promise) === "fulfilled") return capture(Bun.peek(promise) as V);
+  uncaptured.add(promise);
+  if (!isClearScheduled) void clearAfterTurn();
+  return promise.then(value => {
+    uncaptured.delete(promise);
+    return capture(value);
+  });
+}
+
+async function clearAfterTurn(): Promise<void> {
+  isClearScheduled = true;
+  await new Promise<void>(inNextTurn);
+  isClearScheduled = false;
+  uncaptured.clear();
+}
+
+/**
+ * Returns a promise to await before the next call, if an async function has just begun. Otherwise the two would advance in alternating
+ * microtasks, and this call could run between the other's `return` and the capture of its value.
+ */
+export function ownTurn(): Promise<void> | undefined {
+  return uncaptured.size === 0 && waitingCalls === 0 ? undefined : nextTurn();
+}
+
+// The engine runs all microtasks after each immediate, and immediates keep their order.
+async function nextTurn(): Promise<void> {
+  waitingCalls++;
+  await new Promise<void>(inNextTurn);
+  waitingCalls--;
 }
 
 export function isThenable<V>(value: V | PromiseLike<V>): value is PromiseLike<V> {

@@ -3,7 +3,7 @@ import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { awaitParameters, resolveParameters } from "../parameters.ts";
-import { whenReturned } from "../returned.ts";
+import { ownTurn, whenReturned } from "../returned.ts";
 import { retriesOf } from "../task.ts";
 import { isAborted } from "./cancellation.ts";
 import { contextOf, runInContext } from "./context.ts";
@@ -81,6 +81,8 @@ async function callFunction(
   let given = list as never[];
   if (each) await awaitParameters(store, list, cancellation.signal);
   else if (list.some(one => one instanceof ObjectRef)) given = await resolveParameters(store, list, cancellation);
+  const turn = ownTurn();
+  if (turn !== undefined) await turn;
   if (isAborted(cancellation) || mayBegin?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
   const resultsOf = { task, results, cancellation, used: { args, isNeeded: outlivesDeath } };
@@ -111,6 +113,8 @@ async function runEach(
     signal.throwIfAborted();
     const item = items[results.length];
     const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
+    const turn = ownTurn();
+    if (turn !== undefined) await turn;
     try {
       const delivery = await whenReturned(run(value as never), collect);
       if (delivery !== undefined) return delivery;

@@ -4,7 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { wordsOf } from "../ref-words.ts";
-import { whenReturned } from "../returned.ts";
+import { ownTurn, whenReturned } from "../returned.ts";
 import { MOST_IN_GROUP, type StreamCell } from "../stream.ts";
 import { fulfilWhenFits, putWhenFits } from "./fulfil.ts";
 import type { ResultsOf } from "./results.ts";
@@ -49,6 +49,8 @@ export async function sendStream(
   let isDone: boolean | undefined;
   try {
     for (let gate: ObjectRef | undefined; !cancellation.signal.aborted; ) {
+      const turn = ownTurn();
+      if (turn !== undefined) await turn;
       const made = await whenReturned(values.next(), ({ done, value }) => {
         isDone = done === true;
         return isDone ? undefined : putWhenFits(store, value, cancellation.signal, used);
