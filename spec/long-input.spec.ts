@@ -1,9 +1,11 @@
-// With backtracking patterns, each of these inputs takes minutes, or makes the engine give up and report no match.
+// In more than linear time, each of these inputs takes minutes, or makes the regex engine give up and report no match.
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { attributedImports, rewrite } from "../src/capture/rewrite.ts";
 import { shorten } from "../src/capture/shorten.ts";
 import { collectSettings, resolveSettings } from "../src/server/settings/resolve.ts";
 import { parseSize } from "../src/store/size.ts";
+import { temporaryFolder } from "./support/program.ts";
 
 const SPACES = " ".repeat(1_000_000);
 
@@ -12,6 +14,13 @@ test("a size or a share with a long run of spaces is refused", () => {
   expect(() => parseSize(`1${SPACES}!`)).toThrow("Not a size");
   const given = collectSettings({ stores: ["main"], "spill-from": `1${SPACES}!` }, undefined, {});
   expect(() => resolveSettings(given)).toThrow("give a share");
+});
+
+test("a configuration file with many unknown keys is refused", async () => {
+  using folder = temporaryFolder("config");
+  const file = join(folder.path, "other.toml");
+  await Bun.write(file, Array.from({ length: 50_000 }, (_, i) => `key${i} = 1\n`).join(""));
+  expect(() => collectSettings({}, file, {})).toThrow(':1:1: unknown key "key0"');
 });
 
 test("modules with long runs of one token are scanned", () => {

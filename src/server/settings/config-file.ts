@@ -33,22 +33,26 @@ export function readConfigFile(file: string): Map<string, FromFile> {
     const reason = error.message.split("\n")[0]!.replace(/^Invalid TOML document: /, "");
     throw new SettingsError(`${file}:${error.line}:${error.column}: this is not valid TOML: ${reason}`);
   }
-  return new Map(Object.entries(table).map(([key, value]) => [key, { value, ...placeOf(file, text, key) }]));
+  const found = new Map<string, FromFile>();
+  for (const [key, value] of Object.entries(table)) {
+    // Finding a place parses the file again, so stop at the first unknown key.
+    found.set(key, { value, ...placeOf(file, text, key) });
+    checkKey(key, found.get(key)!);
+  }
+  return found;
 }
 
 /** @throws SettingsError that names the nearest known key */
-export function checkKeys(found: ReadonlyMap<string, FromFile>): void {
+function checkKey(key: string, { place, column }: FromFile): void {
   const known = SETTINGS.map(({ name }) => name as string);
-  for (const [key, { place, column }] of found) {
-    if (known.includes(key)) continue;
-    const nearest = nearestOf(known, key);
-    const hint =
-      distance(nearest, key) <= Math.max(2, key.length / 2)
-        ? `did you mean "${nearest}"?`
-        : `there are ${known.join(", ")}`;
-    const where = column === undefined ? place : `${place}:${column}`;
-    throw new SettingsError(`${where}: unknown key ${JSON.stringify(key)}; ${hint}`);
-  }
+  if (known.includes(key)) return;
+  const nearest = nearestOf(known, key);
+  const hint =
+    distance(nearest, key) <= Math.max(2, key.length / 2)
+      ? `did you mean "${nearest}"?`
+      : `there are ${known.join(", ")}`;
+  const where = column === undefined ? place : `${place}:${column}`;
+  throw new SettingsError(`${where}: unknown key ${JSON.stringify(key)}; ${hint}`);
 }
 
 /** The first place of a top-level key, however it is written. The parser finds it: with another value before, the key is a duplicate there. */

@@ -2,7 +2,7 @@ import { parseTime } from "../../duration.ts";
 import { PlasmidError } from "../../errors.ts";
 import { hideRedisPassword } from "../../hide-password.ts";
 import { parseSize } from "../../store/size.ts";
-import { CONFIG_VARIABLE, checkKeys, checkVariables, readConfigFile } from "./config-file.ts";
+import { CONFIG_VARIABLE, checkVariables, readConfigFile } from "./config-file.ts";
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
@@ -62,7 +62,6 @@ export function collectSettings(
   checkVariables(environment);
   const path = configFile ?? environment[CONFIG_VARIABLE];
   const file = path ? readConfigFile(path) : new Map<string, never>();
-  checkKeys(file);
   const given: GivenSettings = new Map();
   for (const setting of SETTINGS) {
     const variable = variableOf(setting);
