@@ -30,6 +30,13 @@ test("the server's warnings and log show control characters as escapes", async (
   expect(log).toContain(`warned ${ESCAPED}`);
 });
 
+test("a reply from another program's socket is reported without a stack", async () => {
+  using folder = temporaryFolder("socket");
+  const unix = join(folder.path, "other.sock");
+  using _ = Bun.serve({ unix, fetch: () => new Response(ESCAPES) });
+  expect((await run(["nodes", "--socket", unix])).err).toMatch(/^plasmid: The reply from .* is not JSON.*\n$/);
+});
+
 test("errors show neither a password nor a token", async () => {
   using folder = temporaryFolder("secrets");
   const tokens = join(folder.path, "tokens");

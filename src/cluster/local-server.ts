@@ -95,7 +95,17 @@ export class LocalServer {
         : [`no server answers on ${this.#socket}`, "start one: plasmid serve NAME"];
       throw new NodeUnavailableError(what, { ...this.#context, cause }, advice);
     }
-    const answer = text === "" ? undefined : JSON.parse(text);
+    let answer: { error?: { code?: string; message?: string } } | undefined;
+    try {
+      answer = text === "" ? undefined : JSON.parse(text);
+    } catch (cause) {
+      const what = `the reply from ${this.#socket} is not JSON`;
+      throw new NodeUnavailableError(
+        what,
+        { ...this.#context, cause },
+        "check that this is the socket of plasmid serve",
+      );
+    }
     if (response.ok) return answer as T;
     const { code = "ERR_PLASMID_NODE_UNAVAILABLE", message = `status ${response.status}` } = answer?.error ?? {};
     throw errorOf(code, message, this.#context);
