@@ -1,3 +1,4 @@
+import { DecodeError } from "../codec/core/errors.ts";
 import { decodeText, encodingOf } from "../text-file.ts";
 import type { Form } from "./forms.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
@@ -121,7 +122,7 @@ export function explainFormat(
 export function reasonOf(error: unknown, explanation: string | undefined): string {
   const { message } = error as Error;
   if (explanation === undefined) return message;
-  return error instanceof SyntaxError ? `${message}; ${explanation}` : explanation;
+  return error instanceof SyntaxError || error instanceof DecodeError ? `${message}; ${explanation}` : explanation;
 }
 
 function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat | undefined {
