@@ -3,6 +3,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decompressLz4 } from "../../src/arrow/ipc/lz4.ts";
+import { writeIpc } from "../../src/arrow/ipc/write.ts";
 import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
 import { scaled } from "../support/long.ts";
 import { columnsOf, compressed, fileOf, int64Bytes, plain, through } from "./support.ts";
@@ -83,10 +84,6 @@ describe("files of other writers", () => {
     for (const library of [flechette, arrow])
       expect(() => through(new StoredStream(bytes), library)).toThrow("big-endian");
   });
-
-  test("Feather version 1 is named, with a conversion", () => {
-    expect(() => fromArrow(Buffer.from("FEA1\0\0\0\0FEA1"))).toThrow(/Feather version 1.*read_feather/);
-  });
 });
 
 describe("a stream", () => {
@@ -111,6 +108,14 @@ describe("a stream", () => {
     const stream = Buffer.from(flechette.tableToIPC(table, {})!);
     stream[stream.indexOf("abc") - 4] = 99;
     expect(() => fromArrow(stream)).toThrow("bytes of 99 in buffer 2");
+  });
+
+  test("is refused if its buffers overlap, which would multiply the work of reading it", () => {
+    const stream = Buffer.from(toArrow(flechette.tableFromArrays({ x: new Int8Array(80), y: new Int8Array(80) })));
+    const lastRegion = stream.lastIndexOf(Buffer.concat([80, 80].map(int64Bytes)));
+    stream.set(Buffer.concat([0, 160].map(int64Bytes)), lastRegion);
+    expect(columnsOf(arrow.tableFromIPC(stream))).toHaveLength(2);
+    expect(() => fromArrow(stream)).toThrow(DAMAGED);
   });
 
   test("may lack the dictionary of a column only if all its rows are null", () => {
@@ -214,6 +219,15 @@ describe("a file of batches with different dictionaries", () => {
     expect(columnsOf(read)).toEqual([[...first, ...second]]);
     const { dictionary } = read.getChildAt(0)!.data[1]!;
     expect([dictionary!.data.length, plain(dictionary)]).toEqual([1, [first[0], first[1], second[0]]]);
+  });
+
+  test("is refused if they have too many values to merge", () => {
+    const fields = [{ name: "x", format: "i", nullable: true, dictionary: { name: "", format: "n", nullable: true } }];
+    const batches = [2 ** 30, 1].map(length => {
+      const dictionary = [{ length, nullCount: length, buffers: [] }];
+      return { length: 1, columns: [{ length: 1, nullCount: 0, buffers: [null, Int32Array.of(0)], dictionary }] };
+    });
+    expect(() => writeIpc({ fields }, batches, "file")).toThrow("more than 16777216 values");
   });
 
   test("is refused if the indexes would overflow, or the order would change", () => {

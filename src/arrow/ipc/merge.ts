@@ -10,6 +10,9 @@ import {
   viewAs,
 } from "../stored.ts";
 
+/** Merging needs memory for each value, even if the values themselves have no bytes. */
+const MAX_MERGED_VALUES = 2 ** 24;
+
 const INDEX_ARRAYS = {
   c: Int8Array,
   C: Uint8Array,
@@ -24,7 +27,7 @@ const INDEX_ARRAYS = {
 /**
  * Gives all batches of a column the same dictionary, because a file cannot replace one.
  *
- * @throws InvalidArgumentError if the result would overflow the column's indexes, or contradict an ordered dictionary.
+ * @throws InvalidArgumentError if the result would be too long, or contradict an ordered dictionary.
  */
 export function mergeDictionaries({ fields }: StoredSchema, batches: readonly StoredBatch[]): StoredBatch[] {
   const merged = mergeColumns(
@@ -57,11 +60,12 @@ function mergeColumn(field: StoredField, arrays: readonly StoredArray[]): readon
   const originals = [...new Set(arrays.map(({ dictionary }) => dictionary!))];
   const parts = originals.flat();
   if (parts.length <= 1 && originals.length <= 1) return arrays;
+  if (lengthOf(parts) > MAX_MERGED_VALUES) throw cannotMerge(field, `they have more than ${MAX_MERGED_VALUES} values`);
   const [dictionary, indexes] = unite(field.dictionary, mergeColumn(field.dictionary, parts));
   const mappings = new Map<readonly StoredArray[], number[]>();
   let start = 0;
   for (const original of originals) {
-    const end = original.reduce((sum, { length }) => sum + length, start);
+    const end = start + lengthOf(original);
     const mapping = indexes.slice(start, end);
     if (field.ordered && mapping.some((index, i) => i > 0 && index < mapping[i - 1]!))
       throw cannotMerge(field, "their orders differ");
@@ -80,10 +84,7 @@ function unite(
   parts: readonly StoredArray[],
 ): [dictionary: readonly StoredArray[], indexes: number[]] {
   const type = parseFormat(field.format);
-  if (elementBytes(type) === 0 && !isBinary(type)) {
-    const length = parts.reduce((sum, part) => sum + part.length, 0);
-    return [parts, Array.from({ length }, (_, i) => i)];
-  }
+  if (elementBytes(type) === 0 && !isBinary(type)) return [parts, Array.from({ length: lengthOf(parts) }, (_, i) => i)];
   const known = new Map<string | null, number>();
   const indexes = parts.flatMap(part => valuesOf(type, part).map(value => known.getOrInsert(value, known.size)));
   return [[arrayOf(type, [...known.keys()])], indexes];
@@ -134,6 +135,7 @@ function reindex(field: StoredField, array: StoredArray, mapping: readonly numbe
   return { ...array, buffers: [buffers[0]!, indexes] };
 }
 
+const lengthOf = (parts: readonly StoredArray[]) => parts.reduce((sum, { length }) => sum + length, 0);
 const offsetArray = (type: TypeFacts) => (offsetBytes(type) === 8 ? BigInt64Array : Int32Array);
 const isValid = ([validity]: StoredArray["buffers"], i: number) => !validity || hasBit(validity as Uint8Array, i);
 

@@ -36,16 +36,9 @@ export interface Messages {
 const hasText = (bytes: Uint8Array, at: number, text: string) =>
   String.fromCharCode(...bytes.subarray(at, at + text.length)) === text;
 
-/** Splits a stream or file into its messages. @throws RangeError if it is damaged, InvalidArgumentError if it is something else */
+/** Splits a stream or file into its messages. @throws RangeError if it is damaged, InvalidArgumentError if it is empty */
 export function readMessages(bytes: Uint8Array): Messages {
   if (hasText(bytes, 0, MAGIC)) return readFile(bytes);
-  if (hasText(bytes, 0, "FEA1")) {
-    throw new InvalidArgumentError(
-      "the data is Feather version 1, which predates Arrow's IPC format",
-      {},
-      `Convert it: python -c 'import pandas; pandas.read_feather("in.feather").to_feather("out.arrow")'`,
-    );
-  }
   const messages: Message[] = [];
   for (let message = messageAt(bytes, 0); message !== undefined; message = messageAt(bytes, message.end))
     messages.push(message);

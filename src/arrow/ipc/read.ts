@@ -136,9 +136,11 @@ class Body {
     // Until version 4, a page number came before the offset and the length.
     const members = version < Version.V4 ? 3 : 2;
     const regions = batch.numbers(2, 8, members);
-    for (let i = members - 2; i < regions.length; i += members) {
+    for (let i = members - 2, total = 0; i < regions.length; i += members) {
       const [offset, length] = [regions[i]!, regions[i + 1]!];
-      check(offset >= 0 && length >= 0 && offset + length <= body.length);
+      // Buffers that overlap could make a short body take any amount of time.
+      total += length;
+      check(offset >= 0 && length >= 0 && offset + length <= body.length && total <= body.length);
       this.buffers.push(body.subarray(offset, offset + length));
     }
   }
