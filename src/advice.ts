@@ -51,6 +51,11 @@ const ADVICE: readonly (readonly [program: string, commandLine: string, http: st
     "`plasmid ls` shows how many pins an object has.",
     "Remove each pin only once; GET .../objects shows how many an object has.",
   ],
+  [
+    'Choose one before the read: import { useArrow } from "plasmid-store/arrow"; useArrow(await import("apache-arrow")).',
+    "Install the package @uwdata/flechette.",
+    "Install the package @uwdata/flechette for the server.",
+  ],
 ];
 
 /** Returns the message of an error with advice for the command line. */
