@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
+import { forCommandLine, forHttp } from "../../src/advice.ts";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decompressLz4 } from "../../src/arrow/ipc/lz4.ts";
 import { writeIpc } from "../../src/arrow/ipc/write.ts";
@@ -66,16 +68,20 @@ describe("files of other writers", () => {
       expect(columnsOf(arrow.tableFromIPC(roundTrip(fileOf(name), format)))).toEqual([values]);
   });
 
-  test("names, nullability and metadata survive both libraries", () => {
+  test("names, nullability and metadata are kept, even bytes that are not UTF-8", () => {
     const bytes = fileOf("pyarrow-names.arrows");
+    const schemaOf = (ipc: Uint8Array) => flechette.tableFromIPC(ipc, { useBigInt: true }).schema;
     for (const stored of [fromArrow(bytes), new StoredStream(bytes)]) {
-      for (const library of [flechette, arrow]) {
-        const written = toArrow(through(through(stored, library), flechette));
-        const { schema } = flechette.tableFromIPC(written, { useBigInt: true });
-        expect(schema).toEqual(flechette.tableFromIPC(bytes, { useBigInt: true }).schema);
-        expect(Buffer.from(written).includes(Buffer.of(3, 0, 0, 0, 0x80, 4, 0xff))).toBe(true);
-      }
+      const written = toArrow(through(stored, flechette));
+      expect(schemaOf(written)).toEqual(schemaOf(bytes));
+      expect(Buffer.from(written).includes(Buffer.of(3, 0, 0, 0, 0x80, 4, 0xff))).toBe(true);
     }
+  });
+
+  test("apache-arrow can slice and store columns with one name and different types", () => {
+    const table = through<arrow.Table>(new StoredStream(fileOf("pyarrow-names.arrows")), arrow);
+    const again = fromArrow(toArrow(through(table.concat(table).slice(1), flechette)));
+    expect(columnsOf(again)).toEqual([[1], ["a"], [true], [`${2n ** 62n}n`]]);
   });
 
   test("big-endian data is refused, also where it was stored as it came", () => {
@@ -271,4 +277,12 @@ test("an older flechette, which assumes times of 32 bits, reads nanoseconds", ()
     bitWidth === 64 ? flechette.timeNanosecond() : { ...flechette.timeSecond(), unit };
   const table = flechette.tableFromArrays({ x: [1n, 2n] }, { types: { x: flechette.timeNanosecond() } });
   expect(columnsOf(through(table, { ...flechette, time } as never))).toEqual([[1, 2]]);
+});
+
+test("the command line and the server advise installing flechette, not calling useArrow", () => {
+  const source = `import { tableOf } from ${JSON.stringify(join(import.meta.dir, "../../src/arrow/index.ts"))};
+    try { tableOf({ fields: [] }, []); } catch (error) { console.log(error.message); }`;
+  const message = Bun.spawnSync([process.execPath, "-e", source]).stdout.toString();
+  for (const advise of [forCommandLine, forHttp])
+    expect(advise(message)).toContain("Install the package @uwdata/flechette");
 });

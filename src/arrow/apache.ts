@@ -89,10 +89,10 @@ export class Apache implements Library {
     const dictionaries = new Map<readonly StoredArray[], object>();
     const made = batches.map(({ length, columns }) => {
       const children = columns.map((column, i) => this.#data(schema.fields[i]!.type, fields[i]!, column, dictionaries));
-      // The constructor gives columns with the same name the type and metadata of the last one.
-      return Object.assign(new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as object, { schema });
+      return new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as Table["batches"][number];
     });
-    return new Table(schema, made) as object;
+    // A batch gives columns with the same name one type in its schema, and a table must have the same one.
+    return new Table(made[0]?.schema ?? schema, made) as object;
   }
 
   #make(name: string, ...args: unknown[]): LibraryType {

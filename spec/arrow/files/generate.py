@@ -1,4 +1,4 @@
-"""Writes the files of this directory that begin with `pyarrow-` or `polars-`. Run it here, with pyarrow and polars installed."""
+"""Writes the `pyarrow-*` and `polars-*` files. Run it in this directory, with both installed."""
 
 from decimal import Decimal
 
@@ -36,7 +36,9 @@ types = pa.table(
         "no bytes": pa.array([b"", None, b""], pa.binary(0)),
         "no fields": pa.array([{}, None, {}], pa.struct([])),
         "dictionary": encoded([1, None, 0], ["a", "b"]),
-        "nested dictionary": encoded([1, 0, None], pa.StructArray.from_arrays([encoded([1, 0], [[1], [2, 3]])], ["d"])),
+        "nested dictionary": encoded(
+            [1, 0, None], pa.StructArray.from_arrays([encoded([1, 0], [[1], [2, 3]])], ["d"])
+        ),
     }
 )
 write("types.arrows", types)
@@ -45,7 +47,11 @@ write("types-zstd.arrows", types, compression="zstd")
 write("types-v4.arrows", types, use_legacy_format=True, metadata_version=pa.ipc.MetadataVersion.V4)
 
 # 240 KB in one buffer, which takes several linked blocks.
-write("blocks-lz4.arrows", pa.table({"x": pa.array([i % 100 for i in range(60_000)], pa.int32())}), compression="lz4")
+write(
+    "blocks-lz4.arrows",
+    pa.table({"x": pa.array([i % 100 for i in range(60_000)], pa.int32())}),
+    compression="lz4",
+)
 
 lists = pa.array([[1], [2, 3], None, [4]])
 write(
@@ -53,7 +59,12 @@ write(
     pa.table({"x": pa.chunked_array([encoded([1, 0], lists[:2]), encoded([3, None, 1], lists)])}),
     emit_dictionary_deltas=True,
 )
-write("replaced.arrows", pa.table({"x": pa.chunked_array([encoded([1, 0], lists[:2]), encoded([2, None, 0], lists[1:])])}))
+write(
+    "replaced.arrows",
+    pa.table(
+        {"x": pa.chunked_array([encoded([1, 0], lists[:2]), encoded([2, None, 0], lists[1:])])}
+    ),
+)
 
 fields = [
     pa.field("id", pa.int8(), nullable=False, metadata={"first": "1"}),
@@ -61,8 +72,16 @@ fields = [
     pa.field("__proto__", pa.bool_()),
     pa.field("", pa.dictionary(pa.uint8(), pa.int64(), ordered=True)),
 ]
-columns = [[1], ["a"], [True], pa.DictionaryArray.from_arrays(pa.array([0], pa.uint8()), [2**62], ordered=True)]
-write("names.arrows", pa.table(columns, schema=pa.schema(fields, {"text": "é", "binary": b"\x80\x04\xff"})))
+columns = [
+    [1],
+    ["a"],
+    [True],
+    pa.DictionaryArray.from_arrays(pa.array([0], pa.uint8()), [2**62], ordered=True),
+]
+write(
+    "names.arrows",
+    pa.table(columns, schema=pa.schema(fields, {"text": "é", "binary": b"\x80\x04\xff"})),
+)
 
 # Its frames have checksums.
 pl.DataFrame({"s": [long * 9, None, "b"]}).write_ipc("polars-lz4.arrow", compression="lz4")
