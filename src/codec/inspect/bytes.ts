@@ -37,7 +37,12 @@ export class Bytes {
     const at = this.skip(width);
     if (width === 1) return this.view.getInt8(at);
     if (width === 2) return this.view.getInt16(at);
-    return width === 4 ? this.view.getInt32(at) : Number(this.view.getBigInt64(at));
+    return this.view.getInt32(at);
+  }
+
+  int64(isSigned: boolean): bigint {
+    const at = this.skip(8);
+    return isSigned ? this.view.getBigInt64(at) : this.view.getBigUint64(at);
   }
 
   float(width: number): number {

@@ -1,3 +1,4 @@
+import { bigIntFromBytes } from "../core/bigint.ts";
 import * as c from "../core/constants.ts";
 import { elementStep, memberStep, type Step } from "../core/path.ts";
 import { ELEMENT_BYTES, viewName } from "../core/typed-array.ts";
@@ -47,15 +48,23 @@ export function readItem(bytes: Bytes): Item {
   if (lead <= c.TRUE) return leaf(String(WORDS[lead - c.NIL]), null, null);
   if (lead <= c.BIN32) return skipped(bytes, bytes.uint(1 << (lead - c.BIN8)), "Uint8Array");
   if (lead <= c.FLOAT64) return number(bytes.float(lead === c.FLOAT32 ? 4 : 8));
+  if (lead === c.UINT64 || lead === c.INT64) return integer(bytes.int64(lead === c.INT64));
   if (lead <= c.UINT64) return number(bytes.uint(1 << (lead - c.UINT8)));
   if (lead <= c.INT64) return number(bytes.int(1 << (lead - c.INT8)));
   return text(bytes.text(bytes.uint(1 << (lead - c.STR8))));
 }
 
+/** The digits of longer BigInts are not shown. */
+const MAX_BIGINT_BYTES = 32;
+
 const WORDS = ["null", "a byte that is never used", "false", "true"];
 
 function number(value: number): Item {
   return leaf("number", Object.is(value, -0) ? "-0" : String(value), value);
+}
+
+function integer(value: bigint): Item {
+  return Number.isSafeInteger(Number(value)) ? number(Number(value)) : leaf("bigint", String(value), value);
 }
 
 function text(value: string): Item {
@@ -109,6 +118,14 @@ const READERS: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReade
     (bytes, size, name) => {
       const value = bytes.wide(size);
       return leaf(name, quote(value), value);
+    },
+  ],
+  [
+    c.EXT_BIGINT,
+    (bytes, size, name) => {
+      if (size > MAX_BIGINT_BYTES) return leaf(name, null);
+      const value = bigIntFromBytes(bytes.bytes.subarray(bytes.p, bytes.p + size));
+      return leaf(name, String(value), value);
     },
   ],
   [c.EXT_BACK_REFERENCE, index],
