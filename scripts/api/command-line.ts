@@ -13,7 +13,7 @@ on the stores of this machine, without a server.
   the folder of the stores. Both options may also be before the command.
 - **Objects:** a NAME may also be the text of a ref, such as \`plasmid:4b4b…@1\`. After \`--\`, a name may begin with a dash.
 - **Output:** \`--json\` prints a line of JSON per row. Control characters in names and values are shown as escapes.
-  \`NO_COLOR\` turns styles off.
+  \`NO_COLOR\` turns styles off. [Output formats](output.md) describes what \`get\` writes.
 - **Exit code:** 0 after success, 1 after a failure, 2 if the command line or the configuration is wrong. After Ctrl-C it
   is 130, and nothing unfinished is left. It is 0 for \`watch\`, \`top --live\` and \`serve\`, which run until then.
 - **Times:** \`5\` and \`5s\` are seconds, and \`200ms\`, \`2m\` and \`1h\` work, too.

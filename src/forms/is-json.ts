@@ -1,4 +1,8 @@
-/** Whether JSON.parse(writeJson(value)) gives an equal value. */
+import { MAX_JSON_DIGITS } from "./json-parser.ts";
+
+const BIGINT_LIMIT = 10n ** BigInt(MAX_JSON_DIGITS);
+
+/** Whether `parseJson` returns an equal value for the text of `writeJson`. */
 export function isJson(value: unknown): boolean {
   // With a list of its own, because values may be deeper than the stack.
   const seen = new Set<object>();
@@ -8,6 +12,11 @@ export function isJson(value: unknown): boolean {
     if (next === null || typeof next === "string" || typeof next === "boolean") continue;
     if (typeof next === "number") {
       if (!Number.isFinite(next)) return false;
+      continue;
+    }
+    if (typeof next === "bigint") {
+      // A small BigInt would come back as a number, and a huge one not at all.
+      if (Number.isSafeInteger(Number(next)) || (next < 0n ? -next : next) >= BIGINT_LIMIT) return false;
       continue;
     }
     if (typeof next !== "object" || seen.has(next)) return false;

@@ -1,71 +1,187 @@
+import { types } from "node:util";
 import { OpaqueValue } from "../codec/index.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
+import { type Cell, Group, rowsOf } from "./cells.ts";
+import { isJson } from "./is-json.ts";
 import { opaqueParts } from "./opaque-parts.ts";
+import { int64Json, Scalar } from "./scalars.ts";
+import { isTemporal } from "./value-text.ts";
+import { numberJson, writeJson } from "./write-json.ts";
+
+export interface JsonOptions {
+  /** Spaces per level. Default: everything on one line. */
+  readonly indent?: number;
+  /** The maximum number of values, at all levels. */
+  readonly maxParts?: number;
+  /** Writes JSON Lines: a line for each element if the result would be an array. */
+  readonly lines?: boolean;
+}
 
 /**
- * Returns the nearest value that JSON has: arrays for typed arrays, Sets and tensors, an array of rows for a table, objects for Maps with text
- * as keys, text for dates, refs and integers that no number can hold.
+ * Returns the text of the nearest value that JSON has. docs/output.md lists the conversions.
  *
- * @param most how many parts the value may have
- * @throws TypeError if the value contains itself, or has more parts
+ * @throws TypeError if the value contains itself, or has too many parts; RangeError if it is too deep or too long
  */
-export function toJson(value: unknown, most = Number.POSITIVE_INFINITY): unknown {
-  return convert(value, { around: new Set(), left: most });
+export function toJson(value: unknown, options: JsonOptions = {}): string {
+  // The engine's writer is faster.
+  if (!options.indent && !options.lines && options.maxParts === undefined && isJson(value)) return writeJson(value);
+  return new Writer(options).value(value) ?? "null";
 }
 
-interface Progress {
+const MAX_LABELS = 1000;
+
+/** Writes text directly: an object in between would move integer-like keys to the front, and a number would round decimals. */
+class Writer {
+  readonly #options: JsonOptions;
   /** The objects that contain the current part. */
-  readonly around: Set<object>;
-  /** How many parts may follow. */
-  left: number;
+  readonly #ancestors = new Set<object>();
+  readonly #uniqueNames = new Map<readonly string[], readonly string[]>();
+  readonly #labels = new Map<string, string>();
+  #partsLeft: number;
+  #depth = 0;
+
+  constructor(options: JsonOptions) {
+    this.#options = options;
+    this.#partsLeft = options.maxParts ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns undefined for undefined, which an object leaves out. */
+  value(value: unknown): string | undefined {
+    if (typeof value === "number") return numberJson(value);
+    if (typeof value === "bigint") return String(value);
+    const text = isPlain(value) ? undefined : stringOf(value);
+    if (text !== undefined) return JSON.stringify(text);
+    if (typeof value !== "object" || value === null) return JSON.stringify(value);
+    if (this.#ancestors.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
+    this.#ancestors.add(value);
+    const json = this.#object(value);
+    this.#ancestors.delete(value);
+    return json;
+  }
+
+  #object(value: object): string | undefined {
+    if (Array.isArray(value)) return this.#container(value.length, i => this.value(value[i]));
+    if (isPlain(value)) return this.#properties(value);
+    if (isTable(value)) return this.#cell(rowsOf(value));
+    if (value instanceof Tensor) return this.#tensor(value, 0, 0);
+    if (value instanceof ArrayBuffer) return this.#elements(new Uint8Array(value));
+    if (value instanceof DataView)
+      return this.#elements(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
+    if (ArrayBuffer.isView(value)) return this.#elements(value as Uint8Array);
+    if (value instanceof Set) return this.value([...value]);
+    if (value instanceof Map) return this.#map(value);
+    if (value instanceof OpaqueValue) return this.#properties({ class: value.class.name, value: opaqueParts(value) });
+    if (value instanceof Error) {
+      const { name, message, cause, errors } = value as AggregateError;
+      // A chain of causes may be a cycle. It is cut instead of refused.
+      const next = this.#ancestors.has(cause as object) ? undefined : cause;
+      return this.#properties({ name, message, ...(value as object), cause: next, errors });
+    }
+    if (value instanceof Blob)
+      return this.#properties({ name: (value as File).name, type: value.type, size: value.size });
+    if (types.isBoxedPrimitive(value)) return this.value(value.valueOf());
+    const { toJSON } = value as { toJSON?: unknown };
+    return typeof toJSON === "function" ? this.value(toJSON.call(value)) : this.#properties(value);
+  }
+
+  #properties(object: object): string {
+    const keys = Object.keys(object);
+    return this.#container(keys.length, i => this.value((object as Record<string, unknown>)[keys[i]!]), keys);
+  }
+
+  /** An object if the keys are distinct strings, else an array of pairs. */
+  #map(map: ReadonlyMap<unknown, unknown>): string | undefined {
+    const keys = Array.from(map.keys(), key =>
+      typeof key === "bigint" && !Number.isSafeInteger(Number(key)) ? String(key) : stringOf(key),
+    );
+    if (keys.includes(undefined) || new Set(keys).size < keys.length) return this.value([...map]);
+    const values = [...map.values()];
+    return this.#container(keys.length, i => this.value(values[i]), keys as string[]);
+  }
+
+  #elements(array: ArrayLike<number | bigint>): string {
+    return this.#container(array.length, i => elementJson(array[i]!));
+  }
+
+  #tensor(tensor: Tensor, axis: number, offset: number): string {
+    const { data, shape, strides } = tensor;
+    if (axis === shape.length) return elementJson(data[offset]!);
+    return this.#container(shape[axis]!, i => this.#tensor(tensor, axis + 1, offset + i * strides[axis]!));
+  }
+
+  #cell(cell: Cell): string {
+    // In a table, null means a missing value, so NaN and the infinities need another spelling.
+    if (typeof cell === "number") return Number.isFinite(cell) ? numberJson(cell) : `"${cell}"`;
+    if (typeof cell === "bigint") return int64Json(cell);
+    if (cell instanceof Scalar) return cell.json;
+    if (cell instanceof Uint8Array) return this.#elements(cell);
+    if (!(cell instanceof Group)) return JSON.stringify(cell);
+    const keys = cell.names && this.#uniqueNames.getOrInsertComputed(cell.names, uniqueNames);
+    return this.#container(cell.length, i => this.#cell(cell.at(i)), keys);
+  }
+
+  /** An array, or an object if there are `keys`. */
+  #container(length: number, member: (index: number) => string | undefined, keys?: readonly string[]): string {
+    this.#partsLeft -= length;
+    if (this.#partsLeft < 0) throw new TypeError("the value has too many parts for JSON");
+    const { indent = 0, lines = false } = this.#options;
+    const isLines = lines && this.#depth === 0 && keys === undefined;
+    const outer = indent === 0 ? "" : `\n${" ".repeat(indent * this.#depth)}`;
+    const inner = indent === 0 ? "" : `${outer}${" ".repeat(indent)}`;
+    const members: string[] = [];
+    this.#depth++;
+    for (let i = 0; i < length; i++) {
+      const json = member(i);
+      if (keys === undefined) members.push(json ?? "null");
+      else if (json !== undefined) members.push(this.#label(keys[i]!) + json);
+    }
+    this.#depth--;
+    if (isLines) return members.join("\n");
+    const body = members.length === 0 ? "" : inner + members.join(`,${inner}`) + outer;
+    return keys === undefined ? `[${body}]` : `{${body}}`;
+  }
+
+  /** A key with its colon. Rows repeat their keys, so the first ones are cached. */
+  #label(key: string): string {
+    let label = this.#labels.get(key);
+    if (label === undefined) {
+      label = `${JSON.stringify(key)}${this.#options.indent ? ": " : ":"}`;
+      if (this.#labels.size < MAX_LABELS) this.#labels.set(key, label);
+    }
+    return label;
+  }
 }
 
-function convert(value: unknown, progress: Progress): unknown {
-  check(progress, 1);
-  progress.left--;
-  if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
+/** The string that stands for a value, or undefined if it becomes something else. */
+function stringOf(value: unknown): string | undefined {
+  if (typeof value === "string") return value;
   if (typeof value === "symbol" || typeof value === "function") return String(value);
-  if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Date) return Number.isNaN(value.getTime()) ? null : value.toISOString();
-  if (value instanceof RegExp || Reflect.has(value, Symbol.for("plasmid.ref"))) return String(value);
-  const { around } = progress;
-  if (around.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
-  around.add(value);
-  const converted = convertParts(value, progress);
-  around.delete(value);
-  return converted;
+  if (typeof value !== "object" || value === null) return undefined;
+  if (value instanceof RegExp || Symbol.for("plasmid.ref") in value) return String(value);
+  if (value instanceof Date || value instanceof URL || isTemporal(value)) return (value as Date).toJSON() ?? undefined;
+  return undefined;
 }
 
-function check({ left }: Progress, parts: number): void {
-  if (parts > left) throw new TypeError("the value has too many parts for JSON");
+function isPlain(value: unknown): boolean {
+  return (
+    Array.isArray(value) ||
+    (typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype)
+  );
 }
 
-function convertParts(value: object, progress: Progress): unknown {
-  const inner = (part: unknown) => convert(part, progress);
-  // These make all their parts at once.
-  if (value instanceof Tensor) {
-    check(progress, value.size);
-    return inner(value.toArray());
-  }
-  if (isTable(value)) {
-    check(progress, value.numRows);
-    return value.toArray().map(inner);
-  }
-  if (value instanceof ArrayBuffer) return Array.from(new Uint8Array(value), inner);
-  if (value instanceof DataView)
-    return Array.from(new Uint8Array(value.buffer, value.byteOffset, value.byteLength), inner);
-  if (ArrayBuffer.isView(value)) return Array.from(value as Uint8Array, inner);
-  if (Array.isArray(value)) return Array.from(value, inner);
-  if (value instanceof Set) return Array.from(value, inner);
-  if (value instanceof Map) return convertMap(value, inner);
-  if (value instanceof OpaqueValue) return { class: value.class.name, value: inner(opaqueParts(value)) };
-  if (value instanceof Error) return { name: value.name, message: value.message, ...(inner({ ...value }) as object) };
-  if (typeof (value as { toJSON?: unknown }).toJSON === "function") return (value as { toJSON(): unknown }).toJSON();
-  return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, inner(part)]));
+function elementJson(element: number | bigint): string {
+  return typeof element === "bigint" ? int64Json(element) : numberJson(element);
 }
 
-function convertMap(map: ReadonlyMap<unknown, unknown>, inner: (part: unknown) => unknown): unknown {
-  const entries = Array.from(map, ([key, part]) => [inner(key), inner(part)] as const);
-  return entries.every(([key]) => typeof key === "string") ? Object.fromEntries(entries) : entries;
+/** Parsers keep only one value per key, so a repeated name gets the first free suffix: `id`, `id_1`, `id_2`. */
+function uniqueNames(names: readonly string[]): string[] {
+  const taken = new Set(names);
+  const suffixes = new Map<string, number>();
+  return names.map(name => {
+    let suffix = suffixes.get(name) ?? 0;
+    if (suffix > 0) while (taken.has(`${name}_${suffix}`)) suffix++;
+    suffixes.set(name, suffix + 1);
+    return suffix === 0 ? name : `${name}_${suffix}`;
+  });
 }

@@ -1,13 +1,28 @@
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
-/** The text of a value that `isJson` accepts. Unlike `JSON.stringify`, it keeps the sign of -0. @throws RangeError if it is too deep or long */
+/** The text of a value that `isJson` accepts. Its numbers read back with the same value and type. @throws RangeError if it is too deep or long */
 export function writeJson(value: unknown): string {
-  if (!hasNegativeZero(value)) return JSON.stringify(value);
-  // Python reads -0 as the integer 0.
-  return JSON.stringify(value, (_, part) => (Object.is(part, -0) ? rawJSON("-0.0") : part));
+  if (!hasSpecialNumber(value)) return JSON.stringify(value);
+  return JSON.stringify(value, (_, part) =>
+    isSpecialNumber(part) ? rawJSON(typeof part === "bigint" ? String(part) : numberJson(part)) : part,
+  );
 }
 
-function hasNegativeZero(value: unknown): boolean {
-  if (typeof value !== "object" || value === null) return Object.is(value, -0);
-  return (Array.isArray(value) ? value : Object.values(value)).some(hasNegativeZero);
+/** A double in JSON. NaN and the infinities are null, as in `JSON.stringify`. */
+export function numberJson(value: number): string {
+  if (!Number.isFinite(value)) return "null";
+  if (!isSpecialNumber(value)) return String(value);
+  // Written as integers, -0 would be read as 0 by Python, and 2 ** 60 as the BigInt 1152921504606847000.
+  return value === 0 ? "-0.0" : value.toExponential();
+}
+
+/** Whether it is a number that `JSON.stringify` refuses or may change. */
+function isSpecialNumber(value: unknown): boolean {
+  if (typeof value !== "number") return typeof value === "bigint";
+  return Object.is(value, -0) || Math.abs(value) > Number.MAX_SAFE_INTEGER;
+}
+
+function hasSpecialNumber(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return isSpecialNumber(value);
+  return (Array.isArray(value) ? value : Object.values(value)).some(hasSpecialNumber);
 }

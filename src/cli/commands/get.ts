@@ -1,7 +1,8 @@
 import { encodeAsync } from "../../codec/index.ts";
 import { NotSealedError } from "../../errors.ts";
+import { isTable, toArrow } from "../../forms/arrow.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
-import { toJson } from "../../forms/to-json.ts";
+import { type JsonOptions, toJson } from "../../forms/to-json.ts";
 import { writeJson } from "../../forms/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
@@ -10,10 +11,11 @@ import { parseTarget, type Target } from "../../store/target.ts";
 import { command } from "../frame/command.ts";
 import { decodeObject } from "../frame/decode-object.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
+import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../frame/file-extensions.ts";
 import { writingFile } from "../frame/files.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { print } from "../frame/output.ts";
-import { jsonText, printable } from "../frame/printable.ts";
+import { printable, printableLines } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
 import { readable } from "../frame/readable.ts";
 import { type StoreOptions, storeNameOf, withStoreName } from "../frame/store-options.ts";
@@ -38,11 +40,13 @@ export const get = withStoreName(
     usage: "NAME",
     summary: "print an object, or write it to a file",
     about:
-      "Prints an object as a readable tree or table on a terminal. Into a pipe or file it writes the form that the value has by itself: bytes, " +
-      "text, JSON, .npy or Arrow. It runs no code of the value, and needs none of its classes.",
+      "Prints an object as a readable tree or table on a terminal. A file gets the format of its extension: .json, .jsonl, .npy, .arrow, " +
+      ".feather or .arrows. A pipe, or a file with an unknown extension, gets the form that the value has by itself: bytes, text, JSON, .npy " +
+      "or Arrow. An option for a format overrides both. It runs no code of the value, and needs none of its classes.",
     examples: [
       "plasmid get config --store main",
       "plasmid get features --json --store main | jq .",
+      "plasmid get features -o features.npy --store main",
       "plasmid get photo -o photo.jpg --store main",
     ],
   }),
@@ -65,12 +69,12 @@ get.action(async (name: string, options: Options) => {
   await lease.use(async message => {
     const value = await decodeObject(message as EncodedValue);
     if (options.output === undefined && process.stdout.isTTY && (kinds[0] === undefined || kinds[0] === "json")) {
-      print(kinds[0] === "json" ? nearestJson(value, 2) : readable(value, options.depth));
+      print(kinds[0] === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
       return;
     }
     if (options.output === undefined && process.stdout.isTTY)
       throw new Failure(`--${kinds[0]} is not for a terminal: write it to a file with -o, or to a pipe`);
-    const bytes = await bytesOf(value, kinds[0]);
+    const bytes = await bytesOf(value, kinds[0], options.output ?? "");
     await interruptible(signal =>
       writingFile(options.output ?? "-", signal, async writer => {
         using _ = new Progress(name, () => ({ bytes: writer.position, of: bytes.length }));
@@ -92,9 +96,8 @@ async function leaseOf(store: Store, target: Target, signal: AbortSignal): Promi
 }
 
 /** @throws Failure if the value contains itself, or is too large for JSON */
-function nearestJson(value: unknown, indent?: number): string {
-  // As in an array, undefined is null.
-  return asJson(() => jsonText(toJson(value) ?? null, indent));
+function nearestJson(value: unknown, options: JsonOptions): string {
+  return asJson(() => printableLines(toJson(value, options)));
 }
 
 /** @throws Failure if `write` fails */
@@ -106,18 +109,27 @@ function asJson(write: () => string): string {
   }
 }
 
-/** @throws Failure if the value does not have this form, or none by itself */
-function bytesOf(value: unknown, kind: Kind | undefined): Uint8Array | Promise<Uint8Array> {
-  if (kind === "json") return Buffer.from(`${nearestJson(value)}\n`);
-  const forms = FORMS.filter(form => form.fits(value));
+/** @throws Failure if the value does not have the form that the option or the file asks for, or none by itself */
+function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8Array | Promise<Uint8Array> {
+  // Feather is Arrow, but no reader of it accepts a stream.
+  const isFeather = option === "arrow" && extensionOf(file) === ".feather";
+  const kind: Kind | FileFormat | undefined = isFeather ? "arrowFile" : (option ?? formatOfFile(file, value));
+  if (kind === "json" || kind === "jsonLines") {
+    const text = nearestJson(value, { lines: kind === "jsonLines" });
+    return Buffer.from(text === "" ? "" : `${text}\n`);
+  }
+  if (kind === "arrowFile" && isTable(value)) return toArrow(value, "file");
+  const source = kind === "npy" ? (plainBytes(value) ?? value) : value;
+  const forms = FORMS.filter(form => form.fits(source));
   const isWanted = ({ name }: Form) =>
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
   const form = forms.find(isWanted);
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   // The value may have Blobs.
   if (form?.name === "encoded") return encodeAsync(value);
-  if (form !== undefined) return form.write(value);
+  if (form !== undefined) return form.write(source);
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];
-  const what = kind === undefined ? "the value has no form of a file by itself" : `the value has no form for --${kind}`;
+  const wanted = option === undefined ? `a ${extensionOf(file)} file` : `--${option}`;
+  const what = kind === undefined ? "the value has no form of a file by itself" : `the value has no form for ${wanted}`;
   throw new Failure(`${what}: use ${options.map(name => `--${name}`).join(" or ")}`);
 }

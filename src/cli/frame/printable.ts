@@ -19,7 +19,6 @@ export function printableLines(text: string): string {
 }
 
 /** JSON that is safe on a terminal: its strings have escapes for all control characters, and mean the same. */
-export function jsonText(value: unknown, indent?: number): string {
-  const text = JSON.stringify(value, null, indent);
-  return text.replace(CONTROLS, character => (character === "\n" ? character : escaped(character)));
+export function jsonText(value: unknown): string {
+  return printable(JSON.stringify(value));
 }

@@ -138,7 +138,7 @@ const MOST_PARTS = 1_000_000;
 
 function nearestJson(value: unknown): Body {
   try {
-    return { type: "application/json", bytes: Buffer.from(JSON.stringify(toJson(value, MOST_PARTS)) ?? "null") };
+    return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MOST_PARTS })) };
   } catch (error) {
     throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or in a program`);
   }

@@ -1,33 +1,42 @@
+import { elementAt, primitiveText } from "../../forms/value-text.ts";
+import type { Tensor, TensorData } from "../../tensor/index.ts";
 import type { Histogram, Preview } from "./types.ts";
-
-export type NumericArray = ArrayLike<number | bigint>;
 
 const FIRST = 200;
 const SAMPLE = 65_536;
 const BINS = 32;
 
-export function isNumeric(value: unknown): value is NumericArray & ArrayBufferView {
+export function isNumeric(value: unknown): value is TensorData {
   return ArrayBuffer.isView(value) && !(value instanceof DataView);
 }
 
-/** The first elements of an array, in the order of its memory, and how its values are spread. */
-export function previewArray(type: string, shape: readonly number[], data: NumericArray): Preview {
-  // The other digits of a 32-bit float are those of its conversion.
+/** The first elements of an array, in row-major order, and how its values are spread. */
+export function previewArray(type: string, tensor: Tensor): Preview {
   const textOf = (value: number | bigint) =>
-    data instanceof Float32Array ? String(Number((value as number).toPrecision(8))) : String(value);
-  const first = Array.from({ length: Math.min(FIRST, data.length) }, (_, i) => textOf(data[i]!));
-  const histogram = histogramOf(data);
-  return { kind: "array", type, shape, first, ...(histogram !== undefined && { histogram }) };
+    primitiveText(tensor.dtype === "float32" ? shortest(Number(value)) : value);
+  const first = Array.from({ length: Math.min(FIRST, tensor.size) }, (_, i) => textOf(elementAt(tensor, i)));
+  const histogram = histogramOf(tensor);
+  return { kind: "array", type, shape: tensor.shape, first, ...(histogram !== undefined && { histogram }) };
+}
+
+/** The number with the fewest digits that is the same 32-bit float. */
+function shortest(float: number): number {
+  for (let digits = 1; digits <= 9; digits++) {
+    const rounded = Number(float.toPrecision(digits));
+    if (Object.is(Math.fround(rounded), float)) return rounded;
+  }
+  return float;
 }
 
 /** Undefined without two different finite numbers. */
-function histogramOf(data: NumericArray): Histogram | undefined {
-  const step = Math.max(1, data.length / SAMPLE);
+function histogramOf(tensor: Tensor): Histogram | undefined {
+  const { size } = tensor;
+  const step = Math.max(1, size / SAMPLE);
   const values: number[] = [];
   let low = Number.POSITIVE_INFINITY;
   let high = Number.NEGATIVE_INFINITY;
-  for (let at = 0; at < data.length; at += step) {
-    const value = Number(data[Math.floor(at)]);
+  for (let at = 0; at < size; at += step) {
+    const value = Number(elementAt(tensor, Math.floor(at)));
     if (!Number.isFinite(value)) continue;
     values.push(value);
     if (value < low) low = value;

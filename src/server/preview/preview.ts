@@ -4,7 +4,7 @@ import { readTree } from "../../codec/inspect/tree.ts";
 import { isTable } from "../../forms/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { isNumeric, type NumericArray, previewArray } from "./array.ts";
+import { isNumeric, previewArray } from "./array.ts";
 import { previewTable } from "./table.ts";
 import { treeOf } from "./tree.ts";
 import type { Preview } from "./types.ts";
@@ -25,8 +25,8 @@ export function previewOf({ inband, buffers, references }: EncodedValue): Previe
     return { kind: "message", reason: error.message, lines: linesOf(inband, buffers) };
   }
   if (isTable(value)) return previewTable(value);
-  if (value instanceof Tensor) return previewArray(value.dtype, value.shape, value.data);
-  if (isNumeric(value)) return previewArray(value.constructor.name, [value.length], value as NumericArray);
+  if (value instanceof Tensor) return previewArray(value.dtype, value);
+  if (isNumeric(value)) return previewArray(value.constructor.name, new Tensor(value, [value.length]));
   return { kind: "tree", root: treeOf(value) };
 }
 

@@ -1,21 +1,18 @@
-import { textOf } from "./text.ts";
+import type { Table } from "@uwdata/flechette";
+import { type Group, rowsOf } from "../../forms/cells.ts";
+import { cellText } from "../../forms/value-text.ts";
+import { cut, LONGEST } from "./text.ts";
 import type { Preview } from "./types.ts";
 
 const ROWS = 50;
 const COLUMNS = 30;
 
-/** The used part of flechette's tables. */
-interface Table {
-  readonly numRows: number;
-  readonly names: readonly PropertyKey[];
-  getChildAt(index: number): { at(row: number): unknown };
-}
-
 export function previewTable(table: Table): Preview {
-  const columns = table.names.slice(0, COLUMNS).map(String);
-  const children = columns.map((_, i) => table.getChildAt(i));
-  const cells = Array.from({ length: Math.min(ROWS, table.numRows) }, (_, row) =>
-    children.map(child => textOf(child.at(row))),
-  );
-  return { kind: "table", rows: table.numRows, width: table.names.length, columns, cells };
+  const columns = table.names.slice(0, COLUMNS).map(name => cut(String(name)));
+  const rows = rowsOf(table);
+  const cells = Array.from({ length: Math.min(ROWS, rows.length) }, (_, i) => {
+    const row = rows.at(i) as Group;
+    return columns.map((_, column) => cellText(row.at(column), LONGEST));
+  });
+  return { kind: "table", rows: rows.length, width: table.names.length, columns, cells };
 }

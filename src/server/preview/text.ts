@@ -1,4 +1,9 @@
-const LONGEST = 200;
+import { types } from "node:util";
+import { elementAt, isTemporal, primitiveText } from "../../forms/value-text.ts";
+import { Tensor } from "../../tensor/index.ts";
+import { isNumeric } from "./array.ts";
+
+export const LONGEST = 200;
 
 /** The beginning of a text. */
 export function cut(text: string, longest = LONGEST): string {
@@ -9,11 +14,15 @@ export function cut(text: string, longest = LONGEST): string {
 export function textOf(value: unknown): string {
   if (typeof value === "string") return cut(value);
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? "invalid date" : value.toISOString();
-  if (typeof value !== "object" || value === null) return cut(String(value));
-  if (ArrayBuffer.isView(value) && !(value instanceof DataView)) {
-    const { length } = value as unknown as ArrayLike<unknown>;
-    const first = Array.from({ length: Math.min(10, length) }, (_, i) => String((value as never)[i]));
-    return `${first.join(", ")}${length > first.length ? ", …" : ""}`;
-  }
+  if (typeof value !== "object" || value === null || isTemporal(value) || types.isBoxedPrimitive(value))
+    return cut(primitiveText(value));
+  if (value instanceof Tensor)
+    return `${value.dtype} [${value.shape.join(", ")}]: ${firstElements(value.size, i => elementAt(value, i))}`;
+  if (isNumeric(value)) return firstElements(value.length, i => value[i]);
   return cut(Bun.inspect(value, { depth: 2 }).replace(/\s+/g, " "));
+}
+
+function firstElements(length: number, at: (index: number) => unknown): string {
+  const first = Array.from({ length: Math.min(10, length) }, (_, i) => primitiveText(at(i)));
+  return `${first.join(", ")}${length > first.length ? ", …" : ""}`;
 }

@@ -1,4 +1,7 @@
 import { OpaqueValue } from "../../codec/index.ts";
+import { isTable } from "../../forms/arrow.ts";
+import { Group, rowsOf } from "../../forms/cells.ts";
+import { Scalar } from "../../forms/scalars.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { cut, textOf } from "./text.ts";
 import type { TreePart } from "./types.ts";
@@ -51,6 +54,7 @@ function partOf(value: unknown): TreePart {
   const inner = innerOf(value);
   if (inner !== undefined) return { type: inner.type };
   if (value === null) return { type: "null" };
+  if (value instanceof Scalar) return { type: "cell", text: value.text };
   if (typeof value === "object") return { type: value.constructor?.name ?? "object", text: textOf(value) };
   return typeof value === "string" ? { type: "text", text: cut(value) } : { type: typeof value, text: textOf(value) };
 }
@@ -66,6 +70,14 @@ function innerOf(value: unknown): Inner | undefined {
     return { type: `Map, ${value.size}`, count: value.size, entries: () => keyed(value) };
   }
   if (value instanceof Set) return { type: `Set, ${value.size}`, count: value.size, entries: () => numbered(value) };
+  if (isTable(value)) {
+    const { numRows } = value;
+    return { type: `table, ${numRows}`, count: numRows, entries: () => members(rowsOf(value)) };
+  }
+  if (value instanceof Group) {
+    const { length, names } = value;
+    return { type: `${names ? "struct" : "list"}, ${length}`, count: length, entries: () => members(value) };
+  }
   if (value instanceof OpaqueValue) {
     const { parts } = value;
     return { type: `${value.class.name}, of another program`, count: parts.length, entries: () => numbered(parts) };
@@ -79,6 +91,10 @@ function innerOf(value: unknown): Inner | undefined {
 function* numbered(values: Iterable<unknown>): Generator<Entry> {
   let at = 0;
   for (const value of values) yield [String(at++), value];
+}
+
+function* members({ length, at, names }: Group): Generator<Entry> {
+  for (let i = 0; i < length; i++) yield [names?.[i] ?? String(i), at(i)];
 }
 
 function* keyed(map: Map<unknown, unknown>): Generator<Entry> {

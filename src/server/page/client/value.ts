@@ -50,7 +50,7 @@ function partElement(store: string, part: TreePart, level: number): HTMLElement 
     label.push(el("a", { href: addressOf(store, "object", { name: ref }) }, `${ref.slice(0, 16)}…`), " ");
   if (text !== undefined) label.push(el("span", { class: "text" }, text), " ");
   label.push(el("small", {}, type));
-  if (parts.length === 0) return el("div", { class: "leaf" }, ...label);
+  if (parts.length === 0 && more === 0) return el("div", { class: "leaf" }, ...label);
   const inner = el("details", {}, el("summary", {}, ...label));
   inner.open = level < OPEN;
   inner.append(...parts.map(child => partElement(store, child, level + 1)));

@@ -1,0 +1,86 @@
+/** Chooses what `plasmid get -o FILE` writes from the extension of FILE. */
+import { extname } from "node:path";
+import { isJson } from "../../forms/is-json.ts";
+import { parseJson, parseJsonLines } from "../../forms/parse-json.ts";
+import { Failure } from "./errors.ts";
+import { report } from "./report.ts";
+
+export type FileFormat = "json" | "jsonLines" | "npy" | "arrow" | "arrowFile";
+
+interface Extension {
+  /** Absent if values cannot be converted to it. */
+  readonly format?: FileFormat;
+  readonly isText?: true;
+  /** The first bytes of such a file, read as Latin-1. */
+  readonly start?: RegExp;
+}
+
+const JSON_START = /^(?:\xff\xfe|\xfe\xff|(?:\xef\xbb\xbf)?\s*(?:[[{"\d-]|true|false|null|$))/;
+const ARROW_START = /^(?:ARROW1|FEA1|\xff{4})/;
+
+const GROUPS: Record<string, Extension> = {
+  ".json": { format: "json", isText: true, start: JSON_START },
+  ".jsonl .ndjson": { format: "jsonLines", isText: true, start: JSON_START },
+  ".npy": { format: "npy", start: /^\x93NUMPY/ },
+  ".arrow .feather .ipc": { format: "arrowFile", start: ARROW_START },
+  ".arrows": { format: "arrow", start: ARROW_START },
+  ".txt .csv .tsv .toml .xml": { isText: true },
+  ".parquet .pq": { start: /^PAR[1E]/ },
+  ".npz .zip .xlsx": { start: /^PK/ },
+  ".safetensors .pt .pth .pkl .pickle .h5 .hdf5 .mat .orc .avro .gz .bz2 .xz .zst .png .jpg .jpeg": {},
+};
+const EXTENSIONS = new Map(
+  Object.entries(GROUPS).flatMap(([names, extension]) => names.split(" ").map(name => [name, extension] as const)),
+);
+
+export function extensionOf(file: string): string {
+  return extname(file).toLowerCase();
+}
+
+/**
+ * The format to convert the value to, or undefined for its own form. Bytes and strings that already are such a file stay as they are.
+ *
+ * @throws Failure if the file would get another format than its extension says
+ */
+export function formatOfFile(file: string, value: unknown): FileFormat | undefined {
+  const name = extensionOf(file);
+  const extension = EXTENSIONS.get(name);
+  if (extension === undefined) return undefined;
+  const { format, isText } = extension;
+  const bytes = plainBytes(value);
+  if (bytes !== undefined) return formatOfBytes(bytes, name, extension);
+  if (typeof value === "string" && isText && isFileText(value, format)) return undefined;
+  if (format !== undefined) return format;
+  if (name === ".txt" && isJson(value)) return undefined;
+  throw new Failure(
+    `the value cannot be written as a ${name} file: use .json, .jsonl, .npy or .arrow, or choose the format with an option such as --raw`,
+  );
+}
+
+/** The bytes of a value that can be the contents of a file, unlike an array of wider numbers. */
+export function plainBytes(value: unknown): Buffer | undefined {
+  if (value instanceof ArrayBuffer) return Buffer.from(value);
+  const isBytes = value instanceof Uint8Array || value instanceof DataView;
+  return isBytes ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined;
+}
+
+/** Bytes are converted, as an array of numbers, only if they cannot be a file of the format. */
+function formatOfBytes(bytes: Buffer, name: string, { format, isText, start }: Extension): FileFormat | undefined {
+  const head = bytes.toString("latin1", 0, 1024);
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they tell binary data from text
+  const isBinary = /[\x00-\x08\x0e-\x19]/.test(head) && !/^(?:\xff\xfe|\xfe\xff|\x00\x00\xfe\xff)/.test(head);
+  if (!(isText && isBinary) && (start?.test(head) ?? true)) return undefined;
+  if (format === "npy" || (format !== undefined && isText && isBinary)) return format;
+  report(`warning: the bytes are written unchanged, but do not look like a ${name} file`);
+  return undefined;
+}
+
+function isFileText(text: string, format: FileFormat | undefined): boolean {
+  if (format === undefined) return true;
+  try {
+    (format === "json" ? parseJson : parseJsonLines)(Buffer.from(text));
+    return true;
+  } catch {
+    return false;
+  }
+}

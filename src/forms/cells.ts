@@ -1,0 +1,228 @@
+/**
+ * Exact values of Arrow cells, read from the raw buffers. flechette's own accessors round decimals and timestamps, throw on large
+ * integers, strip a leading byte-order mark, and merge fields that have the same name.
+ */
+import type { Table } from "@uwdata/flechette";
+import { Type, type TypeFacts } from "../arrow/format.ts";
+import { InvalidArgumentError } from "../errors.ts";
+import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
+
+export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | Group;
+
+/** A list, or a struct if it has `names`. Members are read on demand, because a preview needs only the first few. */
+export class Group {
+  constructor(
+    readonly length: number,
+    readonly at: (index: number) => Cell,
+    readonly names?: readonly string[],
+  ) {}
+}
+
+type Integers = ArrayLike<number | bigint>;
+
+/** The parts of flechette's `Batch` that are used here. Which of them exist depends on the type. */
+interface Batch {
+  readonly type: TypeFacts & { readonly children: readonly { readonly name: string }[] };
+  readonly length: number;
+  readonly nullCount: number;
+  readonly validity?: Uint8Array | null;
+  readonly values: Integers & ArrayBufferView;
+  readonly offsets: Integers;
+  readonly sizes: Integers;
+  readonly typeIds: Int8Array;
+  readonly data: readonly Uint8Array[];
+  readonly children: readonly Batch[];
+  readonly dictionary: Column;
+}
+
+interface Column {
+  readonly data: readonly unknown[];
+}
+
+type Reader = (index: number) => Cell;
+
+/** The rows of a table. Each one is a struct. */
+export function rowsOf({ names, children, numRows }: Table): Group {
+  const dictionaries: Dictionaries = new Map();
+  const columns = children.map(column => columnReader(column, dictionaries));
+  return new Group(numRows, structReader(names.map(String), columns));
+}
+
+/** Many batches can share a dictionary that has many batches itself. */
+type Dictionaries = Map<Column, Reader>;
+
+function columnReader(column: Column, dictionaries: Dictionaries): Reader {
+  const batches = column.data as readonly Batch[];
+  const readers: Reader[] = [];
+  let total = 0;
+  const ends = batches.map(({ length }) => (total += length));
+  return index => {
+    const part = firstAbove(ends, ends.length, index);
+    if (part === ends.length) throw outOfRange();
+    readers[part] ??= batchReader(batches[part]!, dictionaries);
+    return readers[part](part === 0 ? index : index - ends[part - 1]!);
+  };
+}
+
+function batchReader(batch: Batch, dictionaries: Dictionaries): Reader {
+  const { length, nullCount, validity } = batch;
+  const read = valueReader(batch, dictionaries);
+  const bitmap = nullCount !== 0 && validity?.length ? validity : undefined;
+  return index => {
+    if (!(index >= 0 && index < length)) throw outOfRange();
+    return bitmap === undefined || bitAt(bitmap, index) ? read(index) : null;
+  };
+}
+
+function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
+  const { type, values, offsets, sizes } = batch;
+  const { unit = 0, stride = 0 } = type;
+  const children = (batch.children ?? []).map(child => batchReader(child, dictionaries));
+  const bytes = bufferOf(values ?? new Uint8Array(0));
+  const data = (batch.data ?? []).map(bufferOf);
+  const list = (start: number, length: number) => {
+    checkRange(start, start + length, batch.children[0]!.length);
+    return new Group(length, i => children[0]!(start + i));
+  };
+  switch (type.typeId) {
+    case Type.Null:
+      return () => null;
+    case Type.Bool:
+      return i => bitAt(bytes, i);
+    case Type.Int:
+      return i => values[i]!;
+    case Type.Float: {
+      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+      return type.precision === 0 ? i => view.getFloat16(2 * i, true) : i => values[i]!;
+    }
+    case Type.Decimal: {
+      const width = type.bitWidth! / 8;
+      return i => decimalOf(signedAt(bytes, i * width, width), type.scale!);
+    }
+    case Type.Date:
+      return i => dateOf(BigInt(values[i]!) * (unit === 0 ? 86_400_000n : 1n));
+    case Type.Time:
+      return i => timeOf(BigInt(values[i]!), unit);
+    case Type.Timestamp:
+      return i => timestampOf(BigInt(values[i]!), unit, Boolean(type.timezone));
+    case Type.Duration:
+      return i => durationOf(BigInt(values[i]!), unit);
+    case Type.Interval: {
+      const int = (at: number, width = 4) => signedAt(bytes, at, width);
+      if (unit === 0) return i => intervalOf({ months: int(4 * i) });
+      if (unit === 1) return i => intervalOf({ days: int(8 * i), ms: int(8 * i + 4) });
+      return i => intervalOf({ months: int(16 * i), days: int(16 * i + 4), ns: int(16 * i + 8, 8) });
+    }
+    case Type.Binary:
+    case Type.LargeBinary:
+      return i => slice(bytes, Number(offsets[i]), Number(offsets[i + 1]));
+    case Type.Utf8:
+    case Type.LargeUtf8:
+      return i => utf8(bytes, Number(offsets[i]), Number(offsets[i + 1]));
+    case Type.FixedSizeBinary:
+      return i => slice(bytes, i * stride, (i + 1) * stride);
+    case Type.BinaryView:
+      return i => slice(...viewAt(bytes, data, i));
+    case Type.Utf8View:
+      return i => utf8(...viewAt(bytes, data, i));
+    case Type.List:
+    case Type.LargeList:
+      return i => list(Number(offsets[i]), Number(offsets[i + 1]) - Number(offsets[i]));
+    case Type.ListView:
+    case Type.LargeListView:
+      return i => list(Number(offsets[i]), Number(sizes[i]));
+    case Type.FixedSizeList:
+      return i => list(i * stride, stride);
+    case Type.Map:
+      // A list of pairs, because keys can have any type and can repeat.
+      return i => {
+        const entries = list(Number(offsets[i]), Number(offsets[i + 1]) - Number(offsets[i]));
+        return new Group(entries.length, entry => {
+          const pair = entries.at(entry);
+          return pair instanceof Group ? new Group(pair.length, pair.at) : pair;
+        });
+      };
+    case Type.Struct:
+      return structReader(
+        type.children.map(({ name }) => name),
+        children,
+      );
+    case Type.Union:
+      return i => {
+        const child = children[type.typeIds!.indexOf(batch.typeIds[i]!)];
+        if (child === undefined) throw outOfRange();
+        return child(type.mode === 1 ? Number(offsets[i]) : i);
+      };
+    case Type.RunEndEncoded: {
+      const ends = batch.children[0]!;
+      return i => children[1]!(firstAbove(ends.values, ends.length, i));
+    }
+    case Type.Dictionary: {
+      const read = dictionaries.get(batch.dictionary) ?? columnReader(batch.dictionary, dictionaries);
+      dictionaries.set(batch.dictionary, read);
+      return i => read(Number(values[i]));
+    }
+    default:
+      throw new InvalidArgumentError(`a column has a type that is unknown here (number ${type.typeId})`);
+  }
+}
+
+function structReader(names: readonly string[], fields: readonly Reader[]): Reader {
+  return row => new Group(fields.length, field => fields[field]!(row), names);
+}
+
+/** The position of the first of `count` ascending numbers that is greater than `value`, or `count`. */
+function firstAbove(sorted: Integers, count: number, value: number): number {
+  let [low, high] = [0, count];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]! > value) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+function bitAt(bitmap: Uint8Array, index: number): boolean {
+  return (bitmap[index >>> 3]! & (1 << (index & 7))) !== 0;
+}
+
+/** A little-endian signed integer of 4, 8, 16 or 32 bytes. */
+function signedAt(bytes: Buffer, start: number, width: number): bigint {
+  if (width === 4) return BigInt(bytes.readInt32LE(start));
+  let value = bytes.readBigInt64LE(start + width - 8);
+  for (let at = start + width - 16; at >= start; at -= 8) value = (value << 64n) | bytes.readBigUInt64LE(at);
+  return value;
+}
+
+/** A view has 16 bytes: the length, then up to 12 bytes inline, or else a prefix, a buffer number and an offset. */
+function viewAt(views: Buffer, buffers: readonly Buffer[], index: number): [bytes: Buffer, start: number, end: number] {
+  const at = 16 * index;
+  const length = views.readInt32LE(at);
+  if (length <= 12) return [views, at + 4, at + 4 + length];
+  const buffer = buffers[views.readInt32LE(at + 8)];
+  if (buffer === undefined) throw outOfRange();
+  const start = views.readInt32LE(at + 12);
+  return [buffer, start, start + length];
+}
+
+function bufferOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
+  return Buffer.from(buffer, byteOffset, byteLength);
+}
+
+function slice(bytes: Buffer, start: number, end: number): Buffer {
+  checkRange(start, end, bytes.length);
+  return bytes.subarray(start, end);
+}
+
+function utf8(bytes: Buffer, start: number, end: number): string {
+  checkRange(start, end, bytes.length);
+  return bytes.toString("utf8", start, end);
+}
+
+function checkRange(start: number, end: number, length: number): void {
+  if (start !== end && !(start >= 0 && start < end && end <= length)) throw outOfRange();
+}
+
+function outOfRange(): InvalidArgumentError {
+  return new InvalidArgumentError("the table is damaged: a cell points outside of its column");
+}

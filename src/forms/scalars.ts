@@ -1,0 +1,81 @@
+/** Arrow values that JavaScript has no exact type for, as text for people and as JSON. */
+export class Scalar {
+  constructor(
+    readonly text: string,
+    readonly json: string,
+  ) {}
+}
+
+/** By Arrow's time unit. */
+const UNITS = ["s", "ms", "us", "ns"];
+const PER_SECOND = [1n, 1000n, 1_000_000n, 1_000_000_000n];
+const NANOSECONDS = PER_SECOND.toReversed();
+
+/** The digits of the widest decimal. A scale can be any 32-bit integer, so larger ones become an exponent. */
+const MAX_PLAIN_SCALE = 76;
+
+/** The Gregorian calendar repeats every 400 years. */
+const PER_CYCLE = PER_SECOND.map(count => 146_097n * 86_400n * count);
+
+/** An element of a 64-bit column or array in JSON. It is a string if `JSON.parse` would round it. */
+export function int64Json(value: bigint): string {
+  return Number.isSafeInteger(Number(value)) ? String(value) : `"${value}"`;
+}
+
+export function decimalOf(unscaled: bigint, scale: number): Scalar {
+  const text = decimalText(unscaled, scale);
+  return new Scalar(text, text);
+}
+
+function decimalText(unscaled: bigint, scale: number): string {
+  if (Math.abs(scale) > MAX_PLAIN_SCALE) return `${unscaled}e${-scale}`;
+  if (scale <= 0) return String(unscaled * 10n ** BigInt(-scale));
+  const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, "0");
+  return `${unscaled < 0n ? "-" : ""}${digits.slice(0, -scale)}.${digits.slice(-scale)}`;
+}
+
+/** With a time zone, the count is from the epoch in UTC. Without one, it is a wall-clock time, which must not get a `Z`. */
+export function timestampOf(count: bigint, unit: number, hasZone: boolean): Scalar {
+  const text = `${isoText(count, unit)}${hasZone ? "Z" : ""}`;
+  return new Scalar(text, `"${text}"`);
+}
+
+/** In JSON, a date is its midnight in UTC, as a `Date` would be. */
+export function dateOf(milliseconds: bigint): Scalar {
+  const text = isoText(milliseconds, 1);
+  return new Scalar(text.replace("T00:00:00.000", ""), `"${text}Z"`);
+}
+
+export function timeOf(count: bigint, unit: number): Scalar {
+  const isInDay = count >= 0n && count < 86_400n * PER_SECOND[unit]!;
+  return isInDay ? new Scalar(isoText(count, unit).split("T")[1]!, int64Json(count)) : durationOf(count, unit);
+}
+
+export function durationOf(count: bigint, unit: number): Scalar {
+  return new Scalar(`${count} ${UNITS[unit]}`, int64Json(count));
+}
+
+/** @param parts counts by the name of their unit */
+export function intervalOf(parts: Record<string, bigint>): Scalar {
+  const text = Object.entries(parts).map(([unit, count]) => `${count} ${unit}`);
+  const json = Object.values(parts).map(int64Json);
+  return new Scalar(text.join(" "), json.length === 1 ? json[0]! : `[${json.join(",")}]`);
+}
+
+/** As `Date.toISOString` without the `Z`, but for any year, and with 6 or 9 fractional digits where 3 are not enough. */
+function isoText(count: bigint, unit: number): string {
+  const perCycle = PER_CYCLE[unit]!;
+  // Date only has to cover 400 years on either side of 1970.
+  const rest = count % perCycle;
+  const total = rest * NANOSECONDS[unit]!;
+  const belowMs = (Number(total % 1_000_000n) + 1_000_000) % 1_000_000;
+  const iso = new Date(Number((total - BigInt(belowMs)) / 1_000_000n)).toISOString();
+  const more = belowMs === 0 ? "" : String(belowMs).padStart(6, "0").replace(/000$/, "");
+  if (rest === count) return `${iso.slice(0, -1)}${more}`;
+  const year = Number(iso.slice(0, 4)) + 400 * Number(count / perCycle);
+  const yearText =
+    year >= 0 && year <= 9999
+      ? String(year).padStart(4, "0")
+      : `${year < 0 ? "-" : "+"}${String(Math.abs(year)).padStart(6, "0")}`;
+  return `${yearText}${iso.slice(4, -1)}${more}`;
+}

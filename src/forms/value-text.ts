@@ -1,0 +1,52 @@
+/** Exact text for people, shared by the terminal and the web page. */
+import type { Tensor } from "../tensor/index.ts";
+import { type Cell, Group } from "./cells.ts";
+import { Scalar } from "./scalars.ts";
+
+/** A cell as text. If it is longer than `maxLength`, it is cut there and ends with an ellipsis. */
+export function cellText(cell: Cell, maxLength: number): string {
+  const text = typeof cell === "string" && isUnambiguous(cell) ? cell : quotedText(cell, maxLength);
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
+}
+
+/** Whether a string can be shown without quotes. */
+function isUnambiguous(text: string): boolean {
+  return text !== "null" && text === text.trim() && !text.startsWith('"');
+}
+
+/** Stops reading once the text is longer than `room`. */
+function quotedText(cell: Cell, room: number): string {
+  if (typeof cell === "string") return JSON.stringify(cell.slice(0, Math.max(0, room)));
+  if (cell instanceof Scalar) return cell.text;
+  if (cell instanceof Uint8Array) return `0x${cell.subarray(0, Math.max(0, room)).toHex()}`;
+  if (!(cell instanceof Group)) return primitiveText(cell);
+  const { length, names } = cell;
+  let text = names === undefined ? "[" : "{";
+  for (let i = 0; i < length && text.length <= room; i++) {
+    if (i > 0) text += ", ";
+    if (names !== undefined) text += `${names[i]}: `;
+    text += quotedText(cell.at(i), room - text.length);
+  }
+  return `${text}${names === undefined ? "]" : "}"}`;
+}
+
+/** As `String`, but that drops the sign of -0, and pads a large double with zeros that look like its digits. */
+export function primitiveText(value: unknown): string {
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) return value.toExponential();
+  return Object.is(value, -0) ? "-0" : String(value);
+}
+
+/** Whether the value is of one of Temporal's classes. Their `toString` is exact, but inspectors don't use it. */
+export function isTemporal(value: object): boolean {
+  return Object.prototype.toString.call(value).startsWith("[object Temporal.");
+}
+
+/** An element by its position in row-major order. `data` may have another order, and elements that are not in the tensor. */
+export function elementAt({ data, shape, strides }: Tensor, position: number): number | bigint {
+  let offset = 0;
+  for (let axis = shape.length - 1, rest = position; axis >= 0; axis--) {
+    offset += (rest % shape[axis]!) * strides[axis]!;
+    rest = Math.floor(rest / shape[axis]!);
+  }
+  return data[offset]!;
+}
