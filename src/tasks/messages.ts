@@ -86,6 +86,16 @@ export interface OpenMessage extends Welcome {
   readonly code: boolean;
 }
 
+/** The state of its host that a worker cannot get from its command line and environment. Earlier releases neither send nor read it. */
+export interface Inherited {
+  /** The specifiers of `--preload`, relative to the directory in which the worker starts. */
+  readonly preloads: readonly string[];
+  /** The host's current working directory. */
+  readonly cwd?: string | undefined;
+  /** The variable `BUN_OPTIONS`, which Bun must not see while the worker starts. */
+  readonly bunOptions?: string | undefined;
+}
+
 /** Where the class of an actor is. */
 export interface ActorSource {
   readonly module: string;
@@ -135,7 +145,7 @@ export type ToClient =
 
 export type ToWorker =
   | ToClient
-  | { readonly open: OpenMessage }
+  | { readonly open: OpenMessage; readonly inherited?: Inherited }
   /** `more`: the further results of a job with several. */
   | {
       readonly run: PackedRuns;

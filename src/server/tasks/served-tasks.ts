@@ -95,7 +95,7 @@ function rulesOf(modules: readonly string[], allowCode: boolean): ModuleRules {
   }
 }
 
-function programOf(modules: readonly string[]): WorkerProgram | undefined {
+function programOf(modules: readonly string[]): WorkerProgram {
   try {
     const program = findWorkerProgram(modules);
     const versionError = workerVersionError(program);

@@ -4,6 +4,7 @@ import type { Subprocess } from "bun";
 import { PlatformError, VersionError } from "../../errors.ts";
 import { now, startTimeout } from "../../store/real-time.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../messages.ts";
+import { launchOf } from "./launch.ts";
 
 /** Set in workers, so that a module that opens a pool when it is imported fails there. */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
@@ -23,12 +24,14 @@ export interface WorkerProgram {
   readonly file: string;
   /** Variables that it gets beside those of this process. */
   readonly environment: Readonly<Record<string, string>>;
+  /** What it finds in `process.argv` after the file. Default: nothing. */
+  readonly args?: readonly string[];
 }
 
 /** How a host starts its workers. */
 export interface WorkerSettings {
   readonly open: OpenMessage;
-  /** Default: that of this package. */
+  /** Default: that of this package, with the arguments of this process. */
   readonly program?: WorkerProgram;
 }
 
@@ -41,7 +44,7 @@ const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
  *
  * @throws PlatformError if a compiled server finds none; VersionError if the only copy of the package has no worker program
  */
-export function findWorkerProgram(folders: readonly string[]): WorkerProgram | undefined {
+export function findWorkerProgram(folders: readonly string[]): WorkerProgram {
   const environment: Record<string, string> = IS_COMPILED ? { BUN_BE_BUN: "1" } : {};
   const file = findInPackage(folders, join("src", "tasks", "worker", "main.ts"));
   if (file !== undefined) return { file, environment };
@@ -50,7 +53,7 @@ export function findWorkerProgram(folders: readonly string[]): WorkerProgram | u
     const what = `the copy of plasmid-store in ${dirname(manifest)} has no worker program for task protocol ${TASK_PROTOCOL}`;
     throw new VersionError(what, {}, "Install the server's release of plasmid-store there.");
   }
-  if (!IS_COMPILED) return undefined;
+  if (!IS_COMPILED) return { file: PROGRAM, environment };
   const where = folders.length === 0 ? "in a folder of --modules" : `in ${folders.join(" or ")}`;
   throw new PlatformError(`the workers need the package plasmid-store ${where}`, {}, "Install it there.");
 }
@@ -142,13 +145,15 @@ export class Child {
 
   /** `file`: the process gets this open file with the number 3. */
   constructor(
-    { open, program = { file: PROGRAM, environment: {} } }: WorkerSettings,
+    { open, program = { file: PROGRAM, environment: {}, args: process.argv.slice(2) } }: WorkerSettings,
     onMessage: (message: FromWorker) => void,
     onExit: () => void,
     file?: number,
   ) {
-    this.#child = Bun.spawn([process.execPath, program.file], {
-      env: { ...process.env, ...program.environment, [WORKER_VARIABLE]: "1" },
+    const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? []);
+    this.#child = Bun.spawn(command, {
+      ...(cwd !== undefined && { cwd }),
+      env: { ...env, ...program.environment, [WORKER_VARIABLE]: "1" },
       stdio: ["ignore", "inherit", "pipe", ...(file === undefined ? [] : [file])],
       serialization: "json",
       ipc: message => onMessage(message as FromWorker),
@@ -159,7 +164,7 @@ export class Child {
     });
     if (running.size === 0) process.off("exit", endRunning).on("exit", endRunning);
     running.add(this);
-    this.send({ open });
+    this.send({ open, inherited });
     void this.#forwardErrors();
   }
 

@@ -4,11 +4,12 @@ import { Store } from "../../store/store.ts";
 import "../names.ts";
 import { enterPool } from "../current.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
-import type { FromWorker, OpenMessage, ToWorker } from "../messages.ts";
+import type { FromWorker, Inherited, OpenMessage, ToWorker } from "../messages.ts";
 import { OwnState } from "../worker-state.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
 import { forwardLines, type LineListener } from "./forward-lines.ts";
+import { inherit } from "./inherit.ts";
 import { nameLines } from "./name-lines.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
@@ -28,21 +29,36 @@ let pool: LinkedPool;
 let actor: ActorRunner;
 let forward: LineListener | undefined;
 
-process.on("message", (message: ToWorker) => {
+/** Messages that arrive while the preloads run. Undefined once the worker is ready. */
+let early: ToWorker[] | undefined = [];
+
+process.on("message", receive);
+
+async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
+  settings = open;
+  endWith(settings.parent);
+  if (inherited !== undefined) await inherit(inherited);
+  store = openStore(settings);
+  // All tasks of the process share it, so the end of a `using` block must not close it.
+  store.close = () => undefined;
+  if (settings.forwardsLines) forward = forwardLines(send);
+  pool = new LinkedPool(store, settings, send);
+  enterPool(pool);
+  reportBlocking(store, send, () => {
+    pool.flush();
+    runner?.flush();
+  });
+  send({ ready: true });
+  const waiting = early ?? [];
+  early = undefined;
+  for (const message of waiting) receive(message);
+}
+
+function receive(message: ToWorker): void {
   if ("open" in message) {
-    settings = message.open;
-    endWith(settings.parent);
-    store = openStore(settings);
-    // All tasks of the process share it, so the end of a `using` block must not close it.
-    store.close = () => undefined;
-    if (settings.forwardsLines) forward = forwardLines(send);
-    pool = new LinkedPool(store, settings, send);
-    enterPool(pool);
-    reportBlocking(store, send, () => {
-      pool.flush();
-      runner?.flush();
-    });
-    send({ ready: true });
+    void start(message.open, message.inherited);
+  } else if (early !== undefined) {
+    early.push(message);
   } else if ("run" in message) {
     runner ??= new Runner(store, send, { state: new OwnState(STATE_FILE), origin: settings.origin });
     runner.add(message);
@@ -55,7 +71,7 @@ process.on("message", (message: ToWorker) => {
   } else {
     pool.receive(message);
   }
-});
+}
 
 nameLines((lines, isError) => forward?.(lines, isError));
 collectProxies();
@@ -63,7 +79,7 @@ collectProxies();
 // Without its pool, nobody can use the worker's results.
 process.on("disconnect", () => process.exit());
 
-// The message is enough: this process has no code of the user yet.
+// The message is enough: the stack would show no code of the user.
 function openStore({ store: name, directory, code }: OpenMessage): Store {
   try {
     return Store.open(name, { directory, mustExist: true, code });

@@ -1,0 +1,18 @@
+import type { Inherited } from "../messages.ts";
+
+/** Repeats what the host did after Bun had started it: runs its preloads, and then moves to its working directory. */
+export async function inherit({ preloads, cwd, bunOptions }: Inherited): Promise<void> {
+  if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
+  const start = process.cwd();
+  for (const preload of preloads) {
+    try {
+      // bun-ignore TS100064: a compiled program has no workers.
+      await import(Bun.resolveSync(preload, start));
+    } catch (error) {
+      // Some preloads work only once, because they listen on a port or register hooks of bun:test. Tasks rarely need those.
+      const advice = "Skip what only the application needs if process.env.PLASMID_TASK_WORKER is set.";
+      process.emitWarning(`The preload ${preload} failed in a worker: ${error}\n${advice}`, "PlasmidWarning");
+    }
+  }
+  if (cwd !== undefined) process.chdir(cwd);
+}
