@@ -20,6 +20,7 @@ export declare class Actor<C extends ActorType> {
   readonly module: string;
   /** The class itself. */
   readonly type: C;
+  #private;
   /** @internal */
   constructor(internal: never);
   /**

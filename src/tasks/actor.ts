@@ -5,6 +5,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import { OptionNames } from "../option-names.ts";
 import type { PoolClient } from "./client.ts";
 import { currentPool, poolWith } from "./current.ts";
+import { Definitions, type Identity, withoutFingerprints } from "./definitions.ts";
 import type { ActorAddress } from "./messages.ts";
 import type { Submitted } from "./task.ts";
 
@@ -172,17 +173,20 @@ export class Actor<C extends ActorType> {
   readonly module: string;
   /** The class itself. */
   readonly type: C;
+  /** @internal */
+  readonly identity: Identity;
 
   /** @internal Made by `actor`. */
-  constructor(module: string, name: string, type: C) {
+  constructor(module: string, identity: Identity, type: C) {
     this.module = module;
-    this.name = name;
+    this.identity = identity;
+    this.name = withoutFingerprints(identity.key);
     this.type = type;
   }
 
   /** @internal The definition can be a parameter, as a task can. */
   [REDUCE](): unknown[] {
-    return [sentActor, [this.module, this.name]];
+    return [sentActor, [this.module, this.identity.key]];
   }
 
   /**
@@ -195,7 +199,7 @@ export class Actor<C extends ActorType> {
     checkOnlyOptions(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     if (!Array.isArray(options.args ?? []))
       throw new InvalidArgumentError("args is no list", {}, "write create({ args: [first, second] })");
-    const actor = await actorPool().createActor(this.module, this.name, options);
+    const actor = await actorPool().createActor(this.module, this.identity.key, options);
     return actorProxy(actor) as ActorProxy<InstanceType<C>>;
   }
 
@@ -214,7 +218,7 @@ export class Actor<C extends ActorType> {
   }
 }
 
-const actors = new Map<string, Actor<ActorType>>();
+const actors = new Definitions<Actor<ActorType>>();
 
 /**
  * Defines the class of actors. Their processes import the module, so define it at the top.
@@ -240,22 +244,25 @@ export function actor<C extends ActorType>(meta: ImportMeta, name: string, type:
       'write actor(import.meta, "Name", class { … })',
     );
   }
-  const defined = new Actor(meta.path, name, type);
-  actors.set(`${meta.path}\n${name}`, defined as unknown as Actor<ActorType>);
-  return defined;
+  return actors.add(
+    meta,
+    name,
+    type,
+    identity => new Actor<ActorType>(meta.path, identity, type),
+  ) as unknown as Actor<C>;
 }
 
 /** @internal Messages name this function, so that the definition of an actor can be a parameter. */
-export function sentActor(module: string, name: string): Actor<ActorType> {
-  const known = actors.get(`${module}\n${name}`);
+export function sentActor(module: string, key: string): Actor<ActorType> {
+  const known = actors.find(module, key);
   if (known !== undefined) return known;
   const refuse = (): never => {
-    const what = `the class of actor "${name}" is not defined in this process`;
+    const what = `the class of actor "${withoutFingerprints(key)}" is not defined in this process`;
     throw new InvalidArgumentError(what, {}, `import ${module} to use it here, or create an actor`);
   };
   return new Actor(
     module,
-    name,
+    { key },
     class {
       constructor() {
         refuse();
@@ -264,7 +271,12 @@ export function sentActor(module: string, name: string): Actor<ActorType> {
   );
 }
 
-/** The class of this process with that name. */
-export function findActorType(module: string, name: string): ActorType | undefined {
-  return actors.get(`${module}\n${name}`)?.type;
+/** The class of this process with that key. */
+export function findActorType(module: string, key: string): ActorType | undefined {
+  return actors.find(module, key)?.type;
+}
+
+/** See `Definitions.conflictOf`. */
+export function actorConflictOf(module: string, key: string): string | undefined {
+  return actors.conflictOf(module, key);
 }

@@ -158,7 +158,8 @@ export abstract class PoolClient implements TaskPool {
     const count = returns ?? (isStream ? 2 : 1);
     const results = [this.store.promise()];
     while (results.length < count) results.push(this.store.promise());
-    const { module, name } = task;
+    const { module } = task;
+    const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
     const needs = this.isNode || rules.resources !== undefined ? args.filter(isRef) : [];
     const { near, signal } = options;

@@ -1,6 +1,6 @@
 import { REDUCE } from "../codec/core/serializers.ts";
 import { storedError } from "../codec/core/stored-error.ts";
-import { encode } from "../codec/index.ts";
+import { encodableError } from "../codec/encodable-error.ts";
 import {
   DirectoryUnavailableError,
   InvalidArgumentError,
@@ -8,6 +8,7 @@ import {
   ObjectLostError,
   VersionError,
 } from "../errors.ts";
+import { withoutFingerprints } from "./definitions.ts";
 import {
   ActorDiedError,
   TaskCancelledError,
@@ -44,7 +45,9 @@ export interface FailureData extends TaskPlace {
 }
 
 /** @internal Messages name this function, so that reading a failure throws it. */
-export function failedTask({ kind, message, task, pid, cause }: FailureData): never {
+export function failedTask({ kind, message: text, task: key, pid, cause }: FailureData): never {
+  const task = withoutFingerprints(key);
+  const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
   // The message has its advice already.
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
@@ -64,6 +67,11 @@ export class Failure {
   get short(): Failure {
     const { cause: _, message, ...data } = this.data;
     return new Failure({ ...data, message: message.slice(0, MOST_TEXT) });
+  }
+
+  /** Returns this failure without the refs in its cause. */
+  get withoutRefs(): Failure {
+    return new Failure({ ...this.data, cause: encodableError(this.data.cause) });
   }
 
   [REDUCE](): unknown[] {
@@ -112,35 +120,7 @@ export function cancelledCall(task: string, pid = 0): Failure {
   return new Failure({ kind: "cancelled", message: cancelledMessage(task, undefined), task, pid });
 }
 
-/** Causes of causes that an error keeps. */
-const MOST_CAUSES = 10;
-
-/**
- * An error may refer to anything, and its class may be unknown elsewhere. Such an error becomes a plain one with the same name, message, stack
- * and cause, and with those of its own fields that can be encoded.
- */
-function encodable(error: unknown, depth = 0): unknown {
-  if (isEncodable(error)) return error;
-  if (!(error instanceof Error)) return String(error);
-  const plain = new Error(error.message);
-  Object.defineProperty(plain, "name", { value: error.name, configurable: true });
-  if (error.stack !== undefined) plain.stack = error.stack;
-  if (error.cause !== undefined && depth < MOST_CAUSES) plain.cause = encodable(error.cause, depth + 1);
-  for (const key of Object.keys(error)) {
-    if (Object.hasOwn(plain, key)) continue;
-    try {
-      const value = error[key as keyof Error];
-      if (isEncodable(value)) Object.assign(plain, { [key]: value });
-    } catch {} // The getter of a field can throw.
-  }
-  return plain;
-}
-
-function isEncodable(value: unknown): boolean {
-  try {
-    encode(value);
-    return true;
-  } catch {
-    return false;
-  }
+/** Refs in an error's properties stay usable, because a failure is stored like any other result. */
+function encodable(thrown: unknown): unknown {
+  return encodableError(thrown, { acceptReferences: true });
 }

@@ -1,6 +1,7 @@
 import { StoreFullError } from "../errors.ts";
 import { Code } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import type { Snapshot } from "../object/snapshot.ts";
 import { now, sleep } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import type { Failure } from "./failure.ts";
@@ -16,24 +17,35 @@ const PAUSE_MS = 100;
  */
 export function giveFailure(store: Store, results: readonly ObjectRef[], failure: Failure): void {
   // The first result tells that the task is done.
-  for (const result of [...results].reverse())
-    if (!attempt(store, result, failure)) void giveLater(store, result, failure);
+  for (const result of [...results].reverse()) {
+    let stored = failure;
+    let outcome = attempt(store, result, stored);
+    if (outcome === "refused") {
+      // A property of the error may be a ref to a freed object, or to one of another store.
+      stored = failure.withoutRefs;
+      outcome = attempt(store, result, stored);
+    }
+    if (outcome === "full") void giveLater(store, result, stored);
+  }
 }
 
-/** False if the store is full. */
-function attempt(store: Store, result: ObjectRef, failure: Failure): boolean {
+function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
   try {
     if (!store.closed) store.writer.fulfil(result, failure);
-    return true;
+    return "done";
   } catch (error) {
-    return !(error instanceof StoreFullError);
+    return error instanceof StoreFullError ? "full" : "refused";
   }
 }
 
 async function giveLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
-  for (const end = now() + FULL_MS; now() < end; ) {
+  // The next task may reuse a buffer of the error.
+  const snapshot = store.writer.codec.snapshot(failure);
+  let outcome = "full";
+  for (const end = now() + FULL_MS; outcome === "full" && now() < end; ) {
     await sleep(PAUSE_MS);
-    if (attempt(store, result, failure)) return;
+    outcome = attempt(store, result, snapshot);
   }
-  if (!attempt(store, result, failure.short)) store.node.fail(wordsOf(result), Code.LOST);
+  if (outcome !== "done" && attempt(store, result, failure.short) === "full")
+    store.node.fail(wordsOf(result), Code.LOST);
 }

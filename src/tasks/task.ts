@@ -5,6 +5,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import { OptionNames } from "../option-names.ts";
 import { startTimeout } from "../store/real-time.ts";
 import { currentPool, type TaskPool } from "./current.ts";
+import { Definitions, type Identity, withoutFingerprints } from "./definitions.ts";
 import type { RefStream } from "./stream.ts";
 
 /**
@@ -154,11 +155,14 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   readonly run: (...args: A) => R;
   /** @internal */
   readonly options: TaskOptions;
+  /** @internal */
+  readonly identity: Identity;
 
   /** @internal Made by `task`. */
-  constructor(module: string, name: string, run: (...args: A) => R, options: TaskOptions) {
+  constructor(module: string, identity: Identity, run: (...args: A) => R, options: TaskOptions) {
     this.module = module;
-    this.name = name;
+    this.identity = identity;
+    this.name = withoutFingerprints(identity.key);
     this.run = run;
     this.options = options;
   }
@@ -193,7 +197,8 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
 
   /** @internal A task can be a parameter. The other process finds it by its name, or can only submit it. */
   [REDUCE](): unknown[] {
-    const { module, name, run, options } = this;
+    const { module, run, options } = this;
+    const name = this.identity.key;
     if (options.code) return [sentTask, [{ module, name, options, run }]];
     const { retryOn, ...rest } = options;
     // Its worker finds the rule for errors in the module.
@@ -226,12 +231,10 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
 /** Each result needs an entry of the store. */
 const MOST_RESULTS = 10_000;
 
-const tasks = new Map<string, Task>();
+const tasks = new Definitions<Task>();
 
-/** The tasks that were defined in this turn of the event loop. */
-const fresh = new Set<string>();
-
-const keyOf = (module: string, name: string) => `${module}\n${name}`;
+/** The functions of the tasks that were defined in this turn of the event loop. */
+const fresh = new Map<string, unknown>();
 
 /**
  * Defines a task. Workers import the module and find the task by its name, so define it at the top of the module. A module that opens a pool
@@ -281,17 +284,16 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
   }
   if ((options.returns ?? 0) > MOST_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `give at most ${MOST_RESULTS}`);
-  const defined = new Task(meta.path, name, run, options);
+  const create = (identity: Identity) => new Task(meta.path, identity, run, options);
   // Nobody finds such a task by its name, so a loop or a function may define it again and again.
-  if (options.code) return defined;
-  const key = keyOf(meta.path, name);
+  if (options.code) return create({ key: name });
+  const key = `${meta.path}\n${name}`;
   // A module that is evaluated again, as with --hot, defines its tasks again.
-  if (fresh.has(key) && tasks.get(key)?.run !== run)
+  if (fresh.has(key) && fresh.get(key) !== run)
     throw new InvalidArgumentError(`two tasks have the name "${name}" in ${meta.path}`, {}, "give each its own name");
   if (fresh.size === 0) startTimeout(() => fresh.clear(), 0);
-  fresh.add(key);
-  tasks.set(key, defined);
-  return defined;
+  fresh.set(key, run);
+  return tasks.add(meta, name, run, create);
 }
 
 const RETRIES = 3;
@@ -314,8 +316,9 @@ interface SentTask {
 
 /** @internal Messages name this function, so that a task can be a parameter. */
 export function sentTask({ module, name, options, run, isStream = false }: SentTask): Task {
-  if (run !== undefined) return new Task(module, name, run, options);
-  return findTask(module, name) ?? new Task(module, name, missingFunction(module, name, isStream), options);
+  if (run !== undefined) return new Task(module, { key: name }, run, options);
+  const missing = missingFunction(module, withoutFingerprints(name), isStream);
+  return findTask(module, name) ?? new Task(module, { key: name }, missing, options);
 }
 
 /** Stands for a function of a module that this process has not imported. It is a generator if that is, because a pool looks for this. */
@@ -335,7 +338,12 @@ export function isGenerator(run: unknown): boolean {
   return /Generator/.test(Object.prototype.toString.call(run));
 }
 
-/** The task of this process with that name. */
-export function findTask(module: string, name: string): Task | undefined {
-  return tasks.get(keyOf(module, name));
+/** The task of this process with that key. */
+export function findTask(module: string, key: string): Task | undefined {
+  return tasks.find(module, key);
+}
+
+/** See `Definitions.conflictOf`. */
+export function taskConflictOf(module: string, key: string): string | undefined {
+  return tasks.conflictOf(module, key);
 }

@@ -5,7 +5,7 @@ import { cancelledMessage, Failure } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import { freeParameters } from "../parameters.ts";
 import type { Progress } from "../progress.ts";
-import { findTask } from "../task.ts";
+import { findTask, taskConflictOf } from "../task.ts";
 import type { TaskCall } from "../task-call.ts";
 import { taskContext } from "../worker/context.ts";
 import { type CallOutcome, runCall } from "../worker/run-call.ts";
@@ -113,7 +113,7 @@ export class InlineRunner {
     const found = await functionOf(job);
     if (found === undefined) {
       const { module, task, results } = job.call;
-      const message = `the module ${module} does not define task "${task}"`;
+      const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
       giveFailure(this.#store, results, new Failure({ kind: "unknown", message, task, pid: process.pid }));
       return this.#end(job, true);
     }

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import type { Store } from "../../store/store.ts";
-import { findActorType } from "../actor.ts";
+import { actorConflictOf, findActorType } from "../actor.ts";
 import { cancelledCall, failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
 import type { ActorMessage, CallMessage, FromWorker } from "../messages.ts";
@@ -72,7 +72,10 @@ export class ActorRunner {
       // bun-ignore TS100064: a compiled program has already imported its actors.
       if (findActorType(module, type) === undefined) await import(file ?? module);
       const Type = findActorType(module, type);
-      if (Type === undefined) throw new Error(`the module ${module} does not define the actor "${type}"`);
+      if (Type === undefined)
+        throw new Error(
+          `the module ${module} ${actorConflictOf(module, type) ?? `does not define the actor "${type}"`}`,
+        );
       const object = new Type(...(await this.#resolve(args))) as Record<string, unknown>;
       if (isRestart && typeof object.onRestart === "function") await object.onRestart();
       this.#object = object;

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { withoutFingerprints } from "../definitions.ts";
 
 /**
  * The running task, as its function sees it.
@@ -48,7 +49,9 @@ export function contextOf(
   cancellation: { readonly signal: AbortSignal },
 ): JobContext {
   return {
-    task,
+    get task() {
+      return withoutFingerprints(task);
+    },
     get signal() {
       return cancellation.signal;
     },

@@ -13,7 +13,7 @@ import {
   type ToWorker,
 } from "../messages.ts";
 import { refOf } from "../ref-words.ts";
-import { findTask, type Task } from "../task.ts";
+import { findTask, type Task, taskConflictOf } from "../task.ts";
 import type { OwnState } from "../worker-state.ts";
 import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
@@ -232,7 +232,8 @@ export class Runner {
     }
     this.#state.importing = undefined;
     const { pid } = process;
-    const message = `task "${task}" is unknown in process ${pid}: the module ${module} ${why}`;
+    const reason = (why === DEFINES_NOT && taskConflictOf(module, task)) || why;
+    const message = `task "${task}" is unknown in process ${pid}: the module ${module} ${reason}`;
     const found = findTask(module, task);
     if (found !== undefined && why !== DEFINES_NOT) this.#broken.set(module, why);
     return found ?? new Failure({ kind: "unknown", message, task, pid });
