@@ -1,5 +1,5 @@
 /** What arrives is the value as it was at the call. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { Channel } from "../../src/channel/index.ts";
 import { EncodeError, type Store } from "../../src/index.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
@@ -109,4 +109,16 @@ test("a fanout receiver retries a large message as it was sent while the table o
     spoil(job.value);
     job.retry();
   }
+});
+
+test("the warning about a failed attempt shows the error's cause, errors and properties", async () => {
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+  using channel = Channel.open(freshStore(), "jobs");
+  await channel.send(1);
+  await channel.end();
+  const error = Object.assign(new AggregateError([new Error("inner")], "outer", { cause: "reason" }), { status: 404 });
+  await channel.each((_, job) => {
+    if (job.attempts === 1) throw error;
+  });
+  for (const part of ["outer", "inner", "reason", "404"]) expect(warn.mock.calls[0]![0]).toContain(part);
 });

@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { checkOnlyOptions, refuseNew, shown } from "../arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../errors.ts";
 import { OptionNames } from "../option-names.ts";
@@ -399,7 +400,7 @@ class Pauses {
 }
 
 function warn(error: unknown, job: Job): void {
-  const text = error instanceof Error ? (error.stack ?? error.message) : shown(error);
+  const text = error instanceof Error ? inspect(error) : shown(error);
   process.emitWarning(
     `attempt ${job.attempts} of a message failed, which is delivered again: ${text}`,
     "PlasmidWarning",
