@@ -11,6 +11,7 @@ export interface ApacheArrow {
   readonly Schema: Constructor;
   readonly Vector: Constructor;
   readonly Data: Constructor;
+  tableFromIPC(bytes: Uint8Array): object;
 }
 
 /**
@@ -23,6 +24,7 @@ export interface Flechette {
   readonly Column: Constructor;
   readonly batchType: AnyFunction;
   readonly dictionary: AnyFunction;
+  readonly tableFromIPC: AnyFunction;
 }
 
 /**

@@ -27,6 +27,7 @@ export interface ApacheArrow {
   readonly Schema: Constructor;
   readonly Vector: Constructor;
   readonly Data: Constructor;
+  tableFromIPC(bytes: Uint8Array): object;
 }
 
 /** Its class `Data`. */

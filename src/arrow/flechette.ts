@@ -27,6 +27,7 @@ export interface Flechette {
   readonly Column: Constructor;
   readonly batchType: AnyFunction;
   readonly dictionary: AnyFunction;
+  readonly tableFromIPC: AnyFunction;
 }
 
 /**
