@@ -75,7 +75,9 @@ function timePerCall(call: () => unknown, calls = CALLS): number {
 async function timeOfWake(store: Store, directory: string | undefined): Promise<number> {
   const self = Bun.main.startsWith("/$bunfs/") ? [process.execPath] : [process.execPath, Bun.main];
   const args = ["bench", "--answer", store.name, ...(directory === undefined ? [] : ["--directory", directory])];
-  await using other = Bun.spawn([...self, ...args], { stdin: "ignore", stdout: "ignore", stderr: "inherit" });
+  // A second debugger would fail on this one's port.
+  const env = { ...process.env, BUN_INSPECT: undefined };
+  await using other = Bun.spawn([...self, ...args], { env, stdin: "ignore", stdout: "ignore", stderr: "inherit" });
   const ask = async (i: number) => {
     store.put(i, { name: `ask/${i}` });
     await store.get(`answer/${i}`, { timeoutMs: 10_000 });
