@@ -11,7 +11,11 @@ describe("numbers", () => {
   test.each<[string, unknown]>([
     ["9007199254740991", 9007199254740991],
     ["-9007199254740991", -9007199254740991],
-    ["9007199254740992", 9007199254740992n],
+    ["9007199254740992", 9007199254740992],
+    ["10000000000000000", 1e16],
+    ["1152921504606846976", 2n ** 60n],
+    ["1152921504606847000", 1152921504606847000n],
+    ["-1e400", -Infinity],
     ["9007199254740993", 9007199254740993n],
     ["-9007199254740993", -9007199254740993n],
     ["1234567890123456789", 1234567890123456789n],
@@ -36,8 +40,7 @@ describe("numbers", () => {
     ]);
   });
 
-  test("a number that overflows, or an integer with too many digits, is refused", () => {
-    expect(() => json("[1,\n -1e400]")).toThrow("line 2, column 2: the number is too large for a double");
+  test("an integer with too many digits is refused", () => {
     const digits = "7".repeat(MAX_JSON_DIGITS);
     expect(json(`-${digits}`)).toBe(-BigInt(digits));
     expect(() => json(`[${digits}7]`)).toThrow("column 2: the integer is longer than the limit of 10000 digits");

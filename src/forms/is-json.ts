@@ -1,4 +1,4 @@
-import { MAX_JSON_DIGITS } from "./json-parser.ts";
+import { fitsDouble, MAX_JSON_DIGITS } from "./json-parser.ts";
 
 const BIGINT_LIMIT = 10n ** BigInt(MAX_JSON_DIGITS);
 
@@ -16,7 +16,7 @@ export function isJson(value: unknown): boolean {
     }
     if (typeof next === "bigint") {
       // A small BigInt would come back as a number, and a huge one not at all.
-      if (Number.isSafeInteger(Number(next)) || (next < 0n ? -next : next) >= BIGINT_LIMIT) return false;
+      if ((next < 0n ? -next : next) >= BIGINT_LIMIT || fitsDouble(String(next))) return false;
       continue;
     }
     if (typeof next !== "object" || seen.has(next)) return false;

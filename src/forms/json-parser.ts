@@ -109,9 +109,7 @@ export class JsonParser {
     const token = this.#match(NUMBER);
     if (token === undefined) return JSON.parse(this.#match(LITERAL) ?? this.#expected("a value"));
     const number = Number(token);
-    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
-    if (/[.eE]/.test(token))
-      return Number.isFinite(number) ? number : this.#fail("the number is too large for a double: quote it", start);
+    if (Math.abs(number) <= Number.MAX_SAFE_INTEGER || /[.eE]/.test(token) || fitsDouble(token)) return number;
     if (token.length - (number < 0 ? 1 : 0) > MAX_JSON_DIGITS)
       this.#fail(`the integer is longer than the limit of ${MAX_JSON_DIGITS} digits: quote it`, start);
     return BigInt(token);
@@ -126,6 +124,15 @@ export class JsonParser {
   #fail(reason: string, offset = this.#at): never {
     throw new SyntaxError(`${this.#positionOf(offset)}: ${reason}`);
   }
+}
+
+/**
+ * Whether a double holds this integer, and prints with its digits. 10 ** 16 does. 2 ** 60 prints as 1152921504606847000, so an id with that
+ * value would come out wrong.
+ */
+export function fitsDouble(digits: string): boolean {
+  const number = Number(digits);
+  return Number.isInteger(number) && String(number) === digits && String(BigInt(number)) === digits;
 }
 
 function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {

@@ -4,7 +4,7 @@ import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 /** No JSON string contains a bare carriage return, so it can only end a line. */
 const LINES = /[^\r\n]+/g;
 
-/** Reads a JSON file. Integers outside the safe range of numbers become BigInts. @throws SyntaxError with the line and column */
+/** Reads a JSON file. Integers that a double cannot hold become BigInts. @throws SyntaxError with the line and column */
 export function parseJson(bytes: Uint8Array): unknown {
   const text = decodeText(bytes);
   if (text.trim() === "") throw new SyntaxError("it is empty");
@@ -81,7 +81,7 @@ function isClosing(code: number): boolean {
   return code === 0x5d || code === 0x7d;
 }
 
-/** Whether a parsed value has a number that may be a rounded integer, or an overflow. */
+/** Whether a parsed value has a number that may be a rounded integer. */
 function hasUnsafeNumber(value: unknown): boolean {
   const containers: object[] = [];
   if (visit(value, containers)) return true;

@@ -1,3 +1,5 @@
+import { fitsDouble } from "./json-parser.ts";
+
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
 /** The text of a value that `isJson` accepts. Its numbers read back with the same value and type. @throws RangeError if it is too deep or long */
@@ -19,7 +21,7 @@ export function numberJson(value: number): string {
 /** Whether it is a number that `JSON.stringify` refuses or may change. */
 function isSpecialNumber(value: unknown): boolean {
   if (typeof value !== "number") return typeof value === "bigint";
-  return Object.is(value, -0) || Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  return Object.is(value, -0) || (Math.abs(value) > Number.MAX_SAFE_INTEGER && !fitsDouble(String(value)));
 }
 
 function hasSpecialNumber(value: unknown): boolean {

@@ -44,7 +44,7 @@ export const put = withStoreName(
       "Puts the bytes of a file, or the value in it, under a name. Without FILE, or with -, it reads the standard input. Text and JSON may have a " +
       "byte-order mark, be in UTF-16, or have the line ends of Windows. An object without --pin is a cache: the store may drop it when it needs " +
       "space, and drops it at once if it is larger than the store. " +
-      `JSON may be nested ${MAX_JSON_DEPTH} levels deep. Its integers from 2^53 on become BigInts, with up to ${MAX_JSON_DIGITS} digits. For a ` +
+      `JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold become BigInts, with up to ${MAX_JSON_DIGITS} digits. For a ` +
       "file in another format, such as Parquet, CSV or gzip, the error has a command that converts it.",
     examples: [
       "plasmid put photo photo.jpg --store main --create --pin",
