@@ -22,4 +22,6 @@ test("JSON responses keep every digit and every column", async () => {
   store.put({ table }, { name: "nested" });
   const json = '{"table":[{"id":1,"v":"x","id_1":1,"v_1":"y"}]}';
   expect(await get("nested", "application/json")).toEqual(["application/json", json]);
+  store.put(table, { name: "table" });
+  expect(await get("table", "application/json")).toEqual(["application/json", '[{"id":1,"v":"x","id_1":1,"v_1":"y"}]']);
 });

@@ -71,7 +71,8 @@ test.each([
   ["text/plain; charset = latin1", "\xc3\xa9", 201, "Ã©"],
   ["application/json; charset=UTF-8", '"\xc3\xa9"', 201, "é"],
   ["application/json; charset=iso-8859-1", '"\\u00e9"', 201, "é"],
-  ["application/json; charset=iso-8859-1", '"\xc3\xa9"', 415, undefined],
+  ["application/json; charset=iso-8859-1", '"\xc3\xa9"', 201, "é"],
+  ["application/json; charset=iso-8859-1", '"\xe9"', 400, undefined],
   ["multipart/form-data; boundary=b", "--b\r\n\r\na\r\n--b--\r\n", 415, undefined],
 ])("a body in %s is decoded as it says, or refused: %j", async (type, body, status, value) => {
   expect(await put([`Content-Type: ${type}`, `Content-Length: ${body.length}`], body)).toEqual([status, value]);

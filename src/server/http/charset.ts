@@ -26,15 +26,3 @@ export function decodeExactly(body: Uint8Array, contentType = ""): string {
   }
   return decoder.decode(body);
 }
-
-/**
- * JSON is read as UTF-8, or by its byte-order mark, whatever its charset is (RFC 8259, section 11). With another charset and bytes beyond
- * ASCII, either the label or that reading is wrong.
- *
- * @throws HttpError then
- */
-export function checkJsonCharset(body: Uint8Array, contentType: string): void {
-  const charset = charsetOf(contentType);
-  if (charset.startsWith("utf") || isAscii(body)) return;
-  throw new HttpError(415, "ERR_PLASMID_TYPE", `JSON cannot be in ${charset}: send it in UTF-8, without a charset`);
-}

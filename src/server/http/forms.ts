@@ -111,7 +111,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
   const hasJson = forms.some(({ name }) => name === "json");
   if (form === undefined) {
     const fitting = OFFERS.filter(form => form.fits(value));
-    if (hasJson && fitting.length === 1) return nearestJson(value);
+    if (hasJson && (fitting.length === 1 || isTable(value))) return nearestJson(value);
     throw unacceptable(`the value has these forms: ${fitting.map(({ type }) => type).join(", ")}`);
   }
   const type = form.name === "text" ? TEXT : form.type;

@@ -3,7 +3,6 @@ import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerContext } from "../context.ts";
 import { checkArrayBytes, lengthOf } from "../http/body.ts";
-import { checkJsonCharset } from "../http/charset.ts";
 import { ARROW, ARROW_FILE, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
 import type { Call } from "../http/router.ts";
 import { endOf } from "./end-of.ts";
@@ -20,10 +19,7 @@ export function putBody(call: PutCall, store: Store, options: PutOptions): Promi
   if (type === OCTETS && length > 0) return putOctets(call, store, length, options);
   if (type === NPY && length > 0) return putNpy(call, store, length, options);
   if (type === ARROW || type === ARROW_FILE) return putArrow(call, store, length, options);
-  return withWholeBody(call, body => {
-    if (type === "application/json") checkJsonCharset(body, call.request.headers["content-type"]!);
-    return store.putAsync(parseBody(call.request, body), options);
-  });
+  return withWholeBody(call, body => store.putAsync(parseBody(call.request, body), options));
 }
 
 async function putOctets(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
