@@ -5,6 +5,7 @@
 #include "object/create.h"
 #include "base/error.h"
 #include "object/lifecycle.h"
+#include "object/name_index.h"
 #include "object/payload_sum.h"
 #include "object/promise.h"
 #include "object/holder_bits.h"
@@ -185,7 +186,7 @@ static void end_promised(pm_client *client, uint32_t slot) {
 	pm_draft_lease_end(client, slot);
 }
 
-PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
+static int32_t seal(plasmid_store *store, uint32_t draft) {
 	pm_client *client = store->client;
 	pm_token *at;
 	pm_name_claim claim;
@@ -208,6 +209,10 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 		return r;
 	if (r == 0)
 		r = pm_create_may_commit(client, at->slot, at->flags, &claim);
+	if (r == 0 && store->condition.given) {
+		const pm_entry *entry = pm_entry_at(client, at->slot);
+		r = pm_check_put_condition(store, pm_name_of(client, entry), entry->name_bytes);
+	}
 	if (r == 0) {
 		uint32_t slot = at->slot;
 		uint32_t token = pm_token_take(client, PM_TOKEN_HANDLE, slot, store->index);
@@ -226,6 +231,12 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 		}
 	}
 	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
+	int32_t r = seal(store, draft);
+	store->condition.given = false;
 	return r;
 }
 

@@ -231,28 +231,39 @@ static void commit_all(pm_client *client, plasmid_item *items, uint32_t count, p
 	}
 }
 
-/* Returns 0 if the condition of plasmid_put_if holds for the item. */
-static int32_t check_condition(const plasmid_store *store, const plasmid_item *item) {
-	const pm_client *client = store->client;
+/* Returns 0 if the structure's word is within the condition's limit. */
+static int32_t check_word(const plasmid_store *store) {
 	const pm_put_condition *condition = &store->condition;
 	int32_t r;
 	uint32_t structure = pm_structure_slot(store, condition->structure, &r);
 	if (structure == 0)
 		return r;
-	const pm_entry *entry = pm_entry_at(client, structure);
+	const pm_entry *entry = pm_entry_at(store->client, structure);
 	if (entry->bytes / sizeof(uint64_t) <= condition->word)
 		return pm_fail(PLASMID_E_INVALID, "word %u of a structure with %llu bytes", condition->word,
 		               (unsigned long long)entry->bytes);
-	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
-	uint32_t owner = pm_index_find_name(client, name, item->name_bytes, pm_name_hash(client, name, item->name_bytes));
+	const uint64_t *words = (const uint64_t *)pm_payload_writable(store->client, entry);
+	return pm_load(&words[condition->word]) <= condition->most ? 0
+	                                                           : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+}
+
+int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes) {
+	const pm_client *client = store->client;
+	const pm_put_condition *condition = &store->condition;
+	int32_t r = condition->structure != 0 ? check_word(store) : 0;
+	if (r != 0)
+		return r;
+	uint32_t owner = pm_index_find_name(client, name, bytes, pm_name_hash(client, name, bytes));
 	const plasmid_ref *seen = &condition->owner;
 	bool same = owner == 0
 	                ? !condition->bound
 	                : owner == seen->slot && memcmp(pm_entry_at(client, owner)->id, seen->id, sizeof seen->id) == 0;
-	const uint64_t *words = (const uint64_t *)pm_payload_writable(client, entry);
-	if (same && pm_load(&words[condition->word]) <= condition->most)
-		return 0;
-	return pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+	return same ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+}
+
+static int32_t check_condition(const plasmid_store *store, const plasmid_item *item) {
+	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
+	return store->condition.given ? pm_check_put_condition(store, name, item->name_bytes) : 0;
 }
 
 /* Seals the written objects, under the lock. */
@@ -261,7 +272,7 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 	pm_name_claim claim;
 	if (r == 0)
 		r = link_all(store->client, items, count, &claim, &locked);
-	if (r == 0 && store->condition.structure != 0)
+	if (r == 0)
 		r = check_condition(store, items);
 	if (r == 0)
 		commit_all(store->client, items, count, &claim);
@@ -299,7 +310,7 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 
 /* Returns 0 if the condition holds and the object has its handle. */
 static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
-	int32_t r = store->condition.structure != 0 ? check_condition(store, item) : 0;
+	int32_t r = check_condition(store, item);
 	if (r != 0)
 		return r;
 	item->token = pm_token_take(store->client, PM_TOKEN_HANDLE, slot, store->index);
@@ -341,7 +352,8 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
                                    uint32_t bound, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
 	int32_t r = pm_usable(store);
 	if (r == 0)
-		store->condition = (pm_put_condition){.structure = structure,
+		store->condition = (pm_put_condition){.given = true,
+		                                      .structure = structure,
 		                                      .word = word,
 		                                      .most = most,
 		                                      .bound = bound != 0,
@@ -356,6 +368,6 @@ PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, 
 		r = put_many(store, items, count);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)
 		r = put_many(store, items, count);
-	store->condition.structure = 0;
+	store->condition.given = false;
 	return r;
 }

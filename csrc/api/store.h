@@ -37,6 +37,9 @@ static inline void pm_touch(plasmid_store *store, uint32_t slot, uint64_t word) 
 		pm_touch_evictable(store, slot, word);
 }
 
+/* Returns 0 if the condition that plasmid_put_if has given holds for this name. Under the lock. */
+int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes);
+
 /* Checks that the store can be used, takes the lock, and drains a part of the released tokens. pm_exit_call releases the lock. */
 #define pm_enter_call(store) PM_UNWIND_POINT((store)->client, pm_enter_call_within(store))
 int32_t pm_enter_call_within(plasmid_store *store);

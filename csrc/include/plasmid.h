@@ -251,11 +251,11 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
 /* Makes and seals `count` objects, all or none. Small ones share one critical section. */
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count);
 
-/* Gives the next plasmid_put_many of this store a condition. That call must be for one object with a name. It fails with
- * NAME_TAKEN in these cases:
+/* Gives the next plasmid_put_many or plasmid_seal of this store a condition. That call must be for one object with a
+ * name. It fails with NAME_TAKEN in these cases:
  *
  * - The name is bound to another object than this one. With `bound`, it may not be unbound either.
- * - The 64-bit word with index `word` in a shared structure is greater than `most`.
+ * - The 64-bit word with index `word` in a shared structure is greater than `most`, unless `structure` is 0.
  *
  * The critical section that binds the name checks both, so a value that was computed from older ones never replaces a
  * newer one. */

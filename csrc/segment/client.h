@@ -253,7 +253,8 @@ typedef struct pm_subscription {
 
 /* See plasmid_put_if. */
 typedef struct pm_put_condition {
-	uint32_t structure; /* its token; 0: there is no condition */
+	bool given;
+	uint32_t structure; /* its token; 0: only the name counts */
 	uint32_t word;
 	uint64_t most;
 	bool bound;
@@ -298,7 +299,7 @@ struct plasmid_store {
 	uint32_t turn_slot;
 	pm_receive_user receives;
 	pm_send_user sends;
-	pm_put_condition condition; /* of the next plasmid_put_many */
+	pm_put_condition condition; /* of the next plasmid_put_many or plasmid_seal */
 };
 
 static inline pm_entry *pm_entry_at(const pm_client *client, uint32_t slot) {

@@ -7,7 +7,10 @@ import { Store } from "../../src/index.ts";
 import { idText } from "../../src/object/ref.ts";
 import { type Body, bodyOf } from "../../src/server/http/forms.ts";
 import { etagOf } from "../../src/server/routes/object-tags.ts";
+import { ServerAccess } from "../../src/store/admin/server-access.ts";
+import { SpaceReclaimer } from "../../src/store/wait/space-reclaimer.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
+import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";
 
 const OBJECTS = "/v1/stores/main/objects";
@@ -233,6 +236,32 @@ test.each(BODIES)("a PUT of %d elements in %s notices a program's change during 
   const unaffected = await beginPut("a", "If-Match: *", type, body);
   bind("a", "fourth");
   expect(await unaffected()).toBe(201);
+});
+
+test.each(BODIES)("a PUT of %d elements in %s loses to a put just after its last check", async (_, type, body) => {
+  const finish = await beginPut("a", `If-Match: ${bind("a", "first")}`, type, body);
+  const { lookUp } = ServerAccess.prototype;
+  using _race = spyOn(ServerAccess.prototype, "lookUp").mockImplementationOnce(function (this: ServerAccess, name) {
+    const owner = lookUp.call(this, name);
+    bind("a", "second");
+    return owner;
+  });
+  expect([await finish(), store.peek("a")]).toEqual([412, "second"]);
+});
+
+test("of conditional PUTs that wait for space, only one wins", async () => {
+  await using full = await TestServer.start({ capacity: "4MiB" });
+  using filled = Store.open("main", { directory: full.directory });
+  const first = filled.put("first", { name: "a", pin: true });
+  const ballast = filled.put(new Uint8Array(3.5 * 2 ** 20), { pin: true });
+  using waits = spyOn(SpaceReclaimer.prototype, "reclaimAsync");
+  const headers = { "if-match": `"${idText(first)}"`, "content-type": TEXT };
+  const puts = ["x", "y"].map(letter =>
+    full.fetch(`${OBJECTS}/a`, { method: "PUT", headers, body: letter.repeat(2 ** 20) }),
+  );
+  await until(() => waits.mock.calls.length === 2);
+  filled.free(ballast);
+  expect((await Promise.all(puts)).map(({ status }) => status).sort()).toEqual([201, 412]);
 });
 
 test("a PUT whose precondition fails is refused before its body", async () => {

@@ -22,7 +22,7 @@ import { type SharedStructure, StructureKind, type StructureLayout } from "../st
 import { parseSize } from "../store/size.ts";
 import { Store } from "../store/store.ts";
 import type { CachedObjects } from "../store/write/cached-objects.ts";
-import type { PutCondition } from "../store/write/writer.ts";
+import type { PutCondition } from "../store/write/put-condition.ts";
 import type { ValueSize } from "./decoded.ts";
 import { ENTRY_VERSION, type Entry, laterVersionOf, packEntry, unpackEntry } from "./entry.ts";
 import { FIGURES, FIGURES_BYTES, Figures } from "./figures.ts";

@@ -28,13 +28,6 @@ export function askForBody(request: IncomingMessage): void {
   unasked.delete(request);
 }
 
-const finalChecks = new WeakMap<IncomingMessage, () => void>();
-
-/** Runs `check` when the whole body has arrived. Its error is that of reading the body. */
-export function checkAfterBody(request: IncomingMessage, check: () => void): void {
-  finalChecks.set(request, check);
-}
-
 /** Frees the memory of a part at once. The collector would let hundreds of megabytes of a long body pile up. */
 export function discard(part: Uint8Array): void {
   const { buffer } = part;
@@ -120,7 +113,6 @@ export async function eachPart(
   if (stalled || (announced !== undefined && bytes !== announced)) {
     throw new HttpError(stalled ? 408 : 400, "ERR_PLASMID_BODY", "the body is not complete");
   }
-  finalChecks.get(request)?.();
 }
 
 /** A body up to this size takes no more memory than the buffers of its connection. */

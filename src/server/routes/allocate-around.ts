@@ -1,7 +1,7 @@
 import { Encoder } from "../../codec/index.ts";
-import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
+import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
 import { endOf } from "./end-of.ts";
@@ -14,14 +14,16 @@ export function allocateAround(
   call: Call<ServerContext>,
   { writer }: Store,
   bytes: number,
-  options: PutOptions,
+  options: ConditionalPutOptions,
   around: (buffer: ArrayBuffer) => unknown,
 ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
   const placeholder = writer.segment.placeholder(bytes);
   try {
     const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
     const message = { inband, buffers: [bytes], references: [] };
-    return writer.allocateMessageAsync(message, options, () => ({ signal: endOf(call) }));
+    return writer
+      .allocateMessageAsync(message, options, () => ({ signal: endOf(call) }))
+      .then(draft => Object.assign(draft, { condition: options[CONDITION] }));
   } finally {
     placeholder.transfer(0);
   }

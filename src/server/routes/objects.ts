@@ -1,11 +1,16 @@
 import type { ServerResponse } from "node:http";
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../errors.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
-import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
+import {
+  CONDITION,
+  type ConditionalPutOptions,
+  NEVER,
+  type PutCondition,
+  stillBoundTo,
+} from "../../store/write/put-condition.ts";
 import type { ServerContext } from "../context.ts";
-import { checkAfterBody } from "../http/body.ts";
 import { FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
@@ -89,21 +94,32 @@ async function write(call: ObjectCall): Promise<void> {
   const onlyNew = isCreateOnly(request);
   const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
   const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
-  const options: PutOptions = { name, replace, pin };
-  if (isConditional(request) && !onlyNew) {
-    const check = () => {
-      const owner = store.server.lookUp(name);
-      evaluatePreconditions(request, owner && objectValidators(owner));
-    };
-    // The first check spares the client an upload that would be refused.
-    check();
-    checkAfterBody(request, check);
-  }
+  const hasCondition = isConditional(request) && !onlyNew;
+  const check = (owner: ObjectRef | undefined) => evaluatePreconditions(request, owner && objectValidators(owner));
+  const condition = (): PutCondition => {
+    const owner = store.server.lookUp(name);
+    try {
+      check(owner);
+      return stillBoundTo(owner);
+    } catch {
+      return NEVER;
+    }
+  };
+  // Without `replace`, the store itself refuses a name that is taken.
+  const options: ConditionalPutOptions = {
+    name,
+    replace,
+    pin,
+    [CONDITION]: hasCondition && replace ? condition : undefined,
+  };
+  // This spares the client an upload that would be refused.
+  if (hasCondition) check(store.server.lookUp(name));
   let ref: ObjectRef;
   try {
     ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
+    if (hasCondition && error instanceof NameTakenError) check(store.server.lookUp(name));
     throw error;
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;

@@ -1,6 +1,6 @@
 import type { ObjectRef } from "../../object/ref.ts";
-import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
+import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerContext } from "../context.ts";
 import { checkArrayBytes, lengthOf } from "../http/body.ts";
 import { ARROW, ARROW_FILE, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
@@ -13,7 +13,7 @@ import { copyBody, withWholeBody } from "./read-body.ts";
 type PutCall = Call<ServerContext>;
 
 /** Makes an object of a request's body. A binary body of a known length goes straight into the object. @throws HttpError */
-export function putBody(call: PutCall, store: Store, options: PutOptions): Promise<ObjectRef> {
+export function putBody(call: PutCall, store: Store, options: ConditionalPutOptions): Promise<ObjectRef> {
   const type = typeOf(call.request);
   const length = lengthOf(call.request) ?? 0;
   if (type === OCTETS && length > 0) return putOctets(call, store, length, options);
@@ -22,9 +22,15 @@ export function putBody(call: PutCall, store: Store, options: PutOptions): Promi
   return withWholeBody(call, body => store.putAsync(parseBody(call.request, body), options));
 }
 
-async function putOctets(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
+async function putOctets(
+  call: PutCall,
+  store: Store,
+  length: number,
+  options: ConditionalPutOptions,
+): Promise<ObjectRef> {
   checkArrayBytes(length);
   using draft = await store.writer.allocateBytes(length, options, () => ({ signal: endOf(call) }));
+  draft.condition = options[CONDITION];
   await copyBody(call, draft.ownView);
   return draft.seal();
 }

@@ -3,7 +3,8 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { objectNamesOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
-import type { PutCondition, Writer } from "./writer.ts";
+import type { PutCondition } from "./put-condition.ts";
+import type { Writer } from "./writer.ts";
 
 /** Objects that only their names lead to, so that a full store may evict them: the values of a cache. */
 export class CachedObjects {

@@ -1,6 +1,7 @@
 import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { type PutCondition, setCondition } from "./put-condition.ts";
 
 /**
  * A typed array over an ArrayBuffer.
@@ -83,6 +84,8 @@ export class Draft<V extends View | Views = View> implements Disposable {
   readonly #home: DraftHome;
   /** @internal */
   readonly token: number;
+  /** @internal Returns the condition under which the seal rebinds the name. */
+  condition: (() => PutCondition) | undefined;
   readonly #words: Int32Array;
   readonly #type: ViewMaker<V>;
   /** The view's buffer. The draft ends when it is collected, or the buffer that replaced it when it was detached. */
@@ -164,6 +167,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     if (this.#state === "sealed") throw new AlreadySealedError("the draft was sealed already", this.#context());
     if (this.#state === "aborted") throw new NotDraftError("the draft was aborted", this.#context());
     if (this.#escaped) this.#detach();
+    setCondition(segment, this.condition?.());
     const token = segment.core.plasmid_seal(segment.at, this.token);
     if (token < 0) this.#failSeal(token);
     // A ref that was disposed before the seal keeps nothing.

@@ -19,6 +19,7 @@ import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewMaker, type Views } from "./draft.ts";
+import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
 
 /** The longest ArrayBuffer. */
 const LARGEST_VIEW_BYTES = 2 ** 32;
@@ -41,19 +42,6 @@ export interface MeasuredObject {
 export interface PatientPut extends WaitOptions {
   /** The ref of a small object may be a `BareRef`, as that of `putBare`. */
   readonly isBare?: boolean;
-}
-
-/** A condition under which an object gets its name: see `plasmid_put_if`. */
-export interface PutCondition {
-  /** The name is bound to this object, or to none. */
-  readonly owner: ObjectRef | undefined;
-  /** It is not bound to none. Default: false. */
-  readonly isBound?: boolean;
-  /** The token of a shared structure. */
-  readonly structure: number;
-  /** This 64-bit word of it is at most `most`. */
-  readonly word: number;
-  readonly most: number;
 }
 
 /** A message without the bytes of its buffers. */
@@ -276,7 +264,7 @@ export class Writer implements DraftHome {
 
   async #putInTime(
     object: EncodedObject,
-    options: PutOptions & WaitOptions,
+    options: ConditionalPutOptions & WaitOptions,
     deadline: number,
     keepsBuffers: boolean,
   ): Promise<ObjectRef> {
@@ -286,6 +274,7 @@ export class Writer implements DraftHome {
     const attempt = () => {
       if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw this.#movedAway();
       items = new Items([object]);
+      setCondition(this.segment, options[CONDITION]?.());
       return this.#core.plasmid_put_many(this.#at, items.words, 1);
     };
     let code = attempt();
@@ -472,7 +461,7 @@ export class Writer implements DraftHome {
     this.#gc.answer();
     const items = new Items(objects);
     const attempt = () => {
-      this.#require(condition);
+      setCondition(this.segment, condition);
       return this.#core.plasmid_put_many(this.#at, items.words, objects.length);
     };
     const code = this.#reclaim(attempt(), attempt, objects);
@@ -493,7 +482,7 @@ export class Writer implements DraftHome {
   #makeSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
     const item = this.#smallItem;
     item.set(bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flagsOf(options));
-    this.#require(condition);
+    setCondition(this.segment, condition);
     let code = this.#core.plasmid_put_many(this.#at, item.at, 1);
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#putItemAgain(bytes, condition);
     if (code < 0) throw this.#failed(code, options.name);
@@ -503,18 +492,10 @@ export class Writer implements DraftHome {
   // Slow path, kept out of line.
   #putItemAgain(bytes: number, condition: PutCondition | undefined): number {
     const attempt = () => {
-      this.#require(condition);
+      setCondition(this.segment, condition);
       return this.#core.plasmid_put_many(this.#at, this.#smallItem.at, 1);
     };
     return this.#reclaimer.reclaim(attempt, bytes);
-  }
-
-  /** Gives the next put a condition, if there is one. */
-  #require(condition: PutCondition | undefined): void {
-    if (condition === undefined) return;
-    const { owner, isBound, structure, word, most } = condition;
-    const { slot = 0, a = 0, b = 0, c = 0, d = 0 } = owner ?? {};
-    this.#core.plasmid_put_if(this.#at, structure, word, most, isBound ? 1 : 0, slot, a, b, c, d);
   }
 
   // The core leaves a detail for these codes too: it is about a contained ref.
