@@ -11,7 +11,8 @@ export function areClocksStopped(): boolean {
   return isMarked(globalThis.setTimeout) || (isMarked(setTimeout) && !wasLoadedStopped);
 }
 
-function isMarked(timer: unknown): boolean {
+/** Whether bun:test has marked a `setTimeout` as fake. */
+export function isMarked(timer: unknown): boolean {
   return (timer as { clock?: unknown } | undefined)?.clock === true;
 }
 

@@ -1,5 +1,5 @@
 import { isNative } from "../codec/core/unsupported-reasons.ts";
-import { areClocksStopped, unstoppable } from "../native/clocks.ts";
+import { areClocksStopped, isMarked, unstoppable } from "../native/clocks.ts";
 
 // The engine's clock and timers, taken when the package loads. Tests replace the global ones by fake timers, which do not move: no wait would
 // ever end. If they were replaced before, others of the engine's take their place.
@@ -15,7 +15,8 @@ export const now = unstoppable(isReal ? () => readClock.call(performance) : () =
 /** Whether the global timers may be fake ones. */
 export function areTimersReplaced(): boolean {
   const current = globalThis.setTimeout;
-  return areClocksStopped() || (isReal ? current !== setTimeout : !isNative(current as never));
+  // Each cache hit asks, so the usual case reads the global only once.
+  return isReal ? current !== setTimeout || isMarked(current) : isMarked(current) || !isNative(current as never);
 }
 
 /** A timer that has been started. */
