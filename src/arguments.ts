@@ -14,7 +14,7 @@ export function shown(value: unknown): string {
 
 const warned = new Set<string>();
 
-/** Warns of a wrong use that the first release accepted, so that it cannot be an error. Each `subject` warns once. */
+/** Warns of something that cannot be an error, such as a wrong use that the first release accepted. Each `subject` warns once. */
 export function warnOnce(subject: string, text: () => string): void {
   if (warned.has(subject)) return;
   warned.add(subject);

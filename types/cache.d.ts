@@ -173,6 +173,8 @@ export interface CacheFigures {
   runs: number;
   /** Calls that waited for the value of another process or thread. */
   waits: number;
+  /** Functions that threw or exceeded `hardTimeout`, including those that refreshed a value in the background. */
+  errors: number;
 }
 
 /**

@@ -405,7 +405,7 @@ test("stats() counts calls by process and includes closed caches", async () => {
     return 2;
   });
   const { total, processes, bytes, capacity } = cache.stats();
-  expect(total).toEqual({ hits: 2, misses: 2, stale: 1, runs: 2, waits: 0 });
-  expect(processes.get(process.pid)).toEqual({ hits: 1, misses: 1, stale: 1, runs: 2, waits: 0 });
+  expect(total).toEqual({ hits: 2, misses: 2, stale: 1, runs: 2, waits: 0, errors: 0 });
+  expect(processes.get(process.pid)).toEqual({ hits: 1, misses: 1, stale: 1, runs: 2, waits: 0, errors: 0 });
   expect(bytes).toBeWithin(1, capacity);
 });

@@ -22,7 +22,7 @@ describe("a missing value", () => {
     );
     expect(values.map(({ n }) => n)).toEqual(new Array(100).fill(1));
     expect(new Set(values).size).toBe(100);
-    expect(cache.stats().total).toEqual({ hits: 0, misses: 100, stale: 0, runs: 1, waits: 1 });
+    expect(cache.stats().total).toEqual({ hits: 0, misses: 100, stale: 0, runs: 1, waits: 1, errors: 0 });
   });
 
   test("is computed once, however many other values are computed at the same time", async () => {

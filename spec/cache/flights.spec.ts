@@ -7,6 +7,7 @@ import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 cleanUpAfterEach();
 
 const job = (run: () => Promise<unknown>, arrived: () => Arrived | undefined): Job => ({
+  id: 1,
   name: "key",
   hardTimeout: 10_000,
   isRefresh: false,

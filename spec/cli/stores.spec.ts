@@ -134,10 +134,10 @@ test("top --cache shows the hits and misses of each process", async () => {
   const { code, out, err } = await plasmid("top", "--cache");
   expect([code, err]).toEqual([0, ""]);
   expect(out).toMatch(
-    /^pages: \d+\.\d KiB of 4\.0 MiB, 0 values evicted\n {2}process +hits +misses +stale +runs +waits\n {2}total +1 +1 +0 +0 +0\n/,
+    /^pages: \d+\.\d KiB of 4\.0 MiB, 0 values evicted\n {2}process +hits +misses +stale +runs +waits +errors\n {2}total +1 +1 +0 +0 +0 +0\n/,
   );
-  expect(out).toMatch(new RegExp(`\n {2}${process.pid} +1 +1 +0 +0 +0\n$`));
-  const figures = { hits: 1, misses: 1, stale: 0, runs: 0, waits: 0 };
+  expect(out).toMatch(new RegExp(`\n {2}${process.pid} +1 +1 +0 +0 +0 +0\n$`));
+  const figures = { hits: 1, misses: 1, stale: 0, runs: 0, waits: 0, errors: 0 };
   for (const name of ["pages", "cache/pages"]) {
     const one = JSON.parse((await plasmid("top", name, "--cache", "--json")).out);
     expect(one).toMatchObject({ name: "pages", total: figures, processes: { [process.pid]: figures } });

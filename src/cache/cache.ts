@@ -29,6 +29,10 @@ const NO_SLOTS: readonly number[] = [];
 
 const KEPT_NAMESPACES = 64;
 
+/** The id of the last computation that has returned each object. If a later one reuses it, the caller of the earlier one gets the stored value. */
+const lastReturnedBy = new WeakMap<object, number>();
+let jobCount = 0;
+
 /**
  * A value with its times.
  *
@@ -402,12 +406,16 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /** The value for one of the callers that have waited for it: they must not share an object that they may change. */
-  #ownValue(key: string, value: unknown, isFirst: boolean, { madeAt }: Job): T {
-    if (typeof value !== "object" || value === null || (isFirst && !this.#decoded.isShared)) return value as T;
+  #ownValue(key: string, value: unknown, isFirst: boolean, job: Job): T {
+    if (typeof value !== "object" || value === null) return value as T;
+    if (isFirst && !this.#decoded.isShared && (lastReturnedBy.get(memoryOf(value)) ?? job.id) === job.id)
+      return value as T;
+    const { madeAt } = job;
     const stored = madeAt === undefined ? undefined : this.#read(key);
     if (stored !== undefined && stored.madeAt === madeAt) return stored.value as T;
     // A copy also for sharing, because the function may have returned an object that the program still changes.
-    return (this.#decoded.isShared ? deepFreeze(copyOf(value)) : copyOf(value)) as T;
+    const copy = copyOf(job.copy ?? value);
+    return (this.#decoded.isShared ? deepFreeze(copy) : copy) as T;
   }
 
   #job(
@@ -428,6 +436,7 @@ export class Cache<T = unknown> implements Disposable {
     // The caller may get the old value, too, and both may change theirs.
     const old = !this.#decoded.isShared && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
     const job: Job = {
+      id: ++jobCount,
       name,
       isOutdated: () =>
         (foundRef !== undefined && !entries.objects.isBound(foundRef)) ||
@@ -435,8 +444,12 @@ export class Cache<T = unknown> implements Disposable {
       hardTimeout: times.hardTimeout,
       isRefresh: stale !== undefined,
       onWait: () => entries.figures.count(Figure.WAITS),
-      fail: error =>
-        entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.number, tagSlots),
+      fail: error => {
+        if (entries.store.closed) return;
+        entries.figures.count(Figure.ERRORS);
+        if (stale !== undefined) entries.failures.warnOfRefresh(key, error);
+        entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.number, tagSlots);
+      },
       arrived: (): Arrived | undefined => {
         const ref = entries.objects.find(name);
         const entry = ref && entries.read(name, key, this.#levels, ref);
@@ -449,13 +462,18 @@ export class Cache<T = unknown> implements Disposable {
         const failed = entries.readError(name, key, this.#levels, asked);
         return failed && { error: failed.value };
       },
-      run: async signal => {
+      run: async (signal, hasOthers) => {
         const state = entries.stateOf(name);
         found = { since: state.most, slots: [...tagSlots, keySlot] };
         entries.figures.count(Figure.RUNS);
-        const value = await compute({ key, signal, stale: old as T | undefined });
+        const result = compute({ key, signal, stale: old as T | undefined });
+        // During an `await`, the next function may run and reuse the memory of this value.
+        const value = isPending(result) ? await result : Bun.peek(result);
         // A function that heeds its signal may return a part of the value, or a substitute.
         if (!signal.aborted) job.madeAt = entries.write(name, key, value, times, tagSlots, state);
+        if (typeof value !== "object" || value === null) return value;
+        lastReturnedBy.set(memoryOf(value), job.id);
+        if (job.madeAt === undefined && (hasOthers() || this.#decoded.isShared)) job.copy = copyOf(value, false);
         return value;
       },
     };
@@ -463,9 +481,20 @@ export class Cache<T = unknown> implements Disposable {
   }
 }
 
-/** The same value once more, for one that was not stored. Its large arrays are shared. */
-function copyOf(value: unknown): unknown {
-  const buffers: Uint8Array[] = [];
+/** False for a plain value and for a promise that is fulfilled already. */
+function isPending(result: unknown): boolean {
+  // A subclass may run its work in `then`.
+  if (result instanceof Promise && result.constructor === Promise) return Bun.peek.status(result) !== "fulfilled";
+  return typeof (result as PromiseLike<unknown> | undefined)?.then === "function";
+}
+
+function memoryOf(value: object): object {
+  return ArrayBuffer.isView(value) ? value.buffer : value;
+}
+
+/** The same value once more, for one that was not stored. */
+function copyOf(value: unknown, sharesArrays = true): unknown {
+  const buffers: Uint8Array[] | undefined = sharesArrays ? [] : undefined;
   try {
     return decode(encode(value, { buffers }), { buffers });
   } catch {

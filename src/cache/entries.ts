@@ -1,11 +1,10 @@
-import { withPath } from "../codec/core/errors.ts";
+import { DecodeError, EncodeError, withPath } from "../codec/core/errors.ts";
+import { encodableError } from "../codec/encodable-error.ts";
 import {
   FreedError,
   NameTakenError,
   NoSpaceError,
   ObjectLostError,
-  StoreClosedError,
-  StoreDestroyedError,
   StoreError,
   StoreFullError,
   TableFullError,
@@ -25,6 +24,7 @@ import type { CachedObjects } from "../store/write/cached-objects.ts";
 import type { PutCondition } from "../store/write/put-condition.ts";
 import type { ValueSize } from "./decoded.ts";
 import { ENTRY_VERSION, type Entry, laterVersionOf, packEntry, unpackEntry } from "./entry.ts";
+import { Failures } from "./failures.ts";
 import { FIGURES, FIGURES_BYTES, Figures } from "./figures.ts";
 import { Flights } from "./flights.ts";
 import { Invalidations, invalidationBytes } from "./invalidations.ts";
@@ -64,12 +64,14 @@ export class Entries {
   readonly invalidations: Invalidations;
   readonly figures: Figures;
   readonly flights: Flights;
+  readonly failures: Failures;
   /** The slots of `invalidations`. */
   readonly #ended: SharedStructure;
   readonly #clock: SharedClock;
 
   constructor(name: string, options: CacheOptions) {
     const { capacity, directory, lifetime } = options;
+    this.failures = new Failures(name);
     // A value without space is returned all the same, so nobody waits for space.
     this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, fullTimeoutMs: 0 });
     try {
@@ -241,29 +243,39 @@ export class Entries {
     const entryName = failedName(name);
     const grace = Math.max(0, ERROR_LIFE_MS - errorTtl);
     const slots = [...tagSlots, this.invalidations.slotOfKey(name)];
-    const put = (value: unknown) => {
-      const entryKey = isHashed(entryName) ? key : undefined;
-      const packed = packEntry(value, this.clock(), errorTtl, grace, since, slots, entryKey);
-      this.put(entryName, packed, errorTtl + grace);
-    };
+    const madeAt = this.clock();
+    const entryKey = isHashed(entryName) ? key : undefined;
+    this.failures.rememberClass(name, madeAt, error);
     try {
-      put(error);
+      const packed = packEntry(encodableError(error), madeAt, errorTtl, grace, since, slots, entryKey);
+      this.put(entryName, packed, errorTtl + grace);
     } catch (failure) {
       // The caller gets the function's own error, also if the cache has ended meanwhile.
-      if (failure instanceof StoreClosedError || failure instanceof StoreDestroyedError) return;
-      put(plainError(error));
+      if (!(failure instanceof StoreError || failure instanceof EncodeError)) throw failure;
     }
   }
 
   /** The error of a function that has failed since a time, or whose errors count for longer. */
   readError(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
-    const entry = this.read(failedName(name), key, levels);
+    const entry = this.#errorEntry(name, key, levels);
     // Equal times come from fake timers. Then the error counts as older than the call, and than a value.
     if (entry === undefined || entry.madeAt > since) return entry;
     if (!entry.isFresh) return undefined;
     // A value that was set after the error ends it, even if that has expired since.
     const value = unpackEntry(this.#peek(name));
     return value !== undefined && value.madeAt >= entry.madeAt ? undefined : entry;
+  }
+
+  #errorEntry(name: string, key: string, levels: readonly number[]): Entry | undefined {
+    try {
+      const entry = this.read(failedName(name), key, levels);
+      if (entry !== undefined) this.failures.restoreClass(name, entry);
+      return entry;
+    } catch (error) {
+      // Only its writer has registered its class. This thread gets the real error from its own function.
+      if (error instanceof DecodeError) return undefined;
+      throw error;
+    }
   }
 
   /** The key of an entry whose name has only its hash. Undefined: it is from another namespace, or has ended. */
@@ -343,13 +355,6 @@ function ofValue(error: unknown): unknown {
 
 function isFull(error: unknown): boolean {
   return error instanceof StoreFullError || error instanceof TableFullError || error instanceof NoSpaceError;
-}
-
-/** An error that every process can read, with the name and the message of one that cannot be stored. */
-function plainError(error: unknown): Error {
-  const plain = new Error(error instanceof Error ? error.message : String(error));
-  if (error instanceof Error) plain.name = error.name;
-  return plain;
 }
 
 /** The bytes of decoded values that a thread keeps. */

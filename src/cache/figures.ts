@@ -3,10 +3,10 @@ import type { Store } from "../store/store.ts";
 
 const ROWS = 128;
 const WORDS = 8;
-const NAMES = ["hits", "misses", "stale", "runs", "waits"] as const;
+const NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 /** The words of a row. Row 0 has the sums of threads that have ended. */
-export const Figure = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5 } as const;
+export const Figure = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5, ERRORS: 6 } as const;
 type Figure = (typeof Figure)[keyof typeof Figure];
 
 /** The first word of a row is the process id. In row 0 it is the cache's format version minus 1. */
@@ -39,6 +39,8 @@ export interface CacheFigures {
   runs: number;
   /** Calls that waited for the value of another process or thread. */
   waits: number;
+  /** Functions that threw or exceeded `hardTimeout`, including those that refreshed a value in the background. */
+  errors: number;
 }
 
 /**
@@ -165,12 +167,8 @@ function isAlive(pid: number): boolean {
 }
 
 function figuresOf(words: ArrayLike<number>): CacheFigures {
-  const [hits, misses, stale, runs, waits] = Array.from(words).slice(PID + 1) as [
-    number,
-    number,
-    number,
-    number,
-    number,
-  ];
-  return { hits, misses, stale, runs, waits };
+  return Object.fromEntries(NAMES.map((name, i) => [name, words[PID + 1 + i]!])) as Record<
+    (typeof NAMES)[number],
+    number
+  >;
 }

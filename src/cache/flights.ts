@@ -14,13 +14,15 @@ export type Arrived = { readonly value: unknown } | { readonly error: unknown };
 
 /** One value to compute. */
 export interface Job {
+  /** Unique in this thread. */
+  readonly id: number;
   /** The name of its entry. */
   readonly name: string;
   readonly hardTimeout: number;
   /** Its first caller has an old value, and need not wait for it. */
   readonly isRefresh: boolean;
-  /** Computes the value, and stores it for other threads. */
-  run(signal: AbortSignal): Promise<unknown>;
+  /** Computes the value, and stores it for other threads. `hasOthers`: whether several callers of this thread wait for it. */
+  run(signal: AbortSignal, hasOthers: () => boolean): Promise<unknown>;
   /** Was the value deleted since its computation began, or since it has arrived? Then it is not for callers that come now. */
   isOutdated(): boolean;
   /** Stores an error for other threads. */
@@ -31,6 +33,8 @@ export interface Job {
   onWait(): void;
   /** The `madeAt` of the entry with the value, if it was stored. */
   madeAt?: number | undefined;
+  /** A copy of a value that was not stored, for the callers that must not get the function's own object. */
+  copy?: unknown;
 }
 
 /** A computation, or the wait for that of another thread. */
@@ -194,7 +198,7 @@ export class Flights {
       timer ??= this.#startHardTimeout(flight);
       // The last owner may have stored its value since this thread has looked.
       if (claim !== undefined) look();
-      if (arrived === undefined) return await this.#compute(job, abort);
+      if (arrived === undefined) return await this.#compute(flight);
       if ("error" in arrived) throw arrived.error;
       return arrived.value;
     } finally {
@@ -218,7 +222,8 @@ export class Flights {
     return this.#claims.take(request, { signal, timeoutMs: job.hardTimeout }, () => this.#late(), hasArrived);
   }
 
-  async #compute(job: Job, abort: AbortController): Promise<unknown> {
+  async #compute(flight: Flight): Promise<unknown> {
+    const { job, abort } = flight;
     const own: Computation = {
       id: this.#idOf(job.name),
       dependencies: this.#dependencies,
@@ -233,7 +238,7 @@ export class Flights {
     });
     try {
       signal.throwIfAborted();
-      return await Promise.race([computing.run(own, () => job.run(signal)), aborted]);
+      return await Promise.race([computing.run(own, () => job.run(signal, () => flight.callers > 1)), aborted]);
     } catch (error) {
       // If nobody waits any more, another caller may compute the value.
       if (!signal.aborted || signal.reason instanceof TimedOutError) job.fail(error);

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { checkOnlyOptions } from "../arguments.ts";
+import { checkOnlyOptions, shown, warnOnce } from "../arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 
 /**
@@ -35,7 +35,10 @@ export function plasmidDriver(options: PlasmidDriverOptions) {
   const cache = Cache.open(name, settings);
   // The ttl of unstorage is in seconds, and 0 is none.
   const set = (key: string, value: unknown, given?: { ttl?: number }): void => {
-    cache.set(key, value, given?.ttl ? { ttl: given.ttl * 1000 } : undefined);
+    if (cache.set(key, value, given?.ttl ? { ttl: given.ttl * 1000 } : undefined)) return;
+    // unstorage has no way to return that to the caller.
+    const what = `The cache ${shown(name)} has no space for ${shown(key)}, so that key has no value`;
+    warnOnce(`unstorage ${name}`, () => `${what}. Raise its capacity.`);
   };
   const get = (key: string) => (cache.get(key) ?? null) as string | number | boolean | object | null;
   return {

@@ -6,7 +6,7 @@ import { jsonText, printable } from "./printable.ts";
 import { tableText } from "./table-text.ts";
 import { withEachStore } from "./with-store.ts";
 
-const FIGURES = ["hits", "misses", "stale", "runs", "waits"] as const;
+const FIGURES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 /** The figures of these caches, or of all, as tables or as one JSON object a line. A cache can also be named by its store. */
 export function cachesText(names: readonly string[], options: { directory?: string; json?: true }): string {
