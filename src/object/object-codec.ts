@@ -167,7 +167,8 @@ export class ObjectCodec {
     encoder.blobs = blobs;
     try {
       const inband = keep === null ? encoder.encode(value) : this.#encodeAndKeep(value, keep);
-      return { ...this.#takeOutput(inband), flags, name };
+      const { buffers, references } = this.#takeOutput(inband);
+      return { inband, buffers, references, flags, name };
     } finally {
       encoder.blobs = null;
       this.busy = false;
@@ -184,6 +185,8 @@ export class ObjectCodec {
   /** Takes the buffers and refs of the last message from the encoder. */
   #takeOutput(inband: Uint8Array): EncodedValue {
     const encoder = this.#encoder;
+    if (encoder.buffers.length === 0 && encoder.references.length === 0)
+      return { inband, buffers: NONE, references: NONE };
     const buffers = encoder.buffers.slice();
     const references = encoder.references.slice() as ObjectRef[];
     clearOutput(encoder);

@@ -1,3 +1,4 @@
+import { isPlainObject } from "../types/select.ts";
 import type { Blobs } from "./blobs.ts";
 import * as c from "./constants.ts";
 import { Decoder } from "./decoder.ts";
@@ -38,6 +39,8 @@ export class Cloner {
    * @throws EncodeError
    */
   clone(value: unknown, copy: (bytes: Uint8Array) => Uint8Array, blobs: Blobs | null = null): unknown {
+    const record = flatCopyOf(value);
+    if (record !== undefined) return record;
     const encoder = this.#encoder;
     encoder.blobs = this.#decoder.blobs = blobs;
     const encoded = encoder.encodeIntoOwn(value, this.#scratch);
@@ -47,6 +50,15 @@ export class Cloner {
     const references = encoder.references.length === 0 ? null : encoder.references.splice(0);
     return this.#decoder.decodeFrom(source, 0, end, buffers, references);
   }
+}
+
+/** Copies a plain object whose properties are all primitives, which is several times faster than encoding and decoding it. */
+function flatCopyOf(value: unknown): object | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  if (Object.getPrototypeOf(value) !== Object.prototype || !isPlainObject(value)) return undefined;
+  const copy: Record<string, unknown> = { ...value };
+  for (const key in copy) if (Object(copy[key]) === copy[key]) return undefined;
+  return copy;
 }
 
 class CloneDecoder extends Decoder {

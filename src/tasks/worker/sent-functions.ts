@@ -1,4 +1,4 @@
-import { decode, encode } from "../../codec/index.ts";
+import { decode, Encoder } from "../../codec/index.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { Task, TaskOptions } from "../task.ts";
@@ -28,6 +28,7 @@ interface SentFunction {
 /** The functions of tasks with the option `code`, as objects of a store. */
 export class SentFunctions {
   readonly #last = new WeakMap<Task, SentFunction>();
+  #encoder: Encoder | undefined;
 
   /** Returns an object with the function and the current values of its variables. Calls with equal values share it. @throws EncodeError */
   put(store: Store, task: Task): ObjectRef<Uint8Array> {
@@ -38,7 +39,8 @@ export class SentFunctions {
     const { retryOn, retries, returns } = task.options;
     let bytes: Uint8Array;
     try {
-      bytes = encode({ run: task.run, options: { retryOn, retries, returns } }, { code: true });
+      this.#encoder ??= new Encoder({ code: true, bufferThreshold: Number.POSITIVE_INFINITY });
+      bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, returns } });
     } catch (error) {
       if (last === undefined) throw error;
       return keep(task, last, `they can no longer be encoded (${(error as Error).message})`);
