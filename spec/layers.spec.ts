@@ -21,6 +21,9 @@ function plant(files: Record<string, string>): string {
   return folder;
 }
 
+/** Trees in which type imports count towards cycles. */
+const treesWithoutTypeCycles = new Set<string>([]);
+
 describe("this repository", () => {
   for (const [tree, sources] of [
     ["src", typeScriptSources],
@@ -33,7 +36,7 @@ describe("this repository", () => {
       const found = sources(join(root, tree));
       expect(layers.length).toBeGreaterThan(0);
       expect(found.length).toBeGreaterThan(0);
-      expect(violations(found, layers)).toEqual([]);
+      expect(violations(found, layers, { typeCycles: treesWithoutTypeCycles.has(tree) })).toEqual([]);
     });
   }
 
@@ -108,6 +111,15 @@ describe("the check of layers in TypeScript", () => {
       "codec/b.ts": 'import { type A, a } from "./a.ts";\nexport interface B { a?: A }',
     });
     expect(found).toEqual([]);
+  });
+
+  test("reports a cycle of type imports with typeCycles", () => {
+    const sources = typeScriptSources(
+      plant({ "codec/a.ts": 'import type { B } from "./b.ts";', "codec/b.ts": 'import { a } from "./a.ts";' }),
+    );
+    expect(violations(sources, layers, { typeCycles: true })).toEqual([
+      "a cycle: codec/a.ts -> codec/b.ts -> codec/a.ts",
+    ]);
   });
 
   test("reports a file that belongs to no layer", () => {

@@ -12,10 +12,15 @@ export function readLayers(readme: string): Layers {
   return [...lines].map(line => [...line[1]!.matchAll(/`([^`]+)`/g)].map(span => span[1]!));
 }
 
+export interface RuleOptions {
+  /** Also report cycles that pass through `import type`. Default: false, since such imports are erased at run time. */
+  typeCycles?: boolean;
+}
+
 /** Returns one sentence for each import or include that breaks the layers. */
-export function violations(sources: Source[], layers: Layers): string[] {
+export function violations(sources: Source[], layers: Layers, { typeCycles = false }: RuleOptions = {}): string[] {
   const layerOf = new Map(layers.flatMap((nouns, layer) => nouns.map(noun => [noun, layer] as const)));
-  return [...strays(sources, layerOf), ...climbs(sources, layerOf), ...cycles(sources)];
+  return [...strays(sources, layerOf), ...climbs(sources, layerOf), ...cycles(sources, typeCycles)];
 }
 
 /** Headers of the C language, which every system has. */
@@ -61,16 +66,13 @@ function climbs(sources: Source[], layerOf: Map<string, number>): string[] {
   return found;
 }
 
-/**
- * Files that lean on one another; a C file and its header are one, so that two nouns cannot. Types may: two
- * that describe each other are no cycle when the program runs.
- */
-function cycles(sources: Source[]): string[] {
+/** Reports import cycles. A C file and its header count as one unit. */
+function cycles(sources: Source[], typeCycles: boolean): string[] {
   const unit = (path: string) => path.replace(/\.[ch]$/, "");
   const edges = new Map<string, Set<string>>();
   for (const { path, uses } of sources) {
     const to = edges.get(unit(path)) ?? new Set();
-    for (const used of uses) if (!used.type && unit(used.path) !== unit(path)) to.add(unit(used.path));
+    for (const used of uses) if ((typeCycles || !used.type) && unit(used.path) !== unit(path)) to.add(unit(used.path));
     edges.set(unit(path), to);
   }
   const reported = new Set<string>();
