@@ -96,6 +96,12 @@ test("a repeated definition that captures nothing keeps its plain name", () => {
   expect(keys.map(({ key }) => key)).toEqual(["f", "f"]);
 });
 
+test("a variable with the name of a global counts as captured", () => {
+  const definitions = new Definitions<() => string>();
+  const identities = ["one", "two"].map(URL => define(definitions, () => URL));
+  expect(identities.map(({ key }) => definitions.find(import.meta.path, key)?.())).toEqual(["one", "two"]);
+});
+
 test("a module that is evaluated again replaces its definitions", () => {
   const definitions = new Definitions();
   const evaluation = () => Object.create({ path: "/a.ts" }) as ImportMeta;

@@ -16,6 +16,13 @@ const FINGERPRINT = new RegExp(`${MARK}[0-9a-f]{16,32}`, "g");
 /** Stands in for the position of a definition that was not made while a module was evaluated. No other process can match it. */
 const THIS_THREAD = `${process.pid} ${Math.random()}`;
 
+/**
+ * Globals that a program is unlikely to shadow. A function does not reveal whether `URL`, `Worker` or `Event` is the global or a
+ * variable of its factory, so other names count as captured variables.
+ */
+const BUILT_INS =
+  /^(?:Array|ArrayBuffer|Atomics|BigInt|Boolean|Buffer|Bun|DataView|Date|(?:Range|Type)?Error|Infinity|JSON|Map|Math|NaN|Number|Object|Promise|Reflect|RegExp|Set|String|Symbol|TextDecoder|TextEncoder|(?:Float|(?:Big)?(?:Int|Uint))\d+Array)$/;
+
 /** The name under which messages refer to a definition. It changes when a namesake is defined. */
 export interface Identity {
   readonly key: string;
@@ -111,7 +118,5 @@ function hash(text: string): string {
 /** Whether the code uses nothing from outside but built-ins such as `Math`, so that two copies of it behave alike. */
 function isSelfContained(code: Callable): boolean {
   const { free, problem, usesThis, extendsParent } = sourceOf(code);
-  return (
-    problem === null && !usesThis && !extendsParent && free.every(name => /^[A-Z]/.test(name) && name in globalThis)
-  );
+  return problem === null && !usesThis && !extendsParent && free.every(name => BUILT_INS.test(name));
 }
