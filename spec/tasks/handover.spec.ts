@@ -121,6 +121,29 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await Promise.all(maps)).toEqual([expected, expected, upTo(20)]);
   });
 
+  test("captures the errors of calls that run at the same time", async () => {
+    const stateIn = (error: Error) => (error.cause as { state: unknown }).state;
+    const refs = upTo(8).map(id => tasks.fail.with({ cpus: 0 }).submit(id));
+    expect(await Promise.all(refs.map(ref => pool.get(ref).catch(stateIn)))).toEqual(upTo(8).map(stateOf));
+    await using renderer = await tasks.Renderer.create({ concurrency: 8 });
+    expect(await Promise.all(upTo(8).map(id => renderer.fail(id).catch(stateIn)))).toEqual(upTo(8).map(stateOf));
+  });
+
+  test("map stores an object that the items or results of a chunk share only once", async () => {
+    const table = { words: ["one", "two"], weights: new Float64Array(250_000) };
+    const items = upTo(12).map(id => ({ id, table }));
+    const results = (await pool.map(tasks.echo, items.values(), { chunk: 12 })) as typeof items;
+    expect(results.map(({ id }) => id)).toEqual(upTo(12));
+    expect(new Set(results.map(result => result.table)).size).toBe(1);
+  });
+
+  test.each([1, 3])("map captures the items beside a promise at the call, in chunks of %d", async chunk => {
+    const item = stateOf(2);
+    const mapped = pool.map(tasks.echo, [Promise.resolve(1), item, null], { chunk });
+    item.seen.push(3);
+    expect(await mapped).toEqual([1, stateOf(2), null]);
+  });
+
   test("map awaits items that are promises, and reports an item or a result that cannot be encoded", async () => {
     expect(await pool.map(tasks.echo, [Promise.resolve(1), 2, Promise.resolve(3)], { chunk: 2 })).toEqual([1, 2, 3]);
     const items = [...upTo(9).map(stateOf), { lock: new WeakMap() }, {}];

@@ -34,6 +34,9 @@ export const states = task(import.meta, "states", function* (first: number, coun
 export const asyncStates = task(import.meta, "asyncStates", async function* (first: number, count: number) {
   yield* states.run(first, count);
 });
+export const fail = task(import.meta, "fail", (id: number) => {
+  throw Object.assign(new Error("failed"), { state: fillState(id) });
+});
 export const echo = task(import.meta, "echo", (value: unknown) => value);
 export const firstByte = task(import.meta, "firstByte", bytesIn);
 
@@ -57,5 +60,6 @@ export const Renderer = actor(
   class {
     render = (id: number) => scratch.fill(id);
     describe = fillState;
+    fail = fail.run;
   },
 );

@@ -1,16 +1,16 @@
 import type { Blobs } from "../codec/core/blobs.ts";
-import { type CloneOptions, Cloner } from "../codec/core/cloner.ts";
+import { CloneDecoder, type CloneOptions } from "../codec/core/cloner.ts";
 import { Decoder, Encoder } from "../codec/index.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";
-import type { EncodedObject, EncodedValue } from "./item.ts";
+import { type EncodedObject, type EncodedValue, payloadBytes } from "./item.ts";
 import { copiedLeases, endLeases, leasedBuffers, leasedReferences } from "./lease-rows.ts";
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
-import { isImmutable, privateCopy, Snapshot } from "./snapshot.ts";
+import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
 
 /** A typed array of at least so many bytes is stored behind the encoded value and read in place. The core's PM_LARGE_BYTES. */
 export const BUFFER_THRESHOLD = 32768;
@@ -55,7 +55,7 @@ export class ObjectCodec {
   readonly #mode: CodecMode;
   #encoder: Encoder;
   #decoder: Decoder;
-  #cloner: Cloner | undefined;
+  #cloneDecoder: CloneDecoder | undefined;
   #depth = 0;
 
   constructor(segment: Segment, home: RefHome, mode: CodecMode) {
@@ -126,7 +126,14 @@ export class ObjectCodec {
   snapshot(value: unknown): Snapshot {
     if (value instanceof Snapshot) return value;
     if (this.busy) return this.reentrant(() => this.snapshot(value));
-    return new Snapshot(this.encode(value));
+    return new Snapshot(this.#encodeToScratch(value));
+  }
+
+  // The message is valid until the next call.
+  #encodeToScratch(value: unknown): EncodedValue {
+    const encoded = this.encodeSmall(value);
+    if (typeof encoded !== "number") return encoded;
+    return { inband: this.#segment.data.subarray(0, encoded), buffers: NONE, references: NONE };
   }
 
   /** Decodes a snapshot. The result has its own buffers. */
@@ -135,16 +142,29 @@ export class ObjectCodec {
     return this.#decoder.decode(inband, copies, references);
   }
 
-  /** Preserves a value that will be a part of another one: see `Cloner`. */
-  clone(value: unknown): unknown {
-    if (isImmutable(value)) return value;
-    this.#cloner ??= new Cloner(this.cloneOptions);
+  /** Preserves a value that will be a part of another one. */
+  preserve(value: unknown): Preserved {
     try {
-      return this.#cloner.clone(value, privateCopy);
+      if (isImmutable(value)) return { bytes: 0, restore: () => value };
+      const record = flatCopyOf(value);
+      if (record !== undefined) return { bytes: 0, restore: () => record };
+      const snapshot = this.snapshot(value);
+      return { bytes: payloadBytes(snapshot), restore: () => this.#restore(value, snapshot) };
     } catch {
       // Encoding the whole value fails again, and that error has the right path.
-      return value;
+      return { bytes: 0, restore: () => value };
     }
+  }
+
+  #restore(value: unknown, snapshot: Snapshot): unknown {
+    if (this.busy) return this.reentrant(() => this.#restore(value, snapshot));
+    try {
+      if (snapshot.equals(this.#encodeToScratch(value))) return value;
+    } catch {
+      // It has changed, for example because its buffer was detached.
+    }
+    this.#cloneDecoder ??= new CloneDecoder(this.cloneOptions);
+    return this.#cloneDecoder.decode(snapshot.inband, snapshot.buffers, snapshot.references);
   }
 
   get cloneOptions(): CloneOptions {

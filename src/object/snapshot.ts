@@ -1,3 +1,4 @@
+import { isPlainObject } from "../codec/types/select.ts";
 import type { EncodedValue } from "./item.ts";
 import { isRef, type ObjectRef } from "./ref.ts";
 
@@ -10,17 +11,47 @@ export class Snapshot implements EncodedValue {
   readonly buffers: readonly Uint8Array[];
   readonly references: readonly ObjectRef[];
 
-  /** Takes over `inband`, and copies the buffers. */
   constructor({ inband, buffers, references }: EncodedValue) {
-    this.inband = inband;
+    this.inband = inband.slice();
     this.buffers = buffers.length === 0 ? buffers : buffers.map(privateCopy);
     this.references = references;
   }
+
+  /** Whether another encoding has the same bytes and refs. */
+  equals({ inband, buffers, references }: EncodedValue): boolean {
+    return (
+      Buffer.compare(inband, this.inband) === 0 &&
+      buffers.length === this.buffers.length &&
+      buffers.every((bytes, i) => Buffer.compare(bytes, this.buffers[i]!) === 0) &&
+      references.length === this.references.length &&
+      references.every((ref, i) => ref === this.references[i])
+    );
+  }
+}
+
+/** A value that will be encoded as a part of another one. */
+export interface Preserved {
+  /** The size of its snapshot. */
+  readonly bytes: number;
+  /**
+   * Returns the value itself if it has not changed, and otherwise a clone of its earlier state: see `Cloner`. Always using clones would
+   * repeat an object that the parts share once for each part.
+   */
+  restore(): unknown;
 }
 
 /** Whether a value cannot change, so that it needs no snapshot. */
 export function isImmutable(value: unknown): boolean {
   return typeof value === "object" ? value === null || isRef(value) : typeof value !== "function";
+}
+
+/** Copies a plain object whose properties are all primitives, which is several times faster than encoding it. */
+export function flatCopyOf(value: unknown): object | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  if (Object.getPrototypeOf(value) !== Object.prototype || !isPlainObject(value)) return undefined;
+  const copy: Record<string, unknown> = { ...value };
+  for (const key in copy) if (Object(copy[key]) === copy[key]) return undefined;
+  return copy;
 }
 
 /** The last copy that was taken from each buffer. */

@@ -1,6 +1,6 @@
 import { isTypedArray } from "node:util/types";
 import { payloadBytes } from "../object/item.ts";
-import { isImmutable, type Snapshot } from "../object/snapshot.ts";
+import { isImmutable, type Preserved, type Snapshot } from "../object/snapshot.ts";
 import { isThenable } from "./returned.ts";
 
 /** Limits the snapshots of a collection's waiting items. Without a limit, a `map` over gigabytes would double the program's memory. */
@@ -13,7 +13,7 @@ export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 /** Takes the chunks of a `map`. */
 export interface ChunkSink {
   /** Preserves an item until its chunk is complete. */
-  clone(item: unknown): unknown;
+  preserve(item: unknown): Preserved;
   /** Preserves a chunk until it is sent. */
   snapshot(chunk: readonly unknown[]): Snapshot;
   /** Captures a chunk, or uses its snapshot. Returns a promise if the next chunk must wait. */
@@ -26,7 +26,19 @@ export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise
   if (isTypedArray(items)) return sendYielded(Uint8Array.prototype.slice.call(items), size, sink);
   if (!(Array.isArray(items) || items instanceof Set || items instanceof Map)) return sendYielded(items, size, sink);
   const list = Array.from(items as Iterable<unknown>);
-  return list.some(isThenable) ? sendYielded(list, size, sink) : sendCollected(list, size, sink);
+  return list.some(isThenable) ? sendYielded(preserveAll(list, sink), size, sink) : sendCollected(list, size, sink);
+}
+
+/** Preserves the items that have to wait for promises among them. */
+function preserveAll(items: readonly unknown[], sink: ChunkSink): Iterable<unknown> {
+  let bytes = 0;
+  const preserved = items.map(item => {
+    if (bytes >= MAX_SNAPSHOT_BYTES || isImmutable(item) || isThenable(item)) return undefined;
+    const one = sink.preserve(item);
+    bytes += one.bytes + SNAPSHOT_OVERHEAD_BYTES;
+    return one;
+  });
+  return items.values().map((item, i) => preserved[i]?.restore() ?? item);
 }
 
 async function sendCollected(items: readonly unknown[], size: number, sink: ChunkSink): Promise<void> {
@@ -60,11 +72,13 @@ function snapshotsFrom(items: readonly unknown[], first: number, size: number, s
 }
 
 async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise<void> {
-  const chunk: unknown[] = [];
+  const chunk: Preserved[] = [];
+  const takeChunk = () => chunk.splice(0).map(one => one.restore());
   const add = (item: unknown) => {
+    if (chunk.length + 1 >= size) return sink.send([...takeChunk(), item]);
     // The iterator may reuse the item for the next one.
-    chunk.push(chunk.length + 1 < size ? sink.clone(item) : item);
-    return chunk.length < size ? undefined : sink.send(chunk.splice(0));
+    chunk.push(sink.preserve(item));
+    return undefined;
   };
   if (Symbol.asyncIterator in Object(items)) {
     for await (const item of items) await add(item);
@@ -75,5 +89,5 @@ async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise
       if (waiting !== undefined) await waiting;
     }
   }
-  if (chunk.length > 0) await sink.send(chunk);
+  if (chunk.length > 0) await sink.send(takeChunk());
 }

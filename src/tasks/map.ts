@@ -68,7 +68,7 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
     return isBusy() ? catchUp() : undefined;
   };
   const sink: ChunkSink = {
-    clone: item => store.writer.codec.clone(item),
+    preserve: item => store.writer.codec.preserve(item),
     snapshot: chunk => store.writer.codec.snapshot(pool.listOf(chunk)),
     send(chunk, snapshot) {
       const result = pool.submit(chunk, snapshot ?? pool.listOf(chunk));

@@ -9,8 +9,15 @@ const uncaptured = new Set<Promise<unknown>>();
 let isClearScheduled = false;
 let waitingCalls = 0;
 
-/** Calls `capture` with what a function returned, as early as possible: at once, unless it is a pending promise. */
-export function whenReturned<V, T>(returned: V | PromiseLike<V>, capture: (value: V) => T): T | Promise<T> {
+/** Calls `run`, and passes its result to `capture` as early as possible: at once, unless it is a pending promise. */
+export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (value: V) => T): T | Promise<T> {
+  let returned: V | PromiseLike<V>;
+  try {
+    returned = run();
+  } catch (error) {
+    // An error takes several microtasks to reach the store, so other calls must wait for it too.
+    returned = Promise.reject(error);
+  }
   if (!isThenable(returned)) return capture(returned);
   const promise = Promise.resolve(returned) as Promise<V>;
   if (Bun.peek.status(promise) === "fulfilled") return capture(Bun.peek(promise) as V);
@@ -30,7 +37,7 @@ async function clearAfterTurn(): Promise<void> {
 }
 
 /**
- * Returns a promise to await before the next call, if an async function has just begun. Otherwise the two would advance in alternating
+ * Returns a promise to await before the next call, if a function has just thrown or an async one has just begun. Otherwise the two would advance in alternating
  * microtasks, and this call could run between the other's `return` and the capture of its value.
  */
 export function ownTurn(): Promise<void> | undefined {

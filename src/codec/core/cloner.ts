@@ -1,4 +1,3 @@
-import { isPlainObject } from "../types/select.ts";
 import type { Blobs } from "./blobs.ts";
 import * as c from "./constants.ts";
 import { Decoder } from "./decoder.ts";
@@ -29,8 +28,7 @@ export class Cloner {
     const shared = keepsShared ? [] : undefined;
     this.#encoder = new Encoder({ code, errorStacks, plainErrors, shared, bufferThreshold, acceptReferences: true });
     this.#encoder.copiesShared = !keepsShared;
-    const unlimited = Number.POSITIVE_INFINITY;
-    this.#decoder = new CloneDecoder({ code, shared, maxWorkMs: unlimited, maxResizable: unlimited });
+    this.#decoder = new CloneDecoder({ code }, shared);
   }
 
   /**
@@ -39,8 +37,6 @@ export class Cloner {
    * @throws EncodeError
    */
   clone(value: unknown, copy: (bytes: Uint8Array) => Uint8Array, blobs: Blobs | null = null): unknown {
-    const record = flatCopyOf(value);
-    if (record !== undefined) return record;
     const encoder = this.#encoder;
     encoder.blobs = this.#decoder.blobs = blobs;
     const encoded = encoder.encodeIntoOwn(value, this.#scratch);
@@ -52,17 +48,13 @@ export class Cloner {
   }
 }
 
-/** Copies a plain object whose properties are all primitives, which is several times faster than encoding and decoding it. */
-function flatCopyOf(value: unknown): object | undefined {
-  if (typeof value !== "object" || value === null) return undefined;
-  if (Object.getPrototypeOf(value) !== Object.prototype || !isPlainObject(value)) return undefined;
-  const copy: Record<string, unknown> = { ...value };
-  for (const key in copy) if (Object(copy[key]) === copy[key]) return undefined;
-  return copy;
-}
-
-class CloneDecoder extends Decoder {
+/** Decodes a message of this thread into a clone. */
+export class CloneDecoder extends Decoder {
   blobs: Blobs | null = null;
+
+  constructor({ code }: CloneOptions, shared?: SharedArrayBuffer[]) {
+    super({ code, shared, maxWorkMs: Number.POSITIVE_INFINITY, maxResizable: Number.POSITIVE_INFINITY });
+  }
 
   override resolve(name: Name, at: number): unknown {
     // Source text needs the real classes and functions that it refers to.

@@ -1,4 +1,5 @@
 import { ObjectRef } from "../../object/ref.ts";
+import type { Preserved } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
 import { failureOf } from "../failure.ts";
 import { giveFailure } from "../give-failure.ts";
@@ -89,7 +90,9 @@ async function callFunction(
   // The body of a generator runs in `giveResults`, so that needs the context too.
   const deliver = (value: unknown): Delivery => ({ outcome: giveResults(store, resultsOf, value, isList) });
   return await runInContext(contextOf(task, job, cancellation), () =>
-    each ? runEach(store, found, { args, list }, cancellation.signal, deliver) : whenReturned(run(...given), deliver),
+    each
+      ? runEach(store, found, { args, list }, cancellation.signal, deliver)
+      : whenReturned(() => run(...given), deliver),
   );
 }
 
@@ -102,11 +105,11 @@ async function runEach(
   signal: AbortSignal,
   deliver: (results: unknown[]) => Delivery,
 ): Promise<Delivery> {
-  const results: unknown[] = [];
+  const results: Preserved[] = [];
   const collect = (result: unknown): Delivery | undefined => {
-    if (results.length + 1 >= items.length) return deliver([...results, result]);
+    if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
     // The next item may reuse this result's objects and buffers.
-    results.push(store.writer.codec.clone(result));
+    results.push(store.writer.codec.preserve(result));
     return undefined;
   };
   for (let retries = retriesOf(options); ; ) {
@@ -116,7 +119,7 @@ async function runEach(
     const turn = ownTurn();
     if (turn !== undefined) await turn;
     try {
-      const delivery = await whenReturned(run(value as never), collect);
+      const delivery = await whenReturned(() => run(value as never), collect);
       if (delivery !== undefined) return delivery;
       retries = retriesOf(options);
     } catch (error) {

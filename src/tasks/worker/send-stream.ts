@@ -47,11 +47,12 @@ export async function sendStream(
   /** The values since the last gate. */
   let group = { count: MOST_IN_GROUP, bytes: 0 };
   let isDone: boolean | undefined;
+  const resume = () => values.next();
   try {
     for (let gate: ObjectRef | undefined; !cancellation.signal.aborted; ) {
       const turn = ownTurn();
       if (turn !== undefined) await turn;
-      const made = await whenReturned(values.next(), ({ done, value }) => {
+      const made = await whenReturned(resume, ({ done, value }) => {
         isDone = done === true;
         return isDone ? undefined : putWhenFits(store, value, cancellation.signal, used);
       });
