@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { TYPED_ARRAYS } from "../../src/codec/core/typed-array.ts";
+import { TYPED_ARRAYS } from "../../src/codec/buffers/typed-array.ts";
 import { decode, EncodeError, encode } from "../../src/codec/index.ts";
 import fc from "../support/fast-check.ts";
 import { difference } from "./isomorphic.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { setTimeout } from "node:timers/promises";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
+import { leaves, composites as types } from "../../src/codec/registry/by-prototype.ts";
 import { isOrdinaryObject } from "../../src/codec/types/builtin-objects.ts";
-import { leaves, composites as types } from "../../src/codec/types/by-prototype.ts";
 import { misplacedReason } from "../../src/codec/types/misplaced.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";

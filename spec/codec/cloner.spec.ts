@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, test } from "bun:test";
-import { Cloner } from "../../src/codec/core/cloner.ts";
+import { Cloner } from "../../src/codec/cloner.ts";
 import { capture, decode, encode, encodeAsync, register, unregister } from "../../src/codec/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";

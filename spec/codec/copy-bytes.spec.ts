@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { copyBytes } from "../../src/codec/core/copy-bytes.ts";
+import { copyBytes } from "../../src/codec/wire/copy-bytes.ts";
 
 const PAGE = 4096;
 

@@ -1,13 +1,13 @@
 import { types } from "node:util";
-import type { Composite } from "../../src/codec/core/extension.ts";
-import { nameOf } from "../../src/codec/core/names.ts";
-import { REDUCE, serializerOf } from "../../src/codec/core/serializers.ts";
+import { nameOf } from "../../src/codec/classes/names.ts";
+import { REDUCE, serializerOf } from "../../src/codec/classes/serializers.ts";
+import type { Composite } from "../../src/codec/extension.ts";
 import { builtinType } from "../../src/codec/functions/builtin-type.ts";
 import { bindingsType, environmentType } from "../../src/codec/functions/environment-type.ts";
 import { functionType } from "../../src/codec/functions/function-type.ts";
 import { goesByName } from "../../src/codec/functions/unsupported-code.ts";
 import { type Callable, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
-import { basePrototypeOf } from "../../src/codec/types/base.ts";
+import { basePrototypeOf } from "../../src/codec/registry/base.ts";
 import { temporal } from "../../src/codec/types/temporal.ts";
 import { tracksLength } from "./isomorphic.ts";
 

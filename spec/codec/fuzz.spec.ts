@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import * as constants from "../../src/codec/core/constants.ts";
 import { DecodeError, Decoder, encode } from "../../src/codec/index.ts";
+import * as constants from "../../src/codec/wire/constants.ts";
 import { scaled } from "../support/long.ts";
 import { fixedSeed } from "../support/random.ts";
 import { BUFFERS, corpus, generator, INTERESTING, REFERENCES, SHARED } from "./corpus.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import { setProperty } from "../../src/codec/core/property.ts";
-import { hasTextsBeyond } from "../../src/codec/core/text-bytes.ts";
+import { hasTextsBeyond } from "../../src/codec/graph/text-bytes.ts";
 import { DecodeError, decode, encode, encodeAsync } from "../../src/codec/index.ts";
+import { setProperty } from "../../src/codec/types/property.ts";
 import { be32 } from "./bytes.ts";
 import { decodeError, encodeError } from "./refused.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import * as msgpack from "@msgpack/msgpack";
-import { Decoder } from "../../src/codec/core/decoder.ts";
+import { Decoder } from "../../src/codec/decoder.ts";
 import { DecodeError, decode, encode } from "../../src/codec/index.ts";
 import { MAX_KEYS } from "../../src/codec/jit/code.ts";
 import { objectReaders } from "../../src/codec/jit/object-reader.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ELEMENT_BYTES, kindOfPrototype, TYPED_ARRAYS } from "../../src/codec/core/typed-array.ts";
+import { ELEMENT_BYTES, kindOfPrototype, TYPED_ARRAYS } from "../../src/codec/buffers/typed-array.ts";
 import { Encoder } from "../../src/codec/index.ts";
 import { wholeViewMessage } from "../../src/codec/types/views.ts";
 import fc from "../support/fast-check.ts";

@@ -1,5 +1,5 @@
-import { DecodeError, EncodeError, withPath } from "../codec/core/errors.ts";
 import { encodableError } from "../codec/encodable-error.ts";
+import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import {
   FreedError,
   NameTakenError,

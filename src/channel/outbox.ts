@@ -1,4 +1,4 @@
-import { withPath } from "../codec/core/errors.ts";
+import { withPath } from "../codec/wire/errors.ts";
 import { TimedOutError } from "../errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";

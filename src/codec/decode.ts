@@ -1,5 +1,5 @@
 import { checkOptions } from "../arguments.ts";
-import { Decoder, type DecoderOptions } from "./core/decoder.ts";
+import { Decoder, type DecoderOptions } from "./decoder.ts";
 
 /**
  * The options of `decode`.

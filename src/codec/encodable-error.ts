@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
-import { Encoder, type EncoderOptions } from "./core/encoder.ts";
-import { customOf } from "./core/serializers.ts";
-import { nativeAncestor } from "./core/unsupported-reasons.ts";
-import { isReference } from "./core/unsupported-value.ts";
+import { customOf } from "./classes/serializers.ts";
+import { nativeAncestor } from "./classes/unsupported-reasons.ts";
+import { Encoder, type EncoderOptions } from "./encoder.ts";
+import { isReference } from "./graph/unsupported-value.ts";
 import { emptyErrorLike, isOrigin } from "./types/error.ts";
 
 /** Objects copied for one thrown value, nearest first. Any further object is kept only if it can be encoded as it is. */

@@ -1,11 +1,11 @@
 import { checkOptions, shown, warnOnce } from "../arguments.ts";
-import { Blobs } from "./core/blobs.ts";
-import { BufferList } from "./core/buffer-list.ts";
-import { DEFAULT_BUFFER_THRESHOLD } from "./core/constants.ts";
-import { Encoder } from "./core/encoder.ts";
-import { EncodeError } from "./core/errors.ts";
-import { StandardWriter } from "./core/standard.ts";
-import type { ReferenceEncoder } from "./graph/back-reference-writer.ts";
+import { Blobs } from "./blobs.ts";
+import { BufferList } from "./buffers/buffer-list.ts";
+import { Encoder } from "./encoder.ts";
+import { StandardWriter } from "./standard.ts";
+import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
+import { DEFAULT_BUFFER_THRESHOLD } from "./wire/constants.ts";
+import { EncodeError } from "./wire/errors.ts";
 
 /**
  * The options of `encode`.

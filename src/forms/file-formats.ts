@@ -1,4 +1,4 @@
-import { DecodeError } from "../codec/core/errors.ts";
+import { DecodeError } from "../codec/wire/errors.ts";
 import { decodeText, encodingOf } from "../text-file.ts";
 import type { Form } from "./forms.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";

@@ -1,4 +1,4 @@
-import { TYPED_ARRAYS } from "../codec/core/typed-array.ts";
+import { TYPED_ARRAYS } from "../codec/buffers/typed-array.ts";
 import { CLONE_GUARD } from "./clone-guard.ts";
 import type { ObjectRef } from "./ref.ts";
 

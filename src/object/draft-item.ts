@@ -1,5 +1,5 @@
 import { type Pointer, ptr } from "bun:ffi";
-import { kindOfPrototype } from "../codec/core/typed-array.ts";
+import { kindOfPrototype } from "../codec/buffers/typed-array.ts";
 import { Encoder } from "../codec/index.ts";
 import { wholeViewMessage } from "../codec/types/views.ts";
 import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";

@@ -1,5 +1,5 @@
 import { type Pointer, ptr } from "bun:ffi";
-import { EncodeError } from "../codec/core/errors.ts";
+import { EncodeError } from "../codec/wire/errors.ts";
 import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
 import type { ObjectRef } from "./ref.ts";
 

@@ -1,5 +1,5 @@
-import type { Blobs } from "../codec/core/blobs.ts";
-import { CloneDecoder, type CloneOptions } from "../codec/core/cloner.ts";
+import type { Blobs } from "../codec/blobs.ts";
+import { CloneDecoder, type CloneOptions } from "../codec/cloner.ts";
 import { Decoder, Encoder } from "../codec/index.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { Exchange, u64 } from "../native/layout.ts";

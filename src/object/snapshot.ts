@@ -1,4 +1,4 @@
-import { isPlainObject } from "../codec/types/select.ts";
+import { isPlainObject } from "../codec/registry/select.ts";
 import type { EncodedValue } from "./item.ts";
 import { isRef, type ObjectRef } from "./ref.ts";
 

@@ -1,4 +1,4 @@
-import { isNative } from "../codec/core/unsupported-reasons.ts";
+import { isNative } from "../codec/classes/unsupported-reasons.ts";
 import { areClocksStopped, unixMs } from "../native/clocks.ts";
 import { areTimersReplaced, now } from "./real-time.ts";
 

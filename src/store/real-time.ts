@@ -1,4 +1,4 @@
-import { isNative } from "../codec/core/unsupported-reasons.ts";
+import { isNative } from "../codec/classes/unsupported-reasons.ts";
 import { areClocksStopped, isMarked, unstoppable } from "../native/clocks.ts";
 
 // The engine's clock and timers, taken when the package loads. Tests replace the global ones by fake timers, which do not move: no wait would

@@ -3,9 +3,10 @@
  * factory can define a name repeatedly. Such definitions get a key of the form `name#variant-fingerprint`. A process that has no definition with
  * that fingerprint refuses the call instead of running another one.
  */
-import { callSite } from "../codec/core/call-site.ts";
+
 import { sourceOf } from "../codec/functions/source.ts";
 import type { Callable } from "../codec/index.ts";
+import { callSite } from "../engine/call-site.ts";
 
 /** Definitions retained for one name. A factory may be called without end, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;

@@ -1,4 +1,4 @@
-import { storedError } from "../codec/core/stored-error.ts";
+import { storedError } from "../codec/wire/stored-error.ts";
 import { nameErrors } from "../error-names.ts";
 import { PlasmidError } from "../errors.ts";
 

@@ -1,6 +1,6 @@
-import { REDUCE } from "../codec/core/serializers.ts";
-import { storedError } from "../codec/core/stored-error.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
 import { encodableError } from "../codec/encodable-error.ts";
+import { storedError } from "../codec/wire/stored-error.ts";
 import {
   DirectoryUnavailableError,
   InvalidArgumentError,

@@ -1,4 +1,4 @@
-import { REDUCE } from "../codec/core/serializers.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";

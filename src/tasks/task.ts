@@ -1,5 +1,5 @@
 import { checkOnlyOptions, shown } from "../arguments.ts";
-import { REDUCE } from "../codec/core/serializers.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { OptionNames } from "../option-names.ts";

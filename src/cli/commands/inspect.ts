@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { DecodeError } from "../../codec/core/errors.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
+import { DecodeError } from "../../codec/wire/errors.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { command } from "../frame/command.ts";
 import { Failure } from "../frame/errors.ts";

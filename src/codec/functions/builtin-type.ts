@@ -1,5 +1,5 @@
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builtin.ts";
 import { isObject } from "./environment.ts";
 import { refuseCode } from "./permission.ts";

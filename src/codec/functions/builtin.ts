@@ -1,4 +1,4 @@
-import { requireModule } from "../core/module-name.ts";
+import { requireModule } from "../classes/module-name.ts";
 
 /** Where a value is found in every process: a global, or an export of a module that comes with Bun. */
 export interface BuiltinName {

@@ -1,4 +1,4 @@
-import type { Composite } from "../core/extension.ts";
+import type { Composite } from "../extension.ts";
 import { builtinType } from "./builtin-type.ts";
 import { functionType } from "./function-type.ts";
 import { goesByName } from "./unsupported-code.ts";

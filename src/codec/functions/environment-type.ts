@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName } from "./builtin.ts";
 import { adopt, environmentOf, isScope } from "./capture.ts";
 import { Bindings, BuiltEnvironment, Environment, isObject } from "./environment.ts";

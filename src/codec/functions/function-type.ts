@@ -1,7 +1,7 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Composite } from "../core/extension.ts";
-import { memberStep } from "../core/path.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
+import { memberStep } from "../wire/path.ts";
 import { capture, captured } from "./capture.ts";
 import { classId, knownClass, rememberClass } from "./class-ids.ts";
 import { BuiltEnvironment } from "./environment.ts";

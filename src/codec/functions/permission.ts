@@ -1,4 +1,4 @@
-import type { Decoder } from "../core/decoder.ts";
+import type { Decoder } from "../decoder.ts";
 
 /** Text is evaluated only for callers that ask for it. */
 export function refuseCode(decoder: Decoder): void {

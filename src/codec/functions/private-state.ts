@@ -1,4 +1,4 @@
-import { isNative } from "../core/unsupported-reasons.ts";
+import { isNative } from "../classes/unsupported-reasons.ts";
 import { sourceOf } from "./source.ts";
 
 const known = new WeakMap<object, boolean>();

@@ -1,9 +1,9 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Composite } from "../core/extension.ts";
-import { setProperty } from "../core/property.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Composite } from "../extension.ts";
 import { packedReaders } from "../packed/containers.ts";
-import { compositeByCode } from "../types/registry.ts";
+import { compositeByCode } from "../registry/by-code.ts";
+import { setProperty } from "../types/property.ts";
+import * as c from "../wire/constants.ts";
 
 /** A container that is being read. */
 interface Frame {

@@ -1,6 +1,6 @@
-import type { Encoder } from "../core/encoder.ts";
-import type { Composite } from "../core/extension.ts";
-import { baseTypeOf } from "../types/base.ts";
+import type { Encoder } from "../encoder.ts";
+import type { Composite } from "../extension.ts";
+import { baseTypeOf } from "../registry/base.ts";
 import { membersOf } from "../types/collections.ts";
 import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
 

@@ -1,6 +1,6 @@
-import * as c from "../core/constants.ts";
-import { DecodeError } from "../core/errors.ts";
-import { readText } from "../core/text.ts";
+import * as c from "../wire/constants.ts";
+import { DecodeError } from "../wire/errors.ts";
+import { readText } from "../wire/text.ts";
 
 /** The bytes of a message, read one header at a time, for programs that show it instead of decoding it. */
 export class Bytes {

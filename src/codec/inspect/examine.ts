@@ -1,9 +1,9 @@
-import type { Encoder } from "../core/encoder.ts";
-import { EncodeError } from "../core/errors.ts";
-import { formatPath, memberStep } from "../core/path.ts";
-import { type Contents, contentsOf, isReference, unsupportedReason } from "../core/unsupported-value.ts";
+import type { Encoder } from "../encoder.ts";
 import { captured } from "../functions/capture.ts";
 import { Bindings } from "../functions/environment.ts";
+import { type Contents, contentsOf, isReference, unsupportedReason } from "../graph/unsupported-value.ts";
+import { EncodeError } from "../wire/errors.ts";
+import { formatPath, memberStep } from "../wire/path.ts";
 import { FailTuple } from "./failure.ts";
 
 /** A value, and the results for its parts. */

@@ -1,5 +1,5 @@
-import { DEFAULT_BUFFER_THRESHOLD } from "../core/constants.ts";
-import { Encoder } from "../core/encoder.ts";
+import { Encoder } from "../encoder.ts";
+import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
 import type { How } from "./kinds.ts";
 import { grouped, partText } from "./print-tree.ts";
 import { type Part, readTree } from "./tree.ts";

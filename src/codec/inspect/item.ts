@@ -1,8 +1,8 @@
-import { bigIntFromBytes } from "../core/bigint.ts";
-import * as c from "../core/constants.ts";
-import { elementStep, memberStep, type Step } from "../core/path.ts";
-import { ELEMENT_BYTES, viewName } from "../core/typed-array.ts";
-import { compositeByCode } from "../types/registry.ts";
+import { ELEMENT_BYTES, viewName } from "../buffers/typed-array.ts";
+import { compositeByCode } from "../registry/by-code.ts";
+import { bigIntFromBytes } from "../wire/bigint.ts";
+import * as c from "../wire/constants.ts";
+import { elementStep, memberStep, type Step } from "../wire/path.ts";
 import type { Bytes } from "./bytes.ts";
 import { EXTENSIONS, type How } from "./kinds.ts";
 

@@ -1,4 +1,4 @@
-import * as c from "../core/constants.ts";
+import * as c from "../wire/constants.ts";
 
 /** The encoding of a part of a value. */
 export type How = "copied" | "shared" | "reducer" | "code" | "reference" | "again";

@@ -1,5 +1,5 @@
 import { writeSync } from "node:fs";
-import type { Encoder } from "../core/encoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { show } from "./failure.ts";
 import { grouped, treeLines } from "./print-tree.ts";
 import { readTree } from "./tree.ts";

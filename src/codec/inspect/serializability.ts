@@ -1,5 +1,5 @@
-import { Encoder } from "../core/encoder.ts";
-import { findHidden } from "../core/hidden.ts";
+import { Encoder } from "../encoder.ts";
+import { findHidden } from "../graph/hidden.ts";
 import { type Examined, examine, lastFailure } from "./examine.ts";
 import { type FailTuple, show } from "./failure.ts";
 

@@ -1,6 +1,6 @@
-import * as c from "../core/constants.ts";
-import { DecodeError } from "../core/errors.ts";
-import { formatPath } from "../core/path.ts";
+import * as c from "../wire/constants.ts";
+import { DecodeError } from "../wire/errors.ts";
+import { formatPath } from "../wire/path.ts";
 import { Bytes } from "./bytes.ts";
 import { type Item, readItem } from "./item.ts";
 import type { How } from "./kinds.ts";

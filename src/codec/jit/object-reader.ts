@@ -1,5 +1,5 @@
-import type { Decoder } from "../core/decoder.ts";
-import { areSparse } from "../core/property.ts";
+import type { Decoder } from "../decoder.ts";
+import { areSparse } from "../types/property.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";

@@ -1,5 +1,5 @@
-import * as c from "../core/constants.ts";
-import type { Encoder } from "../core/encoder.ts";
+import type { Encoder } from "../encoder.ts";
+import * as c from "../wire/constants.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";

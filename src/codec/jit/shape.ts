@@ -1,6 +1,6 @@
-import { areSparse, setProperty } from "../core/property.ts";
+import { bytesOf, hasMembersAlone } from "../../engine/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
-import { bytesOf, hasMembersAlone } from "../types/ordinary.ts";
+import { areSparse, setProperty } from "../types/property.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 

@@ -1,4 +1,4 @@
-import { FIXSTR } from "../core/constants.ts";
+import { FIXSTR } from "../wire/constants.ts";
 
 /** The bytes of a text that is ASCII, with its header of one byte; null if it is none, or too long for that. */
 export function shortText(text: string): number[] | null {

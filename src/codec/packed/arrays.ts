@@ -1,9 +1,9 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { KIND_UINT8 } from "../core/typed-array.ts";
-import { isOrdinaryArray } from "../types/ordinary.ts";
+import { isOrdinaryArray } from "../../engine/object-size.ts";
+import { KIND_UINT8 } from "../buffers/typed-array.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { emptiness } from "../types/sparse-array.ts";
+import * as c from "../wire/constants.ts";
 import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
 /** Longer arrays than this, on average, are packed by themselves. */

@@ -1,10 +1,10 @@
-import { isArrayBuffer } from "../core/buffer-fields.ts";
-import { BufferPart } from "../core/buffer-part.ts";
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { ELEMENT_BYTES, KIND_UINT8, KIND_UINT16, KIND_UINT32 } from "../core/typed-array.ts";
+import { isArrayBuffer } from "../buffers/buffer-fields.ts";
+import { BufferPart } from "../buffers/buffer-part.ts";
+import { ELEMENT_BYTES, KIND_UINT8, KIND_UINT16, KIND_UINT32 } from "../buffers/typed-array.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { failPart } from "../types/views.ts";
+import * as c from "../wire/constants.ts";
 
 /** The greatest number of a kind stands for null. */
 const NULLS: Readonly<Record<number, number>> = {

@@ -1,7 +1,7 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { sizeOfMap } from "../types/collections.ts";
+import * as c from "../wire/constants.ts";
 import { readList, readPacked, writeList, writePacked } from "./list.ts";
 
 /** The containers that packed lists stand in. Their objects have their numbers already; -1, with nothing written, if it does not pay. */

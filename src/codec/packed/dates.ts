@@ -1,8 +1,8 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { KIND_FLOAT64, KIND_UINT32 } from "../core/typed-array.ts";
+import { KIND_FLOAT64, KIND_UINT32 } from "../buffers/typed-array.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { EngineDate, isBareDate } from "../types/date.ts";
+import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
 const getTime = EngineDate.prototype.getTime;

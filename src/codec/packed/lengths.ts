@@ -1,6 +1,6 @@
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { KIND_UINT8, KIND_UINT16 } from "../core/typed-array.ts";
+import { KIND_UINT8, KIND_UINT16 } from "../buffers/typed-array.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 
 /** The lengths of things in a list, and which of them stands for null. */
 export interface Lengths {

@@ -1,8 +1,8 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { isSerialized } from "../core/serializers.ts";
+import { isSerialized } from "../classes/serializers.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { EngineDate } from "../types/date.ts";
+import * as c from "../wire/constants.ts";
 import { readArrays, writeArrays } from "./arrays.ts";
 import { readBackReferences, writeBackReferences } from "./back-references.ts";
 import { readDates, writeDates } from "./dates.ts";

@@ -1,6 +1,3 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
 import {
   ELEMENT_BYTES,
   KIND_FLOAT64,
@@ -9,7 +6,10 @@ import {
   KIND_INT32,
   KIND_UINT8,
   KIND_UINT16,
-} from "../core/typed-array.ts";
+} from "../buffers/typed-array.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
+import * as c from "../wire/constants.ts";
 
 /** Integers on their way from the one look at each to as few bytes as hold them all. */
 let integers: Int32Array | null = null;

@@ -1,7 +1,7 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { type Column, Shape } from "../jit/shape.ts";
+import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
 /** Records with one key save little; see also `readRecords`. */

@@ -1,8 +1,8 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { readText, utf8Length } from "../core/text.ts";
-import { KIND_UINT8 } from "../core/typed-array.ts";
+import { KIND_UINT8 } from "../buffers/typed-array.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
+import * as c from "../wire/constants.ts";
+import { readText, utf8Length } from "../wire/text.ts";
 import { type Lengths, NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
 /** Longer ones than this, in units of all together or on average, gain nothing and are written one by one. */

@@ -1,10 +1,10 @@
-import { isArrayBuffer, isResizable, lengthOfBuffer } from "../core/buffer-fields.ts";
-import { REFERENCE_MARK } from "../core/constants.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { isSerialized } from "../core/serializers.ts";
-import { isOfKind, kindOfPrototype } from "../core/typed-array.ts";
-import { isOrdinaryOnceAsked } from "../types/ordinary.ts";
+import { isOrdinaryOnceAsked } from "../../engine/object-size.ts";
+import { isArrayBuffer, isResizable, lengthOfBuffer } from "../buffers/buffer-fields.ts";
+import { isOfKind, kindOfPrototype } from "../buffers/typed-array.ts";
+import { isSerialized } from "../classes/serializers.ts";
+import type { Encoder } from "../encoder.ts";
 import { writeWholeView } from "../types/views.ts";
+import { REFERENCE_MARK } from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
 /** Shorter lists save nothing. */

@@ -1,7 +1,7 @@
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
-import { accepts, classNow, engineClass, getterOf, isForeign } from "../core/intrinsics.ts";
-import { UnsupportedValue } from "../core/unsupported-reasons.ts";
+import { accepts, classNow, engineClass, getterOf, isForeign } from "../classes/intrinsics.ts";
+import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 const EngineBlob = engineClass<typeof Blob>("Blob");
 const EngineFile = engineClass<typeof File>("File");

@@ -1,7 +1,7 @@
 import * as types from "node:util/types";
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
-import { nativeAncestor } from "../core/unsupported-reasons.ts";
+import { nativeAncestor } from "../classes/unsupported-reasons.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 const PRIMITIVES = ["number", "string", "boolean", "bigint", "symbol"];
 

@@ -1,13 +1,13 @@
 import * as types from "node:util/types";
-import type { Composite, Leaf } from "../core/extension.ts";
-import { indexCount } from "../core/property.ts";
+import { nativeClassOf } from "../../engine/native-class.ts";
+import { bytesOf, hasMembersAlone } from "../../engine/object-size.ts";
+import type { Composite, Leaf } from "../extension.ts";
 import { blob } from "./blob.ts";
 import { boxed } from "./boxed.ts";
 import { map, set } from "./collections.ts";
 import { date } from "./date.ts";
-import { nativeClassOf } from "./engine-class.ts";
 import { domException, error } from "./error.ts";
-import { bytesOf, hasMembersAlone } from "./ordinary.ts";
+import { indexCount } from "./property.ts";
 import { regexp } from "./regexp.ts";
 import { isZonedDateTime, temporal } from "./temporal.ts";
 import { arrayBuffer, sharedBuffer, view } from "./views.ts";

@@ -1,13 +1,13 @@
-import * as c from "../core/constants.ts";
-import { isSafeBuilder } from "../core/engine-classes.ts";
-import type { Composite } from "../core/extension.ts";
-import { type Callable, nameOf } from "../core/names.ts";
-import { OpaqueName, OpaqueValue } from "../core/opaque.ts";
-import type { Step } from "../core/path.ts";
-import { setProperty } from "../core/property.ts";
-import { type Class, customOf, REDUCE, RESTORE, serializerOf } from "../core/serializers.ts";
-import { constructorOf, isNative, UnsupportedValue } from "../core/unsupported-reasons.ts";
+import { isSafeBuilder } from "../classes/engine-classes.ts";
+import { type Callable, nameOf } from "../classes/names.ts";
+import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
+import { type Class, customOf, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
+import { constructorOf, isNative, UnsupportedValue } from "../classes/unsupported-reasons.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
+import type { Step } from "../wire/path.ts";
 import { keepParts } from "./instance.ts";
+import { setProperty } from "./property.ts";
 
 const reduceStep: Step = index => `.reduce()[${index}]`;
 const serializeStep: Step = index => (index === 0 ? ".constructor" : ".serialize()");

@@ -1,12 +1,12 @@
 import * as types from "node:util/types";
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import type { Leaf } from "../core/extension.ts";
-import { engineClass } from "../core/intrinsics.ts";
-import type { Callable } from "../core/names.ts";
-import type { Output } from "../core/output.ts";
-import { hasNothingOfItsOwn } from "./ordinary.ts";
+import { hasNothingOfItsOwn } from "../../engine/object-size.ts";
+import { engineClass } from "../classes/intrinsics.ts";
+import type { Callable } from "../classes/names.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
+import type { Leaf } from "../extension.ts";
+import * as c from "../wire/constants.ts";
+import type { Output } from "../wire/output.ts";
 
 // Fake timers replace the global by a class that extends it.
 export const EngineDate = engineClass<DateConstructor>("Date");

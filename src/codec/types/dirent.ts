@@ -1,5 +1,5 @@
-import type { Composite } from "../core/extension.ts";
-import { UnsupportedValue } from "../core/unsupported-reasons.ts";
+import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
+import type { Composite } from "../extension.ts";
 import { reduced } from "./custom.ts";
 
 /** The methods that say the kind of file, in the order of the constants `UV_DIRENT_FILE` to `UV_DIRENT_BLOCK`, which begin at 1. */

@@ -1,5 +1,3 @@
-import * as c from "../core/constants.ts";
-import type { Allowed, Composite } from "../core/extension.ts";
 import {
   accepts,
   classNow,
@@ -8,10 +6,12 @@ import {
   isEngineClass,
   isForeign,
   withoutStack,
-} from "../core/intrinsics.ts";
-import { type Callable, nameOf } from "../core/names.ts";
-import { memberStep, type Step } from "../core/path.ts";
-import { constructorOf, isNative, nativeAncestor, ownConstructor } from "../core/unsupported-reasons.ts";
+} from "../classes/intrinsics.ts";
+import { type Callable, nameOf } from "../classes/names.ts";
+import { constructorOf, isNative, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
+import type { Allowed, Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
+import { memberStep, type Step } from "../wire/path.ts";
 
 /** The engine's classes of errors, by what messages call them. */
 const KINDS: ReadonlyMap<string, ErrorConstructor> = new Map(

@@ -1,11 +1,11 @@
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
-import type { Callable } from "../core/names.ts";
-import { OpaqueName, OpaqueValue } from "../core/opaque.ts";
-import { memberStep, type Step } from "../core/path.ts";
-import { setProperty } from "../core/property.ts";
-import { constructorOf, nativeAncestor } from "../core/unsupported-reasons.ts";
-import { hasMembersAlone } from "./ordinary.ts";
+import { hasMembersAlone } from "../../engine/object-size.ts";
+import type { Callable } from "../classes/names.ts";
+import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
+import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
+import { memberStep, type Step } from "../wire/path.ts";
+import { setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 

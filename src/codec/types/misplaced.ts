@@ -1,7 +1,7 @@
-import { getterOf } from "../core/intrinsics.ts";
-import { ownConstructor, prototypeReason } from "../core/unsupported-reasons.ts";
+import { nativeClassOf } from "../../engine/native-class.ts";
+import { getterOf } from "../classes/intrinsics.ts";
+import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import { builtinTypeOf, isCertainlyNone, strangerClassOf } from "./builtin-objects.ts";
-import { nativeClassOf } from "./engine-class.ts";
 
 /** The name of a typed array's class, whatever its prototype; undefined for all else. */
 const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);

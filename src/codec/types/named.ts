@@ -1,9 +1,9 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import type { Leaf } from "../core/extension.ts";
-import { type Callable, nameOf } from "../core/names.ts";
-import { functionReason } from "../core/unsupported-reasons.ts";
+import { type Callable, nameOf } from "../classes/names.ts";
+import { functionReason } from "../classes/unsupported-reasons.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
+import type { Leaf } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 /** A class or function that has a name here: the name, and the module's if it is a module's binding. */
 export const named: Leaf<Callable> = {

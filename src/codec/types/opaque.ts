@@ -1,7 +1,7 @@
-import * as c from "../core/constants.ts";
-import type { Encoder } from "../core/encoder.ts";
-import type { Composite, Leaf } from "../core/extension.ts";
-import { OpaqueName, OpaqueValue } from "../core/opaque.ts";
+import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
+import type { Encoder } from "../encoder.ts";
+import type { Composite, Leaf } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 import { reduced, serialized } from "./custom.ts";
 import { instance } from "./instance.ts";
 

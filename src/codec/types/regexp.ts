@@ -1,7 +1,7 @@
 import * as types from "node:util/types";
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
-import { engineClass, getterOf } from "../core/intrinsics.ts";
+import { engineClass, getterOf } from "../classes/intrinsics.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 const { prototype } = engineClass<RegExpConstructor>("RegExp");
 const sourceOf = getterOf<RegExp, string>(prototype, "source");

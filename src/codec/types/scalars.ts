@@ -1,8 +1,8 @@
-import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../core/bigint.ts";
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { PayloadReader } from "../core/extension.ts";
-import type { Output } from "../core/output.ts";
+import type { Decoder } from "../decoder.ts";
+import type { PayloadReader } from "../extension.ts";
+import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
+import * as c from "../wire/constants.ts";
+import type { Output } from "../wire/output.ts";
 
 /** A BigInt, so that it comes back as one whatever its size; MessagePack's own integers come back as numbers. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {

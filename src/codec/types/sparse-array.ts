@@ -1,5 +1,5 @@
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 /**
  * Arrays up to here are written slot by slot, holes and all. The engine, too, keeps these as slots however few are filled: a short

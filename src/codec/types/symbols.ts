@@ -1,7 +1,7 @@
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import type { PayloadReader } from "../core/extension.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
+import type { PayloadReader } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 const REGISTERED = 0;
 const WELL_KNOWN = 1;

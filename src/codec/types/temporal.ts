@@ -1,6 +1,6 @@
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
-import { accepts, getterOf } from "../core/intrinsics.ts";
+import { accepts, getterOf } from "../classes/intrinsics.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 
 /** A class of Temporal's, as far as the codec uses it. Not every engine has them, nor TypeScript's library. */
 interface TemporalClass {

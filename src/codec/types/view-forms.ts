@@ -1,12 +1,12 @@
 // The forms in which a message has a view: with its bytes, with a buffer out of band, or on a buffer that came before.
 
-import { isDetached } from "../core/buffer-fields.ts";
-import type { BufferRanges } from "../core/buffer-ranges.ts";
-import * as c from "../core/constants.ts";
-import { failResized } from "../core/deferred-chunks.ts";
-import type { Encoder } from "../core/encoder.ts";
-import { ELEMENT_BYTES, KIND_UINT8 } from "../core/typed-array.ts";
-import type { Extent } from "../core/used-ranges.ts";
+import { isDetached } from "../buffers/buffer-fields.ts";
+import type { BufferRanges } from "../buffers/buffer-ranges.ts";
+import { ELEMENT_BYTES, KIND_UINT8 } from "../buffers/typed-array.ts";
+import type { Extent } from "../buffers/used-ranges.ts";
+import type { Encoder } from "../encoder.ts";
+import * as c from "../wire/constants.ts";
+import { failResized } from "../wire/deferred-chunks.ts";
 
 /** A view of the bytes `[start, end)` of a buffer. */
 interface Part {

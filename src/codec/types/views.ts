@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { hasNothingOfItsOwn, isOrdinaryOnceAsked, isOrdinaryTypedArray } from "../../engine/object-size.ts";
 import {
   isArrayBuffer,
   isDetached,
@@ -6,17 +7,11 @@ import {
   lengthOfBuffer,
   lengthOfEither,
   maxLengthOfBuffer,
-} from "../core/buffer-fields.ts";
-import { BufferPart } from "../core/buffer-part.ts";
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Encoder } from "../core/encoder.ts";
-import type { Leaf, PayloadReader } from "../core/extension.ts";
-import { engineClass, isEngineClass } from "../core/intrinsics.ts";
-import { LoneView } from "../core/lone-view.ts";
-import { isSerialized } from "../core/serializers.ts";
-import { shortView } from "../core/short-view.ts";
-import { bareView, isOutOfBounds, tracksLength } from "../core/tracking.ts";
+} from "../buffers/buffer-fields.ts";
+import { BufferPart } from "../buffers/buffer-part.ts";
+import { LoneView } from "../buffers/lone-view.ts";
+import { shortView } from "../buffers/short-view.ts";
+import { bareView, isOutOfBounds, tracksLength } from "../buffers/tracking.ts";
 import {
   ELEMENT_BYTES,
   KIND_UINT8,
@@ -26,8 +21,13 @@ import {
   VIEW_PROTOTYPES,
   viewKind,
   viewName,
-} from "../core/typed-array.ts";
-import { hasNothingOfItsOwn, isOrdinaryOnceAsked, isOrdinaryTypedArray } from "./ordinary.ts";
+} from "../buffers/typed-array.ts";
+import { engineClass, isEngineClass } from "../classes/intrinsics.ts";
+import { isSerialized } from "../classes/serializers.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Encoder } from "../encoder.ts";
+import type { Leaf, PayloadReader } from "../extension.ts";
+import * as c from "../wire/constants.ts";
 import {
   closeShortView,
   writeBuffer,

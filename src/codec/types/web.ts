@@ -1,10 +1,10 @@
-import * as c from "../core/constants.ts";
-import type { Composite } from "../core/extension.ts";
-import { accepts, classNow, engineClass, getterOf, isForeign, rejecter } from "../core/intrinsics.ts";
-import { entryStep } from "../core/path.ts";
-import { searchParamsOf } from "../core/url-links.ts";
+import { hasNothingOfItsOwn } from "../../engine/object-size.ts";
+import { accepts, classNow, engineClass, getterOf, isForeign, rejecter } from "../classes/intrinsics.ts";
+import type { Composite } from "../extension.ts";
+import * as c from "../wire/constants.ts";
+import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
-import { hasNothingOfItsOwn } from "./ordinary.ts";
+import { searchParamsOf } from "./url-links.ts";
 
 // A preload such as happy-dom replaces these classes by its own, which have none of the engine's internal slots. Their objects are read
 // through their methods, and the reader makes what its own global of that name makes.

@@ -1,4 +1,4 @@
-import { withStackLimit } from "../../codec/core/intrinsics.ts";
+import { withStackLimit } from "../../codec/classes/intrinsics.ts";
 import { publishSite } from "./site-file.ts";
 
 /** The most objects that a Store remembers. The oldest go first. */

@@ -1,4 +1,4 @@
-import { DecodeError } from "../../codec/core/errors.ts";
+import { DecodeError } from "../../codec/wire/errors.ts";
 import { FreedError, ObjectLostError } from "../../errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";

@@ -1,5 +1,5 @@
 import { checkOnlyOptions, shown } from "../../arguments.ts";
-import { DecodeError } from "../../codec/core/errors.ts";
+import { DecodeError } from "../../codec/wire/errors.ts";
 import {
   AbortedError,
   FreedError,

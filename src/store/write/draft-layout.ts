@@ -1,6 +1,6 @@
 import { shown } from "../../arguments.ts";
-import { isSerialized } from "../../codec/core/serializers.ts";
-import { kindOfPrototype, TYPED_ARRAYS } from "../../codec/core/typed-array.ts";
+import { kindOfPrototype, TYPED_ARRAYS } from "../../codec/buffers/typed-array.ts";
+import { isSerialized } from "../../codec/classes/serializers.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import type { View, ViewConstructor, ViewMaker, Views } from "./draft.ts";
 

@@ -1,7 +1,7 @@
 import type { Pointer } from "bun:ffi";
 import { shown, warnOnce } from "../../arguments.ts";
-import { Blobs } from "../../codec/core/blobs.ts";
-import { withPath } from "../../codec/core/errors.ts";
+import { Blobs } from "../../codec/blobs.ts";
+import { withPath } from "../../codec/wire/errors.ts";
 import { InvalidArgumentError } from "../../errors.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";

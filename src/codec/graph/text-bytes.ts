@@ -1,4 +1,4 @@
-import { isSerialized, REDUCE } from "./serializers.ts";
+import { isSerialized, REDUCE } from "../classes/serializers.ts";
 
 /** A value with more parts is not looked through. */
 const MOST_PARTS = 1_000_000;

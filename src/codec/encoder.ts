@@ -1,33 +1,33 @@
-import { BackReferenceWriter, type ReferenceEncoder } from "../graph/back-reference-writer.ts";
-import { writeIteratively } from "../graph/iterative-writer.ts";
-import { NOT_WRITTEN, objectWriters } from "../jit/object-writer.ts";
-import { signatureOf } from "../jit/shape-profile.ts";
-import { writePackedArray, writePackedMap, writePackedSet } from "../packed/containers.ts";
-import { writeList } from "../packed/list.ts";
-import { MIN_VIEWS, writeViews } from "../packed/views.ts";
-import { baseTypeOf } from "../types/base.ts";
-import { isOrdinaryMember } from "../types/builtin-objects.ts";
-import { sizeOfMap } from "../types/collections.ts";
-import { writeBigInt } from "../types/scalars.ts";
-import { isPlainArray, isPlainObject, typeOf } from "../types/select.ts";
-import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
-import { writeSymbol } from "../types/symbols.ts";
-import { writeInline } from "../types/view-forms.ts";
-import { isBareBuffer, isPlainBytes } from "../types/views.ts";
-import { isEngineURL, linkedParams, searchParams, url } from "../types/web.ts";
 import type { Blobs } from "./blobs.ts";
-import { isArrayBuffer } from "./buffer-fields.ts";
-import * as c from "./constants.ts";
-import { DeferredChunks } from "./deferred-chunks.ts";
-import { EncodeError } from "./errors.ts";
+import { isArrayBuffer } from "./buffers/buffer-fields.ts";
+import { KIND_UINT8 } from "./buffers/typed-array.ts";
+import type { Callable } from "./classes/names.ts";
+import { prototypeReason, UnsupportedValue } from "./classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "./extension.ts";
-import { findHidden, type HiddenProperties } from "./hidden.ts";
-import type { Callable } from "./names.ts";
-import { FULL } from "./output.ts";
-import { KIND_UINT8 } from "./typed-array.ts";
-import { prototypeReason, UnsupportedValue } from "./unsupported-reasons.ts";
-import { explainRevoked, explainUnsupported, isAboutHidden, isAboutRemoved } from "./unsupported-value.ts";
-import { UrlLinks } from "./url-links.ts";
+import { findHidden, type HiddenProperties } from "./graph/hidden.ts";
+import { writeIteratively } from "./graph/iterative-writer.ts";
+import { explainRevoked, explainUnsupported, isAboutHidden, isAboutRemoved } from "./graph/unsupported-value.ts";
+import { NOT_WRITTEN, objectWriters } from "./jit/object-writer.ts";
+import { signatureOf } from "./jit/shape-profile.ts";
+import { writePackedArray, writePackedMap, writePackedSet } from "./packed/containers.ts";
+import { writeList } from "./packed/list.ts";
+import { MIN_VIEWS, writeViews } from "./packed/views.ts";
+import { baseTypeOf } from "./registry/base.ts";
+import { isPlainArray, isPlainObject, typeOf } from "./registry/select.ts";
+import { BackReferenceWriter, type ReferenceEncoder } from "./tables/back-reference-writer.ts";
+import { isOrdinaryMember } from "./types/builtin-objects.ts";
+import { sizeOfMap } from "./types/collections.ts";
+import { writeBigInt } from "./types/scalars.ts";
+import { emptiness, isSparse, sparseArray } from "./types/sparse-array.ts";
+import { writeSymbol } from "./types/symbols.ts";
+import { UrlLinks } from "./types/url-links.ts";
+import { writeInline } from "./types/view-forms.ts";
+import { isBareBuffer, isPlainBytes } from "./types/views.ts";
+import { isEngineURL, linkedParams, searchParams, url } from "./types/web.ts";
+import * as c from "./wire/constants.ts";
+import { DeferredChunks } from "./wire/deferred-chunks.ts";
+import { EncodeError } from "./wire/errors.ts";
+import { FULL } from "./wire/output.ts";
 
 const INITIAL_BYTES = 4096;
 /** An encoder does not keep more than this between messages. The garbage collector may take larger memory. */
@@ -643,4 +643,4 @@ export class Encoder extends BackReferenceWriter {
 
 const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
 if (debug > 0)
-  (require("../inspect/narrate.ts") as typeof import("../inspect/narrate.ts")).narrate(Encoder.prototype, debug);
+  (require("./inspect/narrate.ts") as typeof import("./inspect/narrate.ts")).narrate(Encoder.prototype, debug);

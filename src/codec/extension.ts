@@ -1,6 +1,6 @@
 import type { Decoder } from "./decoder.ts";
 import type { Encoder } from "./encoder.ts";
-import type { Step } from "./path.ts";
+import type { Step } from "./wire/path.ts";
 
 /**
  * Reads the payload of `size` bytes at `decoder.p` and moves `decoder.p` behind it. A reader whose code is numbered calls

@@ -1,10 +1,10 @@
 import type { Blobs } from "./blobs.ts";
-import * as c from "./constants.ts";
+import type { Name } from "./classes/names.ts";
+import { OpaqueName } from "./classes/opaque.ts";
 import { Decoder } from "./decoder.ts";
 import { Encoder, type EncoderOptions } from "./encoder.ts";
 import type { Composite } from "./extension.ts";
-import type { Name } from "./names.ts";
-import { OpaqueName } from "./opaque.ts";
+import * as c from "./wire/constants.ts";
 
 /** Smaller buffers go through the message, which copies them twice but needs no bookkeeping. */
 const MIN_BUFFER_BYTES = 4096;

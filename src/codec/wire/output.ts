@@ -1,10 +1,10 @@
+import { hasTextsBeyond } from "../graph/text-bytes.ts";
 import * as c from "./constants.ts";
 import { copyBytes } from "./copy-bytes.ts";
 import type { DeferredChunks } from "./deferred-chunks.ts";
 import { EncodeError } from "./errors.ts";
 import { Rewrites } from "./rewrites.ts";
 import { utf8Length, utf8Write } from "./text.ts";
-import { hasTextsBeyond } from "./text-bytes.ts";
 
 /** From how many bytes on copying once rather than twice is worth the bookkeeping. */
 const GAP_BYTES = 1 << 14;

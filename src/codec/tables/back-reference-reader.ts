@@ -1,6 +1,6 @@
-import { BufferPart } from "../core/buffer-part.ts";
-import { Input } from "../core/input.ts";
-import { placeOf } from "../core/typed-array.ts";
+import { BufferPart } from "../buffers/buffer-part.ts";
+import { placeOf } from "../buffers/typed-array.ts";
+import { Input } from "../wire/input.ts";
 
 /** The place of an object that has a number but is not made yet. */
 const UNMADE = Symbol("not made yet");

@@ -1,5 +1,5 @@
 import * as types from "node:util/types";
-import { engineClass, getterOf } from "./intrinsics.ts";
+import { engineClass, getterOf } from "../classes/intrinsics.ts";
 
 /** A view's constructor, as far as the codec uses it. */
 interface ViewConstructor {

@@ -1,18 +1,18 @@
-import type { Composite, Leaf } from "../core/extension.ts";
-import { globalClass, isEngineClass } from "../core/intrinsics.ts";
-import { ownConstructor } from "../core/unsupported-reasons.ts";
+import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
+import { ownConstructor } from "../classes/unsupported-reasons.ts";
+import type { Composite, Leaf } from "../extension.ts";
 import { builtinType } from "../functions/builtin-type.ts";
 import { bindingsType, environmentType } from "../functions/environment-type.ts";
-import { blob } from "./blob.ts";
-import { boxed } from "./boxed.ts";
-import { map, nullObject, set } from "./collections.ts";
-import { date, standsForDate } from "./date.ts";
-import { domException, error, isCodedPrototype } from "./error.ts";
-import { opaqueName } from "./opaque.ts";
-import { regexp } from "./regexp.ts";
-import { temporal } from "./temporal.ts";
-import { arrayBuffer, loneView, sharedBuffer, view } from "./views.ts";
-import { headers, searchParams, url } from "./web.ts";
+import { blob } from "../types/blob.ts";
+import { boxed } from "../types/boxed.ts";
+import { map, nullObject, set } from "../types/collections.ts";
+import { date, standsForDate } from "../types/date.ts";
+import { domException, error, isCodedPrototype } from "../types/error.ts";
+import { opaqueName } from "../types/opaque.ts";
+import { regexp } from "../types/regexp.ts";
+import { temporal } from "../types/temporal.ts";
+import { arrayBuffer, loneView, sharedBuffer, view } from "../types/views.ts";
+import { headers, searchParams, url } from "../types/web.ts";
 
 // Every type of object that is known by its prototype joins the codec here.
 

@@ -1,6 +1,6 @@
+import { isFromPackage } from "../../engine/package-class.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { type Callable, hasNamesake, nameOf, registeredClass } from "./names.ts";
-import { isFromPackage } from "./package-class.ts";
 
 /** The reason why a value can't be encoded. The encoder adds the path, and throws an EncodeError. */
 export class UnsupportedValue extends Error {}

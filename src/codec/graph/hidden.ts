@@ -1,4 +1,4 @@
-import type { Encoder } from "./encoder.ts";
+import type { Encoder } from "../encoder.ts";
 import { contentsOf, isReference, unsupportedReason } from "./unsupported-value.ts";
 
 /** Names of properties, by the object that has them. */

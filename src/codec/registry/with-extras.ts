@@ -1,17 +1,17 @@
 import * as types from "node:util/types";
-import * as c from "../core/constants.ts";
-import type { Decoder } from "../core/decoder.ts";
-import type { Allowed, Composite, Leaf } from "../core/extension.ts";
-import { isEngineClass } from "../core/intrinsics.ts";
-import { type Callable, nameOf } from "../core/names.ts";
-import { OpaqueName, OpaqueValue } from "../core/opaque.ts";
-import { memberStep, type Step } from "../core/path.ts";
-import { indexCount, isFarIndex, setProperty } from "../core/property.ts";
-import { constructorOf, isNative, ownConstructor } from "../core/unsupported-reasons.ts";
+import { isEngineClass } from "../classes/intrinsics.ts";
+import { type Callable, nameOf } from "../classes/names.ts";
+import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
+import { constructorOf, isNative, ownConstructor } from "../classes/unsupported-reasons.ts";
+import type { Decoder } from "../decoder.ts";
+import type { Allowed, Composite, Leaf } from "../extension.ts";
+import { isPlainError } from "../types/error.ts";
+import { indexCount, isFarIndex, setProperty } from "../types/property.ts";
+import { symbolReason } from "../types/symbols.ts";
+import * as c from "../wire/constants.ts";
+import { memberStep, type Step } from "../wire/path.ts";
 import { basePrototypeOf, baseTypeOf } from "./base.ts";
 import { isPrototypeOfType } from "./by-prototype.ts";
-import { isPlainError } from "./error.ts";
-import { symbolReason } from "./symbols.ts";
 
 const EXTENSIBLE = 0;
 const CLOSED = 1;

@@ -1,5 +1,5 @@
+import { searchParamsOf } from "../types/url-links.ts";
 import type { Callable, Name } from "./names.ts";
-import { searchParamsOf } from "./url-links.ts";
 
 type Find = () => unknown;
 

@@ -1,6 +1,6 @@
+import { callSite } from "../../engine/call-site.ts";
 import * as errors from "../../errors.ts";
-import { callSite } from "./call-site.ts";
-import { DecodeError, EncodeError } from "./errors.ts";
+import { DecodeError, EncodeError } from "../wire/errors.ts";
 import { type Callable, registerAt } from "./names.ts";
 
 // The errors of this package always have names, so that a failed task can send its error to a waiting process.

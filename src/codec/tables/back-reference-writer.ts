@@ -1,9 +1,9 @@
-import { isAnyBuffer, lengthOfEither } from "../core/buffer-fields.ts";
-import type { BufferList } from "../core/buffer-list.ts";
-import * as c from "../core/constants.ts";
-import type { DeferredChunks } from "../core/deferred-chunks.ts";
-import { Output } from "../core/output.ts";
-import { type Extent, UsedRanges } from "../core/used-ranges.ts";
+import { isAnyBuffer, lengthOfEither } from "../buffers/buffer-fields.ts";
+import type { BufferList } from "../buffers/buffer-list.ts";
+import { type Extent, UsedRanges } from "../buffers/used-ranges.ts";
+import * as c from "../wire/constants.ts";
+import type { DeferredChunks } from "../wire/deferred-chunks.ts";
+import { Output } from "../wire/output.ts";
 import { Memo } from "./memo.ts";
 
 /**

@@ -1,6 +1,6 @@
-import { bytesOfBlob } from "../types/blob.ts";
+import { UnsupportedValue } from "./classes/unsupported-reasons.ts";
 import { type CloneOptions, Cloner } from "./cloner.ts";
-import { UnsupportedValue } from "./unsupported-reasons.ts";
+import { bytesOfBlob } from "./types/blob.ts";
 
 interface Outcome {
   readonly bytes: Uint8Array<ArrayBuffer> | null;

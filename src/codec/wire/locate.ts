@@ -1,4 +1,4 @@
-import { compositeByCode } from "../types/registry.ts";
+import { compositeByCode } from "../registry/by-code.ts";
 import * as c from "./constants.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
 import { readText } from "./text.ts";

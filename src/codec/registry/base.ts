@@ -1,10 +1,10 @@
-import type { Composite, Leaf } from "../core/extension.ts";
-import { OpaqueValue } from "../core/opaque.ts";
-import { isObjectPrototype } from "../core/unsupported-reasons.ts";
+import { OpaqueValue } from "../classes/opaque.ts";
+import { isObjectPrototype } from "../classes/unsupported-reasons.ts";
+import type { Composite, Leaf } from "../extension.ts";
+import { nullObject } from "../types/collections.ts";
+import { instance } from "../types/instance.ts";
+import { opaqueType } from "../types/opaque.ts";
 import { equivalentType, typeByPrototype } from "./by-prototype.ts";
-import { nullObject } from "./collections.ts";
-import { instance } from "./instance.ts";
-import { opaqueType } from "./opaque.ts";
 
 /** Returns the built-in type of an object, whatever its class and properties are; null for an array or a plain object. */
 export function baseTypeOf(value: object): Leaf | Composite | null {

@@ -1,7 +1,7 @@
-import { isDirentClass } from "../core/engine-classes.ts";
-import type { Allowed, Composite, Leaf } from "../core/extension.ts";
-import { type Callable, nameOf, registeredName } from "../core/names.ts";
-import { customOf, isSerialized, REDUCE } from "../core/serializers.ts";
+import { isOrdinaryArray } from "../../engine/object-size.ts";
+import { isDirentClass } from "../classes/engine-classes.ts";
+import { type Callable, nameOf, registeredName } from "../classes/names.ts";
+import { customOf, isSerialized, REDUCE } from "../classes/serializers.ts";
 import {
   constructorOf,
   functionReason,
@@ -10,22 +10,22 @@ import {
   objectReason,
   prototypeReason,
   UnsupportedValue,
-} from "../core/unsupported-reasons.ts";
+} from "../classes/unsupported-reasons.ts";
+import type { Allowed, Composite, Leaf } from "../extension.ts";
 import { codeType } from "../functions/code-type.ts";
 import { hidesState } from "../functions/private-state.ts";
 import { unsupportedCode } from "../functions/unsupported-code.ts";
+import { isOrdinaryObject } from "../types/builtin-objects.ts";
+import { nullObject } from "../types/collections.ts";
+import { reduced, serialized } from "../types/custom.ts";
+import { dirent } from "../types/dirent.ts";
+import { error, isMadeByFunction, isPlainError } from "../types/error.ts";
+import { instance } from "../types/instance.ts";
+import { misplacedReason } from "../types/misplaced.ts";
+import { named } from "../types/named.ts";
+import { sharedBuffer } from "../types/views.ts";
 import { baseTypeOf } from "./base.ts";
-import { isOrdinaryObject } from "./builtin-objects.ts";
 import { isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
-import { nullObject } from "./collections.ts";
-import { reduced, serialized } from "./custom.ts";
-import { dirent } from "./dirent.ts";
-import { error, isMadeByFunction, isPlainError } from "./error.ts";
-import { instance } from "./instance.ts";
-import { misplacedReason } from "./misplaced.ts";
-import { named } from "./named.ts";
-import { isOrdinaryArray } from "./ordinary.ts";
-import { sharedBuffer } from "./views.ts";
 import { hasExtras, isArrayPrototype, isOwnArrayPrototype, withExtras } from "./with-extras.ts";
 
 /** Whether an array is no more than that. */

@@ -1,10 +1,8 @@
-import type { Callable } from "./names.ts";
-
 /**
  * Whether a class comes from an installed package, which may not export it. Only an engine's error says where a class is written: its
  * constructor is called, and stopped where it asks what the new object inherits from, before its first statement.
  */
-export function isFromPackage(type: Callable): boolean {
+export function isFromPackage(type: Function): boolean {
   const stop = new Error();
   let stack = "";
   const target = new Proxy(class {}, {
@@ -22,10 +20,10 @@ export function isFromPackage(type: Callable): boolean {
 }
 
 /** The class at the root: one that extends another runs its own code first. */
-function rootOf(type: Callable): Callable {
+function rootOf(type: Function): Function {
   let root = type;
   for (let at: unknown = type; typeof at === "function" && at !== Function.prototype; at = Object.getPrototypeOf(at)) {
-    root = at as Callable;
+    root = at as Function;
   }
   return root;
 }

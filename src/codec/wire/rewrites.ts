@@ -1,5 +1,5 @@
+import type { Extent } from "../buffers/used-ranges.ts";
 import type { DeferredChunks, Gap } from "./deferred-chunks.ts";
-import type { Extent } from "./used-ranges.ts";
 
 /** Up to this size, a loop takes less time than making a view for a native copy. */
 const LOOP_BYTES = 64;

@@ -1,12 +1,12 @@
-import type { Composite, PayloadReader } from "../core/extension.ts";
+import type { Composite, PayloadReader } from "../extension.ts";
 import { functionType } from "../functions/function-type.ts";
+import { reduced, serialized } from "../types/custom.ts";
+import { instance } from "../types/instance.ts";
+import { named } from "../types/named.ts";
+import { scalarReaders } from "../types/scalars.ts";
+import { sparseArray } from "../types/sparse-array.ts";
+import { symbolReaders } from "../types/symbols.ts";
 import { composites, leaves } from "./by-prototype.ts";
-import { reduced, serialized } from "./custom.ts";
-import { instance } from "./instance.ts";
-import { named } from "./named.ts";
-import { scalarReaders } from "./scalars.ts";
-import { sparseArray } from "./sparse-array.ts";
-import { symbolReaders } from "./symbols.ts";
 import { withExtras } from "./with-extras.ts";
 
 // Every extension type joins the codec here.

@@ -1,23 +1,23 @@
-import { shown, warnOnce } from "../../arguments.ts";
-import { InvalidArgumentError } from "../../errors.ts";
-import { BackReferenceReader } from "../graph/back-reference-reader.ts";
-import { openFrame, readIteratively } from "../graph/iterative-reader.ts";
-import { type ObjectReader, objectReaders } from "../jit/object-reader.ts";
-import { signatureOf } from "../jit/shape-profile.ts";
-import { packedReaders } from "../packed/containers.ts";
-import { readList } from "../packed/list.ts";
-import { compositeByCode, readerByCode } from "../types/registry.ts";
-import { readWideText } from "../types/scalars.ts";
-import { failPart, readBin } from "../types/views.ts";
-import { BufferPart } from "./buffer-part.ts";
-import * as c from "./constants.ts";
+import { shown, warnOnce } from "../arguments.ts";
+import { InvalidArgumentError } from "../errors.ts";
+import { BufferPart } from "./buffers/buffer-part.ts";
+import { type Callable, type Name, showName } from "./classes/names.ts";
+import { OpaqueName } from "./classes/opaque.ts";
+import { type ResolveOptions, resolveName } from "./classes/resolver.ts";
 import type { Composite } from "./extension.ts";
-import { findKey, type Key, keyHeads, recentKeys } from "./key-cache.ts";
-import { type Callable, type Name, showName } from "./names.ts";
-import { OpaqueName } from "./opaque.ts";
-import { allowSlots, isOddKey, learnOfFreeze, setProperty } from "./property.ts";
-import { type ResolveOptions, resolveName } from "./resolver.ts";
-import { isStoredError } from "./stored-error.ts";
+import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
+import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
+import { signatureOf } from "./jit/shape-profile.ts";
+import { packedReaders } from "./packed/containers.ts";
+import { readList } from "./packed/list.ts";
+import { compositeByCode, readerByCode } from "./registry/by-code.ts";
+import { BackReferenceReader } from "./tables/back-reference-reader.ts";
+import { allowSlots, isOddKey, learnOfFreeze, setProperty } from "./types/property.ts";
+import { readWideText } from "./types/scalars.ts";
+import { failPart, readBin } from "./types/views.ts";
+import * as c from "./wire/constants.ts";
+import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
+import { isStoredError } from "./wire/stored-error.ts";
 
 /**
  * The options of a `Decoder`. The limits are for untrusted messages. Without them, memory is still in proportion to the message.

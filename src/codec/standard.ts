@@ -1,11 +1,11 @@
-import { EngineDate, writeTimestamp } from "../types/date.ts";
-import { misplacedReason } from "../types/misplaced.ts";
-import { isArrayPrototype } from "../types/with-extras.ts";
-import * as c from "./constants.ts";
-import { EncodeError } from "./errors.ts";
-import { Output } from "./output.ts";
-import { elementStep, entryStep, formatPath, memberStep, type Step } from "./path.ts";
-import { isRevoked, REVOKED } from "./unsupported-reasons.ts";
+import { isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
+import { isArrayPrototype } from "./registry/with-extras.ts";
+import { EngineDate, writeTimestamp } from "./types/date.ts";
+import { misplacedReason } from "./types/misplaced.ts";
+import * as c from "./wire/constants.ts";
+import { EncodeError } from "./wire/errors.ts";
+import { Output } from "./wire/output.ts";
+import { elementStep, entryStep, formatPath, memberStep, type Step } from "./wire/path.ts";
 
 const INITIAL_BYTES = 1024;
 const MIN_INT64 = -(2n ** 63n);

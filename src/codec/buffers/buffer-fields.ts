@@ -1,5 +1,5 @@
 import * as types from "node:util/types";
-import { getterOf } from "./intrinsics.ts";
+import { getterOf } from "../classes/intrinsics.ts";
 
 // The engine's own fields of a buffer. Its properties may be overridden.
 

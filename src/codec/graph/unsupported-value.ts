@@ -1,19 +1,25 @@
+import { type Callable, nameOf } from "../classes/names.ts";
+import {
+  functionReason,
+  isRevoked,
+  prototypeReason,
+  REVOKED,
+  UnsupportedValue,
+} from "../classes/unsupported-reasons.ts";
+import type { Encoder } from "../encoder.ts";
+import type { Composite, Leaf } from "../extension.ts";
 import { codeType } from "../functions/code-type.ts";
 import { unsupportedCode } from "../functions/unsupported-code.ts";
-import { baseTypeOf } from "../types/base.ts";
+import { baseTypeOf } from "../registry/base.ts";
+import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
+import { hiddenAt } from "../registry/with-extras.ts";
 import { membersOf } from "../types/collections.ts";
-import { isPlainArray, isPlainObject, typeOf } from "../types/select.ts";
 import { isSparse, sparseArray } from "../types/sparse-array.ts";
 import { symbolReason } from "../types/symbols.ts";
 import { isBareBuffer } from "../types/views.ts";
-import { hiddenAt } from "../types/with-extras.ts";
-import { REFERENCE_MARK } from "./constants.ts";
-import type { Encoder } from "./encoder.ts";
-import { EncodeError } from "./errors.ts";
-import type { Composite, Leaf } from "./extension.ts";
-import { type Callable, nameOf } from "./names.ts";
-import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
-import { functionReason, isRevoked, prototypeReason, REVOKED, UnsupportedValue } from "./unsupported-reasons.ts";
+import { REFERENCE_MARK } from "../wire/constants.ts";
+import { EncodeError } from "../wire/errors.ts";
+import { elementStep, formatPath, memberStep, type Step } from "../wire/path.ts";
 
 /**
  * Returns the error for a value that the encoder refused. The encoder does not record its path, because that would slow down every value. So
