@@ -1,4 +1,3 @@
-import { isAscii } from "node:buffer";
 import { parametersOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
 
@@ -7,14 +6,15 @@ const LATIN_1 = /^(?:iso[-_]?8859-?1(?::1987)?|latin-?1|l1)$/;
 const ASCII = /^(?:(?:us-)?ascii|ansi_x3\.4-1968)$/;
 
 function charsetOf(contentType: string): string {
-  return parametersOf(contentType).get("charset") || "utf-8";
+  const charset = parametersOf(contentType).get("charset");
+  // Clients also label UTF-8 as ASCII. Any other superset of ASCII fails to decode.
+  return !charset || ASCII.test(charset) ? "utf-8" : charset;
 }
 
 /** Decodes a text as it is. @throws HttpError if its charset is unknown; TypeError if the bytes are not of it */
 export function decodeExactly(body: Uint8Array, contentType = ""): string {
   const charset = charsetOf(contentType);
   if (LATIN_1.test(charset)) return Buffer.from(body.buffer, body.byteOffset, body.length).toString("latin1");
-  if (ASCII.test(charset) && !isAscii(body)) throw new TypeError("it is not in ASCII: name its real charset");
   // Only in UTF-16 is the byte-order mark not a part of the text (RFC 2781).
   const hasMark = charset === "utf-16";
   const encoding = hasMark && body[0] === 0xfe && body[1] === 0xff ? "utf-16be" : charset;
