@@ -14,6 +14,8 @@ export interface JsonOptions {
   readonly indent?: number;
   /** The maximum number of values, at all levels. */
   readonly maxParts?: number;
+  /** The maximum number of characters. Default: the engine's limit for a string. */
+  readonly maxLength?: number;
   /** Writes JSON Lines: a line for each element if the result would be an array. */
   readonly lines?: boolean;
 }
@@ -21,15 +23,17 @@ export interface JsonOptions {
 /**
  * Returns the text of the nearest value that JSON has. docs/output.md lists the conversions.
  *
- * @throws TypeError if the value contains itself, or has too many parts; RangeError if it is too deep or too long
+ * @throws TypeError if the value contains itself, or has too many parts or characters; RangeError if it is too deep
  */
 export function toJson(value: unknown, options: JsonOptions = {}): string {
   // The engine's writer is faster.
-  if (!options.indent && !options.lines && options.maxParts === undefined && isJson(value)) return writeJson(value);
+  const { indent, lines, maxParts, maxLength } = options;
+  if (!indent && !lines && (maxParts ?? maxLength) === undefined && isJson(value)) return writeJson(value);
   return new Writer(options).value(value) ?? "null";
 }
 
 const MAX_LABELS = 1000;
+const MAX_STRING_LENGTH = 2 ** 31 - 1;
 
 /** Writes text directly: an object in between would move integer-like keys to the front, and a number would round decimals. */
 class Writer {
@@ -39,6 +43,8 @@ class Writer {
   readonly #uniqueNames = new Map<readonly string[], readonly string[]>();
   readonly #labels = new Map<string, string>();
   #partsLeft: number;
+  /** The characters in the members of open containers. A small table can repeat a long value in millions of rows. */
+  #length = 0;
   #depth = 0;
 
   constructor(options: JsonOptions) {
@@ -125,17 +131,23 @@ class Writer {
   #container(length: number, member: (index: number) => string | undefined, keys?: readonly string[]): string {
     this.#partsLeft -= length;
     if (this.#partsLeft < 0) throw new TypeError("the value has too many parts for JSON");
-    const { indent = 0, lines = false } = this.#options;
+    const { indent = 0, lines = false, maxLength = MAX_STRING_LENGTH } = this.#options;
     const isLines = lines && this.#depth === 0 && keys === undefined;
     const outer = indent === 0 ? "" : `\n${" ".repeat(indent * this.#depth)}`;
     const inner = indent === 0 ? "" : `${outer}${" ".repeat(indent)}`;
     const members: string[] = [];
+    const lengthBefore = this.#length;
     this.#depth++;
     for (let i = 0; i < length; i++) {
       const json = member(i);
-      if (keys === undefined) members.push(json ?? "null");
-      else if (json !== undefined) members.push(this.#label(keys[i]!) + json);
+      if (json === undefined && keys !== undefined) continue;
+      const text = keys === undefined ? (json ?? "null") : this.#label(keys[i]!) + json;
+      members.push(text);
+      this.#length += text.length;
+      if (this.#length > maxLength)
+        throw new TypeError(`the value is too long for JSON, at over ${maxLength} characters`);
     }
+    this.#length = lengthBefore;
     this.#depth--;
     if (isLines) return members.join("\n");
     const body = members.length === 0 ? "" : inner + members.join(`,${inner}`) + outer;

@@ -136,9 +136,13 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
 /** More parts would keep other requests waiting. */
 const MOST_PARTS = 1_000_000;
 
+/** Runs and dictionaries can make the JSON of a table any number of times as long as the table. */
+const MAX_TABLE_CHARACTERS = 2 ** 27;
+
 function nearestJson(value: unknown): Body {
+  const maxLength = isTable(value) ? MAX_TABLE_CHARACTERS : undefined;
   try {
-    return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MOST_PARTS })) };
+    return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MOST_PARTS, maxLength })) };
   } catch (error) {
     throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or in a program`);
   }
