@@ -84,11 +84,12 @@ describe("files of other writers", () => {
     expect(columnsOf(again)).toEqual([[1], ["a"], [true], [`${2n ** 62n}n`]]);
   });
 
-  test("big-endian data is refused, also where it was stored as it came", () => {
+  test("big-endian data is converted, also where it was stored as it came", () => {
     const bytes = fileOf("big-endian.arrows");
-    expect(() => fromArrow(bytes)).toThrow("big-endian");
+    expect(columnsOf(fromArrow(bytes))).toEqual([[1, 2, 3]]);
     for (const library of [flechette, arrow])
-      expect(() => through(new StoredStream(bytes), library)).toThrow("big-endian");
+      expect(columnsOf(through(new StoredStream(bytes), library))).toEqual([[1, 2, 3]]);
+    expect(bytes).toEqual(fileOf("big-endian.arrows"));
   });
 });
 

@@ -147,11 +147,25 @@ test("a compressed Arrow body is stored uncompressed, up to max-body", async () 
   expect(store.stats().objects).toBe(3);
 });
 
-test("a big-endian Arrow body is refused at any length", async () => {
+test("a big-endian Arrow body is stored little-endian, and a damaged one is refused, at any length", async () => {
   await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
   const bytes = fileOf("big-endian.arrows");
-  for (const body of [bytes, Buffer.concat([bytes], 100_000)]) {
-    const answer = await put(server, "n", body);
-    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("big-endian")]);
+  const strings = flechette.tableFromArrays({ s: ["a", "bc"] }, { types: { s: flechette.utf8() } });
+  const damaged = Buffer.from(flechette.tableToIPC(strings, {})!);
+  damaged[damaged.indexOf("abc") - 12] = 9;
+  for (const length of [1000, 100_000]) {
+    expect((await put(server, `n${length}`, Buffer.concat([bytes], length))).status).toBe(201);
+    expect([...store.peek<flechette.Table>(`n${length}`)!.getChildAt(0)]).toEqual([1, 2, 3]);
+    // Earlier releases would misread the body if it were stored as it came.
+    expect(store.objects().find(({ name }) => name === `n${length}`)!.bytes).toBeLessThan(1000);
+    const answer = await put(server, "damaged", Buffer.concat([damaged], length));
+    expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("offset 1 is 9")]);
   }
+});
+
+test("a small table whose JSON would be huge is refused as JSON", async () => {
+  await loadArrow();
+  const table = flechette.tableFromArrays({ s: Array(200).fill("x".repeat(1e6)) });
+  expect(() => bodyOf(table, "application/json")).toThrow("too long for JSON");
 });

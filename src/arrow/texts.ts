@@ -1,8 +1,8 @@
 import { hasBit } from "./bits.ts";
 
 /** A view has 16 bytes: the length, then the text itself if it is short, else 4 bytes of it, the buffer and the offset. */
-const VIEW_BYTES = 16;
-const LONGEST_INSIDE = 12;
+export const VIEW_BYTES = 16;
+export const MAX_INLINE_BYTES = 12;
 
 /** The views of some rows, and the buffers behind them without the parts that only other rows show. */
 export function shownTexts(
@@ -19,7 +19,7 @@ export function shownTexts(
   const each = (visit: (at: number, range: { first: number; end: number }, offset: number) => void) => {
     for (let i = 0, at = 0; i < length; i++, at += VIEW_BYTES) {
       if (validity !== null && !hasBit(validity, i)) continue;
-      if (from.getInt32(at, true) <= LONGEST_INSIDE) continue;
+      if (from.getInt32(at, true) <= MAX_INLINE_BYTES) continue;
       visit(at, ranges[from.getInt32(at + 8, true)]!, from.getInt32(at + 12, true));
     }
   };

@@ -4,6 +4,7 @@ import { FlechetteLibrary } from "../arrow/flechette.ts";
 import { tableOfStream, useArrow } from "../arrow/index.ts";
 import { checkRest } from "../arrow/ipc/messages.ts";
 import { IpcReader } from "../arrow/ipc/read.ts";
+import { validateRows } from "../arrow/ipc/validate.ts";
 import { type IpcFormat, writeIpc } from "../arrow/ipc/write.ts";
 import type { Pieces } from "./pieces.ts";
 
@@ -42,8 +43,8 @@ export function fromArrow(bytes: Uint8Array): flechette.Table {
 
 /** A stream or file of which only the metadata has been read. */
 export interface ArrowInput {
-  /** What `read` will allocate; undefined if nothing is compressed. */
-  readonly decompressedBytes: number | undefined;
+  /** What `read` will allocate; undefined if the columns can be used in place. */
+  readonly convertedBytes: number | undefined;
   read(): flechette.Table;
 }
 
@@ -55,12 +56,10 @@ export function openArrow(bytes: Uint8Array): ArrowInput {
     checkRest(ipc.rest);
     const batches = ipc.read();
     checkBatches(ipc.schema, batches);
-    const table = tables.load(ipc.schema, batches) as flechette.Table;
-    // Storing follows the offsets of lists, views and unions, so this finds those that point outside of their data.
-    checkBatches(...tables.store(table));
-    return table;
+    validateRows(ipc.schema, batches);
+    return tables.load(ipc.schema, batches) as flechette.Table;
   };
-  return { decompressedBytes: ipc.decompressedBytes, read: () => reportingDamage(read) };
+  return { convertedBytes: ipc.convertedBytes, read: () => reportingDamage(read) };
 }
 
 function adapter(): FlechetteLibrary {

@@ -2,27 +2,35 @@ import { InvalidArgumentError } from "../../errors.ts";
 import { sizeText } from "../../size-text.ts";
 import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
+import { toLittleEndian } from "./byte-order.ts";
 import { codecOf, declaredLength, decompress } from "./compression.ts";
 import { check } from "./flatbuffers.ts";
 import { Kind, type Message, readMessages, Version } from "./messages.ts";
-import { readSchema } from "./schema.ts";
+import { isBigEndian, readSchema } from "./schema.ts";
 
 // The libraries' own readers trust the lengths in the metadata, and each of them misreads or refuses some valid input.
 
 /** The most that the compressed buffers of a stream or file may expand to. It is also the limit for uncompressed input. */
 const MAX_DECOMPRESSED_BYTES = 2 ** 32;
 
-/** An IPC stream or file whose framing and schema have been read. The columns are views of its bytes, unless they are compressed. */
+export interface IpcArray extends StoredArray {
+  /** How many values of the dictionary precede the array in a stream. Later deltas add more, which it must not use. */
+  readonly dictionaryLength?: number;
+}
+
+/** An IPC stream or file whose framing and schema have been read. The columns are views of its bytes, unless they are compressed or big-endian. */
 export class IpcReader {
   readonly schema: StoredSchema;
   /** The bytes after the last message of a stream. */
   readonly rest: Uint8Array;
-  /** The total length that the compressed buffers declare; undefined if no batch is compressed. */
-  readonly decompressedBytes: number | undefined;
+  /** The total length of the buffers that must be decompressed or byte-swapped; undefined if all can be used in place. */
+  readonly convertedBytes: number | undefined;
   readonly #isFile: boolean;
+  readonly #isBigEndian: boolean;
   readonly #ids = new Map<StoredField, bigint>();
   readonly #bodies: Body[] = [];
   readonly #dictionaries = new Map<bigint, StoredArray[]>();
+  readonly #dictionaryLengths = new Map<StoredArray[], number>();
   /** Dictionaries that an index points into, but that have not arrived yet. */
   readonly #awaited = new Set<StoredArray[]>();
 
@@ -35,22 +43,25 @@ export class IpcReader {
     this.schema = readSchema(schema, this.#ids);
     this.rest = rest;
     this.#isFile = isFile;
+    this.#isBigEndian = isBigEndian(schema);
     for (const message of messages) {
-      if (message.kind === Kind.SCHEMA) check(Bun.deepEquals(readSchema(message.header, new Map()), this.schema));
-      else this.#bodies.push(new Body(message));
+      const { kind, header } = message;
+      if (kind !== Kind.SCHEMA) this.#bodies.push(new Body(message));
+      else
+        check(isBigEndian(header) === this.#isBigEndian && Bun.deepEquals(readSchema(header, new Map()), this.schema));
     }
-    const compressed = this.#bodies.filter(({ codec }) => codec !== undefined);
-    if (compressed.length === 0) return;
-    this.decompressedBytes = compressed
-      .flatMap(({ buffers }) => buffers)
-      .reduce((sum, buffer) => sum + declaredLength(buffer), 0);
+    const converted = this.#bodies.filter(({ codec }) => codec !== undefined || this.#isBigEndian);
+    if (converted.length === 0) return;
+    this.convertedBytes = converted
+      .flatMap(({ buffers, codec }) => buffers.map(buffer => (codec ? declaredLength(buffer) : buffer.length)))
+      .reduce((sum, length) => sum + length, 0);
   }
 
   /** Reads the record batches, once. `checkBatches` must accept them before they are used. @throws as the constructor */
   read(): StoredBatch[] {
-    if ((this.decompressedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
+    if ((this.convertedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
       throw new InvalidArgumentError(
-        `the Arrow data expands to ${sizeText(this.decompressedBytes!)}, and the limit is ${sizeText(MAX_DECOMPRESSED_BYTES)}`,
+        `the Arrow data expands to ${sizeText(this.convertedBytes!)}, and the limit is ${sizeText(MAX_DECOMPRESSED_BYTES)}`,
         {},
         "Split the table.",
       );
@@ -81,11 +92,13 @@ export class IpcReader {
     check(parts !== undefined && (parts.length > 0 ? isDelta || !this.#isFile : !isDelta));
     const part = this.#array(valueFields.get(id)!, body);
     // Earlier batches see a delta too. It does not change their values, and all batches share one dictionary.
-    if (isDelta || parts.length === 0) parts.push(part);
-    else this.#dictionaries.set(id, [part]);
+    const current = isDelta || parts.length === 0 ? parts : [];
+    current.push(part);
+    this.#dictionaries.set(id, current);
+    this.#dictionaryLengths.set(current, (this.#dictionaryLengths.get(current) ?? 0) + part.length);
   }
 
-  #array(field: StoredField, body: Body): StoredArray {
+  #array(field: StoredField, body: Body): IpcArray {
     const type = parseFormat(field.format);
     const [length, nulls] = body.nextNode();
     // Until version 5, unions and runs had a bitmap of their own.
@@ -93,15 +106,19 @@ export class IpcReader {
       body.nextBuffer();
       check(nulls === 0);
     }
+    check(type.typeId !== Type.RunEndEncoded || nulls <= 0);
     const buffers: (Uint8Array | null)[] = [];
-    for (let left = bufferCount(type) + (isView(type) ? body.nextVariadicCount() : 0); left > 0; left--)
-      buffers.push(body.nextBuffer());
+    for (let left = bufferCount(type) + (isView(type) ? body.nextVariadicCount() : 0); left > 0; left--) {
+      const buffer = body.nextBuffer();
+      buffers.push(this.#isBigEndian ? toLittleEndian(type, buffers.length, buffer) : buffer);
+    }
     if (hasValidity(type) && nulls === 0) buffers[0] = null;
     const nullCount = type.typeId === Type.Null ? length : hasValidity(type) ? nulls : 0;
     const children = field.children?.map(child => this.#array(child, body));
     const dictionary = field.dictionary && this.#dictionaries.get(this.#ids.get(field)!)!;
     if (dictionary?.length === 0 && nullCount < length) this.#awaited.add(dictionary);
-    return { length, nullCount, buffers, children, dictionary };
+    const dictionaryLength = dictionary && !this.#isFile ? this.#dictionaryLengths.get(dictionary) : undefined;
+    return { length, nullCount, buffers, children, dictionary, dictionaryLength };
   }
 }
 

@@ -39,14 +39,14 @@ const MAX_SCALE = 1000;
 
 /** Reads a schema, and notes the id of each dictionary-encoded field in `ids`. @throws RangeError, InvalidArgumentError */
 export function readSchema(schema: FlatTable, ids: Map<StoredField, bigint>): StoredSchema {
-  if (schema.number(0, 2) !== 0) {
-    throw new InvalidArgumentError(
-      "the byte order of the Arrow data is big-endian, and only little-endian is supported",
-      {},
-      "Read it with pyarrow on a little-endian machine, which converts it, and write it again.",
-    );
-  }
   return { fields: schema.tables(1).map(field => readField(field, ids)), ...readMetadata(schema, 2) };
+}
+
+/** Whether the numbers in the buffers are big-endian. Those in the metadata never are. @throws RangeError */
+export function isBigEndian(schema: FlatTable): boolean {
+  const endianness = schema.number(0, 2);
+  check(endianness === 0 || endianness === 1);
+  return endianness === 1;
 }
 
 function readMetadata(owner: FlatTable, index: number): { metadata?: Map<string, string> } {
@@ -91,6 +91,7 @@ function readFormat(typeId: number, type: FlatTable | undefined, childCount: num
     typeIds: typeIds?.length ? typeIds : Array.from({ length: childCount }, (_, i) => i),
   });
   // A parameter that is out of range does not survive the format string.
+  check(format !== undefined);
   const facts = parseFormat(format);
   check(parameters.every(([name, value]) => Number(facts[name]) === value));
   check((facts.stride ?? 0) >= 0 && Math.abs(facts.scale ?? 0) <= MAX_SCALE);
@@ -124,13 +125,15 @@ function writeField(field: StoredField, ids: Map<StoredField, number>): Fields {
     );
   }
   if (field.dictionary !== undefined) ids.set(field, ids.size);
+  // apache-arrow lets the entries of a map be nullable, and pyarrow refuses such a schema.
+  const children = values.format === "+m" ? [{ ...values.children![0]!, nullable: false }] : (values.children ?? []);
   return [
     field.name,
     field.nullable,
     parseFormat(values.format).typeId,
     { table: writeType(values) },
     field.dictionary && { table: [ids.get(field), { table: writeType(field) }, field.ordered] },
-    { tables: (values.children ?? []).map(child => writeField(child, ids)) },
+    { tables: children.map(child => writeField(child, ids)) },
     writeMetadata(field.metadata),
   ];
 }

@@ -20,7 +20,7 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
   if (length < BUFFER_THRESHOLD) {
     return await withWholeBody(call, async (body, resize) => {
       const input = open(call, body);
-      if (input.decompressedBytes !== undefined) await resize(memoryFor(call, body, input.decompressedBytes));
+      if (input.convertedBytes !== undefined) await resize(memoryFor(call, body, input.convertedBytes));
       return await store.putAsync(input.read(), options);
     });
   }
@@ -28,13 +28,13 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
   // The object keeps the stream as it is, because its batches are not known before its end.
   using draft = await allocateAround(call, store, length, options, buffer => new StoredStream(new Uint8Array(buffer)));
   await copyBody(call, draft.ownView);
-  const { decompressedBytes, read } = open(call, draft.ownView);
-  if (decompressedBytes === undefined) {
+  const { convertedBytes, read } = open(call, draft.ownView);
+  if (convertedBytes === undefined) {
     read();
     return draft.seal();
   }
-  // Readers use the columns in place, so a compressed body is stored as its table. The draft gives up its name and space first.
-  const release = await shareOf(call, memoryFor(call, draft.ownView, decompressedBytes));
+  // Readers use the columns in place, so a compressed or big-endian body is stored as its table. The draft gives up its name and space first.
+  const release = await shareOf(call, memoryFor(call, draft.ownView, convertedBytes));
   try {
     const body = draft.ownView.slice();
     draft[Symbol.dispose]();
@@ -47,18 +47,18 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
 /** `openArrow`, with failures as HttpErrors. */
 function open({ request }: PutCall, body: Uint8Array): ArrowInput {
   const type = typeOf(request);
-  const { decompressedBytes, read } = asBodyOf(type, body, () => openArrow(body));
-  return { decompressedBytes, read: () => asBodyOf(type, body, read) };
+  const { convertedBytes, read } = asBodyOf(type, body, () => openArrow(body));
+  return { convertedBytes, read: () => asBodyOf(type, body, read) };
 }
 
-/** The bytes that a compressed body needs outside of the store. @throws HttpError if it exceeds `max-body` in either form */
-function memoryFor({ context }: PutCall, body: Uint8Array, decompressedBytes: number): number {
+/** The bytes that converting a body needs outside of the store. @throws HttpError if it exceeds `max-body` in either form */
+function memoryFor({ context }: PutCall, body: Uint8Array, convertedBytes: number): number {
   const { maxBody } = context.settings;
-  const larger = Math.max(body.length, decompressedBytes);
-  if (larger <= maxBody) return body.length + decompressedBytes;
+  const larger = Math.max(body.length, convertedBytes);
+  if (larger <= maxBody) return body.length + convertedBytes;
   throw new HttpError(
     413,
     "ERR_PLASMID_BODY",
-    `the compressed Arrow body expands to ${sizeText(larger)}, more than ${sizeText(maxBody)}: see --max-body, or send it uncompressed with a Content-Length`,
+    `the Arrow body must be converted and has ${sizeText(larger)}, more than ${sizeText(maxBody)}: see --max-body, or send it uncompressed and little-endian, with a Content-Length`,
   );
 }
