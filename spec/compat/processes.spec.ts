@@ -3,12 +3,14 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { connect } from "../../src/cluster/index.ts";
+import { GUEST, LinkNode, SECRET } from "../cluster/link/link-node.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
-import { isLong, scaled } from "../support/long.ts";
+import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import { openPeer, type Peer } from "./peer.ts";
 import { LATER_RELEASES } from "./releases.ts";
 import { createProject } from "./run.ts";
@@ -127,7 +129,7 @@ for (const release of LATER_RELEASES) {
       60_000,
     );
 
-    test.each(scaled(["this version"], ["this version", "the release"]))(
+    test.each(["this version", "the release"])(
       "a server of %s has workers and clients of the other",
       async owner => {
         const [serverCopy, appCopy] = owner === "this version" ? [root, installed.path] : [installed.path, root];
@@ -140,6 +142,18 @@ for (const release of LATER_RELEASES) {
       },
       60_000,
     );
+
+    // Without a channel, messages fall back to HTTP requests, so a working cluster does not prove that channels open.
+    test("their nodes open channels to each other", async () => {
+      const load = (file: string) => import(join(installed.path, "src/cluster/link", file));
+      await using home = await LinkNode.start();
+      using oldClient = new (await load("link-client.ts")).LinkClient(home.address, { node: GUEST, secret: SECRET });
+      await until(async () => (await oldClient.send("/echo", 1)) === 1 && home.inChannels > 0);
+
+      await using oldHome = await LinkNode.start({}, { released: (await load("channel-server.ts")).serveChannel });
+      using client = oldHome.client();
+      await until(async () => (await client.send("/echo", 2)) === 2 && oldHome.inChannels > 0);
+    });
 
     test.skipIf(!isLong || withoutDirectory)(
       "their nodes form a cluster, and run each other's tasks with each other's objects",

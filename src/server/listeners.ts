@@ -4,6 +4,7 @@ import { createServer as createTlsServer } from "node:https";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { createSecureContext } from "node:tls";
+import { routeUpgrades } from "../rpc/accept.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { postponeBody } from "./http/body.ts";
 import { type Guard, hostsOf } from "./http/guard.ts";
@@ -121,6 +122,7 @@ function limit(server: Server, { maxConnections, idleTimeout, listen }: ServeSet
   // Otherwise Bun closes connections 5 s after their last request. It closes those without a request after 12 s in any case.
   server.keepAliveTimeout = idleTimeout * 1000;
   const idle = new IdleWatch(server, idleTimeout);
+  routeUpgrades(server);
   server.on("checkContinue", (request, response) => {
     postponeBody(request, response);
     server.emit("request", request, response);

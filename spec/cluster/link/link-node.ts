@@ -1,12 +1,13 @@
-import { createServer, type Server } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { serveChannel } from "../../../src/cluster/link/channel-server.ts";
+import { type ServedChannel, serveChannel } from "../../../src/cluster/link/channel-server.ts";
 import { LinkClient, type LinkOptions } from "../../../src/cluster/link/link-client.ts";
 import { LinkServer } from "../../../src/cluster/link/link-server.ts";
-import { decodeMessage, MOST_MESSAGE_BYTES } from "../../../src/cluster/link/messages.ts";
 import { CHANNEL_PATH, HELLO_PATH, type LinkIdentity } from "../../../src/cluster/link/protocol.ts";
 import type { Sessions } from "../../../src/cluster/link/sessions.ts";
+import { routeUpgrades } from "../../../src/rpc/accept.ts";
+import { decodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
 import { readBody } from "../../../src/server/http/body.ts";
 import { httpErrorOf } from "../../../src/server/http/http-error.ts";
 import { type Route, Router } from "../../../src/server/http/router.ts";
@@ -18,6 +19,13 @@ export const [HOME, GUEST] = ["00000000000000aa", "00000000000000bb"];
 
 interface Context {
   readonly stalls: StallWatch;
+}
+
+interface NodeOptions {
+  readonly tls?: { key: string; cert: string };
+  readonly sessions?: Sessions;
+  /** The `serveChannel` of a release. The node then has no support for Upgrade. */
+  readonly released?: (request: IncomingMessage, response: ServerResponse, channel: ServedChannel) => Promise<void>;
 }
 
 /** The server of a node, with the routes of links and one that returns what it gets. */
@@ -33,7 +41,7 @@ export class LinkNode implements AsyncDisposable {
   stopping = new AbortController();
   #work: (message: unknown) => unknown = message => message;
 
-  private constructor(identity: LinkIdentity, tls?: { key: string; cert: string }, sessions?: Sessions) {
+  private constructor(identity: LinkIdentity, { tls, sessions, released }: NodeOptions) {
     this.link = new LinkServer(identity, sessions);
     const routes: Route<Context>[] = [
       {
@@ -60,8 +68,8 @@ export class LinkNode implements AsyncDisposable {
             this.accepted.push([peer, message]);
             return this.#work(message);
           };
-          const { signal } = this.stopping;
-          return serveChannel(request, response, { key: this.link.channelKey(request), stopping: signal, answer });
+          const channel = { key: this.link.channelKey(request), stopping: this.stopping.signal, answer };
+          return released?.(request, response, channel) ?? serveChannel(response, channel);
         },
       },
       {
@@ -72,7 +80,7 @@ export class LinkNode implements AsyncDisposable {
         answers: { 200: "the message" },
         handle: async ({ context, request, response }) => {
           this.link.expect(request);
-          const bytes = await readBody(request, MOST_MESSAGE_BYTES, context.stalls);
+          const bytes = await readBody(request, MAX_MESSAGE_BYTES, context.stalls);
           const peer = this.link.verify(request, bytes);
           const message = decodeMessage(bytes);
           this.accepted.push([peer, message]);
@@ -102,13 +110,11 @@ export class LinkNode implements AsyncDisposable {
       }
     };
     this.#server = tls === undefined ? createServer(handle) : (createTlsServer(tls, handle) as unknown as Server);
+    if (released === undefined) routeUpgrades(this.#server);
   }
 
-  static async start(
-    identity: Partial<LinkIdentity> = {},
-    { tls, sessions }: { tls?: { key: string; cert: string }; sessions?: Sessions } = {},
-  ): Promise<LinkNode> {
-    const node = new LinkNode({ node: HOME, secret: SECRET, ...identity }, tls, sessions);
+  static async start(identity: Partial<LinkIdentity> = {}, options: NodeOptions = {}): Promise<LinkNode> {
+    const node = new LinkNode({ node: HOME, secret: SECRET, ...identity }, options);
     await new Promise<void>(resolve => node.#server.listen(0, "127.0.0.1", resolve));
     return node;
   }
@@ -137,6 +143,7 @@ export class LinkNode implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stalls.stop();
+    this.stopping.abort();
     this.#server.closeAllConnections();
     await new Promise(resolve => this.#server.close(resolve));
   }

@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { LinkClient } from "../../../src/cluster/link/link-client.ts";
-import { decodeMessage, encodeMessage, MOST_MESSAGE_BYTES } from "../../../src/cluster/link/messages.ts";
 import { HELLO_PATH } from "../../../src/cluster/link/protocol.ts";
 import { Sessions } from "../../../src/cluster/link/sessions.ts";
 import { DecodeError, encode } from "../../../src/codec/index.ts";
 import { AbortedError, NodeUnavailableError } from "../../../src/errors.ts";
+import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { timeoutsEnv } from "../../support/timeouts.ts";
@@ -54,14 +54,14 @@ describe("messages", () => {
 
   test("a message of the maximum size arrives, and a larger one is not sent", async () => {
     await using home = await LinkNode.start();
-    const overhead = encodeMessage(new Uint8Array(MOST_MESSAGE_BYTES - 100)).length - (MOST_MESSAGE_BYTES - 100);
-    const largest = new Uint8Array(MOST_MESSAGE_BYTES - overhead).fill(7);
+    const overhead = encodeMessage(new Uint8Array(MAX_MESSAGE_BYTES - 100)).length - (MAX_MESSAGE_BYTES - 100);
+    const largest = new Uint8Array(MAX_MESSAGE_BYTES - overhead).fill(7);
     const link = home.client();
     expect(
       Buffer.compare((await link.request("POST", "/echo", largest, { timeoutMs: 60_000 })) as Uint8Array, largest),
     ).toBe(0);
-    await expect(link.request("POST", "/echo", new Uint8Array(MOST_MESSAGE_BYTES))).rejects.toThrow(RangeError);
-    home.work = () => new Uint8Array(MOST_MESSAGE_BYTES);
+    await expect(link.request("POST", "/echo", new Uint8Array(MAX_MESSAGE_BYTES))).rejects.toThrow(RangeError);
+    home.work = () => new Uint8Array(MAX_MESSAGE_BYTES);
     expect(await failure(link.request("POST", "/echo", 1))).toMatchObject({ code: "ERR_PLASMID_SERVER" });
   });
 

@@ -1,61 +1,46 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { ServerResponse } from "node:http";
 import { PlasmidError } from "../../errors.ts";
-import { FrameKind, FrameReader, frameOf } from "./frames.ts";
-import { LinkError } from "./link-error.ts";
-import { decodeMessage, encodeBriefly, MOST_MESSAGE_BYTES } from "./messages.ts";
-import { ENDLESS } from "./protocol.ts";
+import { accept } from "../../rpc/accept.ts";
+import { decodeMessage, encodeToScratch, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
+import { LinkError } from "../../rpc/link-error.ts";
+import { FrameKind, FrameReader, frameOf } from "../../rpc/signed-frames.ts";
 
-/** Bytes of answers that the other node has not taken. */
-const MOST_WAITING_BYTES = 4 * MOST_MESSAGE_BYTES;
+/** The channel closes if the peer leaves more than this unread. */
+const MAX_BUFFERED_BYTES = 4 * MAX_MESSAGE_BYTES;
 
 export interface ServedChannel {
   /** Signs the frames. */
   readonly key: string;
-  /** Ends the channel. */
+  /** Closes the channel. */
   readonly stopping: AbortSignal;
-  /** Returns the answer to a message. */
+  /** Returns the reply to a message. */
   answer(path: string, message: unknown): unknown;
 }
 
-/** Answers the messages of a request whose body does not end. Resolves when the connection has closed. */
-export async function serveChannel(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { key, stopping, answer }: ServedChannel,
-): Promise<void> {
+/** Accepts a channel and replies to its messages. Resolves when the connection has closed. */
+export function serveChannel(response: ServerResponse, { key, stopping, answer }: ServedChannel): Promise<void> {
+  const connection = accept(response, "application/octet-stream", stopping);
   const reader = new FrameReader(key);
-  const end = () => response.destroy();
   let last = 0;
   const reply = async (number: number, body: Uint8Array) => {
     let frame: Uint8Array;
     try {
       const [path, message] = decodeMessage(body) as [string, unknown];
-      frame = frameOf(key, { kind: FrameKind.ANSWER, number, body: encodeBriefly(await answer(path, message)) });
+      frame = frameOf(key, { kind: FrameKind.ANSWER, number, body: encodeToScratch(await answer(path, message)) });
     } catch (error) {
       const { code, message } =
         error instanceof PlasmidError ? error : { code: "ERR_PLASMID_SERVER", message: "the server failed" };
-      frame = frameOf(key, { kind: FrameKind.ERROR, number, body: encodeBriefly({ code, message }) });
+      frame = frameOf(key, { kind: FrameKind.ERROR, number, body: encodeToScratch({ code, message }) });
     }
-    if (response.destroyed) return;
-    response.write(frame);
-    if (response.writableLength > MOST_WAITING_BYTES) end();
+    connection.write(frame);
+    if (connection.bufferedBytes > MAX_BUFFERED_BYTES) connection.close();
   };
-  request.on("data", (part: Uint8Array) => {
-    try {
-      for (const { kind, number, body } of reader.read(part)) {
-        // They come in order, so that a frame counts once.
-        if (kind !== FrameKind.REQUEST || number !== last + 1) throw new LinkError("ERR_PLASMID_LINK", "out of order");
-        last = number;
-        void reply(number, body);
-      }
-    } catch {
-      end();
+  connection.read(chunk => {
+    for (const { kind, number, body } of reader.read(chunk)) {
+      // Consecutive numbers prevent replays.
+      if (kind !== FrameKind.REQUEST || number !== ++last) throw new LinkError("ERR_PLASMID_LINK", "out of order");
+      void reply(number, body);
     }
   });
-  request.on("error", end);
-  stopping.addEventListener("abort", end, { once: true });
-  response.writeHead(200, { "content-type": "application/octet-stream", "content-length": ENDLESS });
-  response.flushHeaders();
-  await new Promise<void>(resolve => response.once("close", () => resolve()));
-  stopping.removeEventListener("abort", end);
+  return connection.closed;
 }

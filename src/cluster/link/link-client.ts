@@ -1,9 +1,12 @@
+import { createConnection, isIP, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../errors.ts";
+import { connect } from "../../rpc/connect.ts";
+import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
+import { LinkError } from "../../rpc/link-error.ts";
 import { timeouts } from "../../timeouts.ts";
 import { ChannelClient, ChannelLost } from "./channel-client.ts";
-import { LinkError } from "./link-error.ts";
 import { newNonce } from "./link-server.ts";
-import { decodeMessage, encodeMessage, MOST_MESSAGE_BYTES } from "./messages.ts";
 import {
   ANSWER_HEADER,
   areNeighbours,
@@ -28,6 +31,7 @@ const ANSWER_MS = 10_000;
 const IDLE_MS = 1_800_000;
 /** A node of an earlier release has no channels. */
 const CHANNEL_PAUSE_MS = 1000;
+const CHANNEL_CONNECT_TIMEOUT_MS = 5000;
 const NO_BODY = new Uint8Array(0);
 
 export interface LinkOptions extends LinkIdentity {
@@ -144,39 +148,49 @@ export class LinkClient implements Disposable {
 
   /** A whole signed request without a message. @throws (rejects) NodeUnavailableError */
   async requestText(method: string, path: string): Promise<RequestText> {
-    const text = this.#textOf(method, path, await this.headers(method, path));
-    return { ...text, text: `${text.text}\r\n` };
+    const headers = Object.entries(await this.headers(method, path)).map(([name, value]) => `${name}: ${value}\r\n`);
+    const text = `${method} ${this.#pathOf(path)} HTTP/1.1\r\nhost: ${this.#url.host}\r\n${headers.join("")}\r\n`;
+    return { ...this.#address, text };
   }
 
   async #openChannel(): Promise<void> {
     // Several first messages may have been on their way at once.
     if (this.#channel?.isOpen || this.#isOpening || this.#isClosed || performance.now() < this.#nextChannelMs) return;
     this.#isOpening = true;
+    const timeout = new AbortController();
+    let timer: Timer | undefined;
     try {
       const session = await this.#open();
-      const { counter, headers } = this.#sign(session, "POST", CHANNEL_PATH, NO_BODY);
-      const { host, port, text } = this.#textOf("POST", CHANNEL_PATH, headers);
-      const { isEncrypted } = this;
-      const key = channelKey(session.key, counter);
-      const { authority } = this.#options;
-      this.#channel = await ChannelClient.open({ host, port, isEncrypted, authority, request: text, key });
-      if (this.#isClosed) this.#channel?.close();
+      const { host } = this.#url;
+      let key = "";
+      const headers = () => {
+        const signed = this.#sign(session, "POST", CHANNEL_PATH, NO_BODY);
+        key = channelKey(session.key, signed.counter);
+        return { host, ...signed.headers };
+      };
+      timer = setTimeout(() => timeout.abort(), CHANNEL_CONNECT_TIMEOUT_MS);
+      const connection = await connect({ path: CHANNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
+      this.#channel = new ChannelClient(connection, key, host);
+      if (this.#isClosed) this.#channel.close();
     } catch {
       // The next message is a request of its own, and says what is wrong.
     } finally {
+      clearTimeout(timer);
       this.#isOpening = false;
       if (!this.#channel?.isOpen) this.#nextChannelMs = performance.now() + CHANNEL_PAUSE_MS;
     }
   }
 
-  #textOf(method: string, path: string, signature: Record<string, string>): RequestText {
-    const headers = Object.entries(signature).map(([name, value]) => `${name}: ${value}\r\n`);
-    const { host, hostname, port } = this.#url;
-    return {
-      host: hostname.replace(/^\[|\]$/g, ""),
-      port: Number(port) || (this.isEncrypted ? 443 : 80),
-      text: `${method} ${this.#pathOf(path)} HTTP/1.1\r\nhost: ${host}\r\n${headers.join("")}`,
-    };
+  get #address(): { host: string; port: number } {
+    const { hostname, port } = this.#url;
+    return { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) || (this.isEncrypted ? 443 : 80) };
+  }
+
+  #dial(): Socket {
+    const { host, port } = this.#address;
+    const { authority } = this.#options;
+    const tls = { ...(authority !== undefined && { ca: authority }), ...(isIP(host) === 0 && { servername: host }) };
+    return (this.isEncrypted ? connectTls({ host, port, ...tls }) : createConnection({ host, port })).setNoDelay(true);
   }
 
   /** The path as it is sent. */
@@ -285,9 +299,9 @@ async function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
 /** Reads a body whose length the server has announced. */
 async function readAll(response: Response): Promise<Uint8Array> {
   const length = Number(response.headers.get("content-length") ?? Number.NaN);
-  if (length <= MOST_MESSAGE_BYTES) return await response.bytes();
+  if (length <= MAX_MESSAGE_BYTES) return await response.bytes();
   await response.body?.cancel();
-  throw new NodeUnavailableError(`the answer of a node is longer than ${MOST_MESSAGE_BYTES} bytes, or has no length`);
+  throw new NodeUnavailableError(`the answer of a node is longer than ${MAX_MESSAGE_BYTES} bytes, or has no length`);
 }
 
 /** The error of a response that the other node's server has made. */

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import { LinkError } from "./link-error.ts";
-import { decodeMessage, encodeMessage } from "./messages.ts";
+import { decodeMessage, encodeMessage } from "../../rpc/encoding.ts";
+import { LinkError } from "../../rpc/link-error.ts";
 import {
   ANSWER_HEADER,
   areNeighbours,

@@ -4,10 +4,8 @@ import { timingSafeEqual } from "node:crypto";
 export const PROTOCOL_VERSION = 1;
 /** The path where a node logs in. The message there keeps its form in all versions. */
 export const HELLO_PATH = "/v1/cluster/hello";
-/** The path of a request whose body and answer do not end: they carry signed frames. */
+/** The path that opens a channel: a persistent connection that carries signed frames. */
 export const CHANNEL_PATH = "/v1/cluster/channel";
-/** The length of such a body. */
-export const ENDLESS = Number.MAX_SAFE_INTEGER;
 /** The header of a signed request: node, session, counter and signature. */
 export const SIGNATURE_HEADER = "plasmid-link";
 /** The header of an answer to a signed request: its signature. */

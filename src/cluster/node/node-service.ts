@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import { decodeMessage } from "../../rpc/encoding.ts";
 import { Store } from "../../store/store.ts";
 import { timeouts } from "../../timeouts.ts";
 import { Directory } from "../directory/directory.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkServer, type SignedRequest } from "../link/link-server.ts";
-import { decodeMessage } from "../link/messages.ts";
 import { PROTOCOL_VERSION } from "../link/protocol.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { Copies } from "./copies.ts";

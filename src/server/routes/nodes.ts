@@ -1,10 +1,10 @@
 import { serveChannel } from "../../cluster/link/channel-server.ts";
-import { LinkError } from "../../cluster/link/link-error.ts";
-import { MOST_MESSAGE_BYTES } from "../../cluster/link/messages.ts";
 import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
 import { PRESENCE_PATH } from "../../cluster/node/locations.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
+import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
+import { LinkError } from "../../rpc/link-error.ts";
 import type { ServerContext } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -82,7 +82,7 @@ const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
       const { request, response, context } = call;
       const node = nodeOf(call);
       node.link.expect(request);
-      const { peer, message } = node.open(request, await readBody(request, MOST_MESSAGE_BYTES, context.stalls));
+      const { peer, message } = node.open(request, await readBody(request, MAX_MESSAGE_BYTES, context.stalls));
       const { headers, body } = node.link.answer(request, await answer(node, peer, message, context));
       response.writeHead(200, headers).end(body);
     },
@@ -95,7 +95,7 @@ async function channel(call: NodeCall): Promise<void> {
   const peer = node.link.verify(request, new Uint8Array(0));
   // It would delay the end. Messages also have requests of their own.
   if (context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
-  await serveChannel(request, response, {
+  await serveChannel(response, {
     key: node.link.channelKey(request),
     stopping: context.stopping,
     answer(path, message) {
@@ -150,7 +150,11 @@ export const NODE_ROUTES: readonly Route<ServerContext>[] = [
     access: null,
     accepts: MESSAGE,
     gives: MESSAGE,
-    answers: { 200: "signed frames", 401: "no node of the cluster has signed the request" },
+    answers: {
+      101: "signed frames follow, after `Upgrade: plasmid-rpc`",
+      200: "signed frames in the body, without Upgrade",
+      401: "no node of the cluster has signed the request",
+    },
     handle: channel,
   },
   {

@@ -14,7 +14,8 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
     accepts: ["application/x-ndjson"],
     gives: ["application/x-ndjson"],
     answers: {
-      200: "messages about its tasks",
+      101: "messages about its tasks follow, after `Upgrade: plasmid-rpc`",
+      200: "messages about its tasks in the body, without Upgrade",
       400: "the program uses another version of the task protocol",
       404: ANSWERS[404],
     },

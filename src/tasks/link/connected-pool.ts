@@ -1,6 +1,8 @@
 import { join } from "node:path";
 import { NodeUnavailableError, ObjectLostError } from "../../errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import type { Connection } from "../../rpc/connection.ts";
+import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
@@ -12,7 +14,7 @@ import { type Progress, ProgressBar } from "../progress.ts";
 import type { TaskCall } from "../task-call.ts";
 import type { TraceEvent } from "../trace.ts";
 import { LinkedPool } from "./linked-pool.ts";
-import { ServerLink } from "./server-link.ts";
+import { openServerLink, type ServerLink } from "./server-link.ts";
 
 /**
  * How to connect to the workers of a server: the options of `Store.open`, and these.
@@ -36,7 +38,7 @@ export interface ConnectOptions extends OpenOptions {
  * @example `const open = (): Promise<ConnectedPool> => Pool.connect("features");`
  */
 export class ConnectedPool extends LinkedPool implements AsyncDisposable {
-  readonly #link: ServerLink;
+  readonly #connection: Connection;
   readonly #limit: number;
   readonly #leave: () => void;
   readonly #bar: ProgressBar | undefined;
@@ -50,7 +52,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   private constructor(store: Store, link: ServerLink, limit: number, hasBar: boolean, logs: boolean) {
     super(store, link.welcome, message => this.#sendTo(message));
-    this.#link = link;
+    this.#connection = link.connection;
+    void link.connection.closed.then(() => this.lost());
     this.#limit = limit;
     this.#logs = logs;
     if (hasBar && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
@@ -64,16 +67,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const { socket, queue = 100_000, progress = false, logs = true, ...opening } = options;
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     let pool: ConnectedPool | undefined;
-    const link = await ServerLink.open(
-      path,
-      name,
-      message => pool?.receive(message),
-      () => pool?.lost(),
-    );
+    const link = await openServerLink(path, name, message => pool?.receive(message));
     try {
       pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress, logs);
     } catch (error) {
-      link.close();
+      link.connection.close();
       throw error;
     }
     return pool;
@@ -146,7 +144,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#isClosed = true;
     this.#bar?.end();
     this.#leave();
-    this.#link.close();
+    this.#connection.close();
     this.wake(Infinity);
     this.store.close();
   }
@@ -186,7 +184,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   // Calls of tasks are sent after their turn. If the server has ended meanwhile, `lost` fails their results.
   #sendTo(message: FromClient): void {
-    if (!this.#isClosed && !this.#isLost) this.#link.send(message);
+    if (!this.#isClosed && !this.#isLost) this.#connection.write(jsonLineOf(message));
     else if (!("submit" in message)) throw this.#gone();
   }
 

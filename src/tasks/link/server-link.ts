@@ -1,97 +1,57 @@
-import { connect, type Socket } from "node:net";
+import { createConnection } from "node:net";
 import { NodeUnavailableError, VersionError } from "../../errors.ts";
+import { connect } from "../../rpc/connect.ts";
+import type { Connection } from "../../rpc/connection.ts";
+import { readJsonLines } from "../../rpc/json-lines.ts";
+import { LinkError } from "../../rpc/link-error.ts";
 import { startTimeout } from "../../store/real-time.ts";
-import { type FromClient, PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../messages.ts";
-import { JsonLines, jsonLineOf } from "./json-lines.ts";
+import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../messages.ts";
 
-/** The body of the request does not end, so its length is only a bound. */
-const ENDLESS = 2 ** 50;
-const OPEN_MS = 5000;
-const MOST_HEAD_BYTES = 16_384;
-const MOST_MESSAGE_LENGTH = 1 << 26;
+const CONNECT_TIMEOUT_MS = 5000;
 
-/** A connection to the tasks of a server. */
-export class ServerLink {
-  readonly #socket: Socket;
+export interface ServerLink {
+  readonly connection: Connection;
   readonly welcome: Welcome;
-
-  private constructor(socket: Socket, welcome: Welcome) {
-    this.#socket = socket;
-    this.welcome = welcome;
-  }
-
-  /**
-   * Connects to a server's Unix socket.
-   *
-   * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it uses another protocol
-   */
-  static async open(path: string, store: string, onMessage: (message: ToClient) => void, onClose: () => void) {
-    const socket = connect(path);
-    const { promise, resolve, reject } = Promise.withResolvers<ServerLink>();
-    const fail = (what: string) => {
-      reject(new NodeUnavailableError(what, { store }, "start one: plasmid serve NAME --workers N --modules DIR"));
-      socket.destroy();
-    };
-    const refuse = (response: string) => {
-      const what = `the server on ${path} refuses: ${refusalIn(response)}`;
-      if (!response.includes('"code":"ERR_PLASMID_VERSION"')) return fail(what);
-      reject(new VersionError(what, { store }, "Use the same release of plasmid-store in the program and the server."));
-      socket.destroy();
-    };
-    const timer = startTimeout(() => fail(`the server on ${path} does not answer`), OPEN_MS);
-    const lines = new JsonLines<Welcome | ToClient>(MOST_MESSAGE_LENGTH);
-    let head: string | undefined = "";
-    let link: ServerLink | undefined;
-    const receive = (part: Uint8Array) => {
-      for (const message of lines.read(part)) {
-        if (!("workers" in message)) {
-          onMessage(message);
-          continue;
-        }
-        link = new ServerLink(socket, message);
-        resolve(link);
-      }
-    };
-    socket.once("connect", () => {
-      const target = `/v1/stores/${encodeURIComponent(store)}/tasks`;
-      const headers = `host: localhost\r\n${PROTOCOL_HEADER}: ${TASK_PROTOCOL}\r\ncontent-length: ${ENDLESS}`;
-      socket.write(`POST ${target} HTTP/1.1\r\n${headers}\r\n\r\n`);
-    });
-    socket.on("data", (part: Buffer) => {
-      if (head === undefined) return receive(part);
-      head += part.toString("latin1");
-      const end = head.indexOf("\r\n\r\n");
-      if (end < 0 && head.length < MOST_HEAD_BYTES) return;
-      if (!head.startsWith("HTTP/1.1 200 ")) return refuse(head);
-      const rest = Buffer.from(head.slice(end + 4), "latin1");
-      head = undefined;
-      if (rest.length > 0) receive(rest);
-    });
-    // "close" follows.
-    socket.on("error", () => undefined);
-    socket.on("close", () => {
-      timer.cancel();
-      if (link === undefined) fail(`no server answers on ${path}`);
-      else onClose();
-    });
-    try {
-      return await promise;
-    } finally {
-      timer.cancel();
-    }
-  }
-
-  send(message: FromClient): void {
-    this.#socket.write(jsonLineOf(message));
-  }
-
-  close(): void {
-    this.#socket.destroy();
-  }
 }
 
-/** The server's own words, or its status. */
-function refusalIn(response: string): string {
-  const message = /"message":("(?:[^"\\]|\\.)*")/.exec(response)?.[1];
-  return message === undefined ? response.slice(0, response.indexOf("\r\n")) : JSON.parse(message);
+/**
+ * Connects to the task host of `store` through a server's Unix socket.
+ *
+ * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it uses
+ * another protocol version
+ */
+export async function openServerLink(
+  path: string,
+  store: string,
+  onMessage: (message: ToClient) => void,
+): Promise<ServerLink> {
+  const timeout = new AbortController();
+  const timer = startTimeout(() => timeout.abort(), CONNECT_TIMEOUT_MS);
+  try {
+    const endpoint = {
+      path: `/v1/stores/${encodeURIComponent(store)}/tasks`,
+      dial: () => createConnection(path),
+      headers: () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) }),
+    };
+    const connection = await connect(endpoint, timeout.signal);
+    return await new Promise((resolve, reject) => {
+      // The server's first message is the welcome.
+      let receive = (welcome: unknown) => {
+        receive = message => onMessage(message as ToClient);
+        resolve({ connection, welcome: welcome as Welcome });
+      };
+      connection.read(readJsonLines(message => receive(message)));
+      void connection.closed.then(reject);
+    });
+  } catch (error) {
+    let what = timeout.signal.aborted ? `the server on ${path} does not answer` : `no server answers on ${path}`;
+    if (error instanceof LinkError) {
+      what = `the server on ${path} refuses: ${error.message}`;
+      if (error.code === "ERR_PLASMID_VERSION")
+        throw new VersionError(what, { store }, "Use the same release of plasmid-store in the program and the server.");
+    }
+    throw new NodeUnavailableError(what, { store }, "start one: plasmid serve NAME --workers N --modules DIR");
+  } finally {
+    timer.cancel();
+  }
 }

@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
+import { MAX_MESSAGE_BYTES } from "./encoding.ts";
 import { LinkError } from "./link-error.ts";
-import { MOST_MESSAGE_BYTES } from "./messages.ts";
 
 /** What a frame is. Its signature covers this, so that no frame passes for one of the other direction. */
 export const FrameKind = { REQUEST: 1, ANSWER: 2, ERROR: 3 } as const;
@@ -75,7 +75,7 @@ export class FrameReader {
     this.#head.set(piece, this.#headBytes);
     this.#headBytes += piece.length;
     const length = this.#fields[0]!;
-    if (this.#headBytes === HEAD_BYTES && length > MOST_MESSAGE_BYTES)
+    if (this.#headBytes === HEAD_BYTES && length > MAX_MESSAGE_BYTES)
       throw new LinkError("ERR_PLASMID_LINK", `a frame has ${length} bytes`);
     return piece.length;
   }

@@ -1,0 +1,46 @@
+import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { Connection, LEGACY_HEADERS, UPGRADE_PROTOCOL } from "./connection.ts";
+
+const upgrades = new WeakSet<IncomingMessage>();
+
+/**
+ * Makes a server emit upgrade requests as ordinary "request" events, so that they pass the same guards and limits and
+ * get the same error responses. The protocol switches only when a route calls `accept`.
+ */
+export function routeUpgrades(server: Server): void {
+  // Offers of other protocols, such as curl's h2c, are ignored, as are those with a body.
+  const shouldUpgradeCallback = ({ method, headers }: IncomingMessage) =>
+    method === "POST" &&
+    headers.upgrade === UPGRADE_PROTOCOL &&
+    (headers["content-length"] ?? "0") === "0" &&
+    headers["transfer-encoding"] === undefined;
+  Object.assign(server, { shouldUpgradeCallback }).on("upgrade", (request, socket: Socket, head) => {
+    // An HTTP server's sockets stay half open after the peer has hung up.
+    socket.on("end", () => socket.destroy()).on("error", () => socket.destroy());
+    const response = new ServerResponse(request);
+    try {
+      response.assignSocket(socket);
+    } catch {
+      // The request was pipelined after one whose response is still in progress.
+      return void socket.destroy();
+    }
+    if (head.length > 0) socket.unshift(head);
+    // The socket has left the HTTP parser, so it cannot carry another request.
+    response.shouldKeepAlive = false;
+    response.once("finish", () => socket.end(() => socket.destroy()));
+    upgrades.add(request);
+    server.emit("request", request, response);
+  });
+}
+
+/** Completes the handshake of an authorized request. Aborting `signal` closes the connection. */
+export function accept(response: ServerResponse, contentType: string, signal: AbortSignal): Connection {
+  if (!upgrades.has(response.req)) {
+    response.writeHead(200, { "content-type": contentType, ...LEGACY_HEADERS }).flushHeaders();
+    return new Connection(response.req, response, signal);
+  }
+  const socket = response.socket!;
+  socket.write(`HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${UPGRADE_PROTOCOL}\r\n\r\n`);
+  return new Connection(socket, socket, signal);
+}
