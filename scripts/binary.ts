@@ -1,8 +1,8 @@
 import { copyFileSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
+import { sizeText } from "../src/base/size-text.ts";
 import { hostTarget, targetName } from "../src/native/platform.ts";
-import { sizeText } from "../src/size-text.ts";
 import { run, tail } from "./command.ts";
 import { builtLibrary, root } from "./paths.ts";
 import { coreFor, prebuild, prebuiltLibrary, TARGETS, type TargetName } from "./prebuild.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { type Duration, parseDuration, parseTime } from "../src/duration.ts";
-import { InvalidArgumentError } from "../src/errors.ts";
+import { type Duration, parseDuration, parseTime } from "../src/base/duration.ts";
+import { InvalidArgumentError } from "../src/base/errors.ts";
 
 test("a duration is a number of milliseconds, or text with a unit", () => {
   const cases: [Duration, number][] = [

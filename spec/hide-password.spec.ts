@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { hidePassword } from "../src/base/hide-password.ts";
 import { Connection } from "../src/cluster/directory/connection.ts";
-import { hidePassword } from "../src/hide-password.ts";
 import { collectSettings, printSettings, resolveSettings, shownSettings } from "../src/server/settings/resolve.ts";
 import fc from "./support/fast-check.ts";
 

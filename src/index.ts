@@ -1,3 +1,4 @@
+export * from "./base/errors.ts";
 export {
   capture,
   DecodeError,
@@ -13,7 +14,6 @@ export {
   unregister,
   unregisterModule,
 } from "./codec/index.ts";
-export * from "./errors.ts";
 export { type ExportOptions, ObjectRef } from "./object/ref.ts";
 export type { Holder } from "./store/admin/holders.ts";
 export type { ObjectInfo } from "./store/admin/object-info.ts";

@@ -3,10 +3,10 @@ import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { join } from "node:path";
 import { tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import { root } from "../../scripts/paths.ts";
+import { decodeText } from "../../src/base/text-file.ts";
 import { decode, encode, register, unregister } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
-import { decodeText } from "../../src/text-file.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { forCommandLine, forHttp } from "../../src/advice.ts";
+import { forCommandLine, forHttp } from "../../src/base/advice.ts";
 import { program } from "../../src/cli/program.ts";
 import { Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { DirectoryUnavailableError, InvalidArgumentError } from "../../src/errors.ts";
+import { DirectoryUnavailableError, InvalidArgumentError } from "../../src/base/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { ActorDiedError, type ConnectedPool, Pool } from "../../src/tasks/index.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";

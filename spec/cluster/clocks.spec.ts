@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { hoursAhead, ShiftedClock } from "../support/shifted-clock.ts";

@@ -1,9 +1,9 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { DEFAULT_TIMEOUTS, type Timeouts } from "../../src/base/timeouts.ts";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
-import { DEFAULT_TIMEOUTS, type Timeouts } from "../../src/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { DirectoryServer } from "../support/directory.ts";
 import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { DirectoryUnavailableError, NodeUnavailableError, ObjectLostError } from "../../src/errors.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
+import { DirectoryUnavailableError, NodeUnavailableError, ObjectLostError } from "../../src/base/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { hasNamespaces } from "../support/network.ts";

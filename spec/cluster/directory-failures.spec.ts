@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { watch } from "node:fs";
-import { DirectoryUnavailableError } from "../../src/errors.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
+import { DirectoryUnavailableError } from "../../src/base/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { StoreFullError, TimedOutError } from "../../src/errors.ts";
+import { StoreFullError, TimedOutError } from "../../src/base/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { join } from "node:path";
+import { InvalidArgumentError, NodeUnavailableError, StoreClosedError, TimedOutError } from "../../src/base/errors.ts";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
-import { InvalidArgumentError, NodeUnavailableError, StoreClosedError, TimedOutError } from "../../src/errors.ts";
 import { Store } from "../../src/store/store.ts";
 import { TestFolder } from "../server/serve.ts";
 

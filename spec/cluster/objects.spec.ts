@@ -6,7 +6,7 @@ import {
   NameTakenError,
   NodeUnavailableError,
   TimedOutError,
-} from "../../src/errors.ts";
+} from "../../src/base/errors.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
 import { Store } from "../../src/store/store.ts";
 import type { WaitOptions } from "../../src/store/wait/wait-options.ts";

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { FreedError, NodeUnavailableError } from "../../src/errors.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
+import { FreedError, NodeUnavailableError } from "../../src/base/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { NodeUnavailableError, ObjectLostError } from "../../src/errors.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
+import { NodeUnavailableError, ObjectLostError } from "../../src/base/errors.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import { BRIEF_EXPORT, BUSY_MS, failureOf, TestCluster, type TestNode, untilOnlyOthersPin } from "./cluster.ts";

@@ -1,4 +1,4 @@
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { type Child, startProcess } from "../store/process.ts";
 import { type Random, randomFrom } from "../support/random.ts";
 import { TestCluster, type TestNode } from "./cluster.ts";

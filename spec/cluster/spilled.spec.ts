@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { closeSync, openSync, readdirSync, readlinkSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { ObjectLostError } from "../../src/errors.ts";
+import { ObjectLostError } from "../../src/base/errors.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";

@@ -1,7 +1,7 @@
 /** Rare orders of messages about tasks. The test plays the other node and the host, so nothing depends on timing. */
 
 import { expect, test } from "bun:test";
-import { NodeUnavailableError } from "../../src/errors.ts";
+import { NodeUnavailableError } from "../../src/base/errors.ts";
 import { AwayTasks } from "../../src/server/tasks/away-tasks.ts";
 import { GuestTasks } from "../../src/server/tasks/guest-tasks.ts";
 import { Line } from "../../src/server/tasks/line.ts";

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { NodeUnavailableError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { type ConnectedPool, Pool, TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
-import { DEFAULT_TIMEOUTS } from "../../src/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { type Random, randomFrom, SEED } from "../support/random.ts";
 import * as tasks from "../tasks/defined.ts";

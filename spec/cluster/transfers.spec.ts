@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
-import { NodeUnavailableError } from "../../src/errors.ts";
+import { NodeUnavailableError } from "../../src/base/errors.ts";
 import { CHUNK_BYTES } from "../../src/native/layout.ts";
 import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";

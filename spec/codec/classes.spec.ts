@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { StoreFullError } from "../../src/base/errors.ts";
 import {
   decode,
   deregisterSerializer,
@@ -11,7 +12,6 @@ import {
   unregister,
   unregisterModule,
 } from "../../src/codec/index.ts";
-import { StoreFullError } from "../../src/errors.ts";
 import { name, unnameAfterEach } from "./named.ts";
 import { decodeError, encodeError } from "./refused.ts";
 

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { InvalidArgumentError } from "../../src/base/errors.ts";
 import { decode, encode, type register, registerModule } from "../../src/codec/index.ts";
-import { InvalidArgumentError } from "../../src/errors.ts";
 import { name, unnameAfterEach } from "./named.ts";
 import { encodeError } from "./refused.ts";
 

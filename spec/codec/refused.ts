@@ -1,6 +1,6 @@
 import { expect } from "bun:test";
+import { PlasmidError } from "../../src/base/errors.ts";
 import { DecodeError, decode, EncodeError, type EncodeOptions, encode } from "../../src/codec/index.ts";
-import { PlasmidError } from "../../src/errors.ts";
 
 /** The error that a value can't be encoded with; fails if it can. */
 export function encodeError(value: unknown, options?: EncodeOptions): EncodeError {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { FreedError, ObjectLostError } from "../../src/errors.ts";
+import { FreedError, ObjectLostError } from "../../src/base/errors.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { sizeText } from "../../src/base/size-text.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
-import { sizeText } from "../../src/size-text.ts";
 import { parseSize } from "../../src/store/size.ts";
 
 test("parseSize accepts numbers, and texts with common units", () => {

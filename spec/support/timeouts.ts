@@ -1,4 +1,4 @@
-import type { Timeouts } from "../../src/timeouts.ts";
+import type { Timeouts } from "../../src/base/timeouts.ts";
 
 /** The environment of a process that uses other timeouts than the defaults. */
 export function timeoutsEnv(timeouts: Partial<Timeouts>): Record<string, string> {

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ObjectLostError } from "../../src/errors.ts";
+import { ObjectLostError } from "../../src/base/errors.ts";
 import { Store } from "../../src/store/store.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 

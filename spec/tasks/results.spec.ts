@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { FreedError } from "../../src/base/errors.ts";
 import { capture } from "../../src/codec/index.ts";
-import { FreedError } from "../../src/errors.ts";
 import type { ObjectRef } from "../../src/index.ts";
 import { Pool, TaskCancelledError, TaskError, task, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";

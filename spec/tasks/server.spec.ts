@@ -2,8 +2,8 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { InvalidArgumentError, NodeUnavailableError } from "../../src/base/errors.ts";
 import { capture } from "../../src/codec/index.ts";
-import { InvalidArgumentError, NodeUnavailableError } from "../../src/errors.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import {
   type ActorProxy,

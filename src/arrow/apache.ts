@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { hasOffsets, hasValidity, parseFormat, Type } from "./format.ts";
 import { describe, type Library, type LibraryField, type LibraryType } from "./library.ts";

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { elementBytes, hasValidity, isBinary, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { bitsOf, zeros } from "./bits.ts";
 import { elementBytes, hasValidity, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
 import type { Elements, StoredArray, StoredField } from "./stored.ts";

@@ -1,6 +1,7 @@
 /** Tables of Arrow, which a store returns in place. */
+
+import { InvalidArgumentError } from "../base/errors.ts";
 import { registerModule } from "../codec/index.ts";
-import { InvalidArgumentError } from "../errors.ts";
 import { Apache, type ApacheArrow } from "./apache.ts";
 import { checkBatches } from "./check.ts";
 import { type Flechette, FlechetteLibrary, type FlechetteOptions } from "./flechette.ts";

@@ -1,7 +1,7 @@
-import { checkOnlyOptions, refuseNew, shown } from "../arguments.ts";
+import { checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
-import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { inNextTurn, startUserTimeout } from "../store/real-time.ts";
 import { Store } from "../store/store.ts";

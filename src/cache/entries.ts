@@ -1,5 +1,3 @@
-import { encodableError } from "../codec/encodable-error.ts";
-import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import {
   FreedError,
   NameTakenError,
@@ -8,7 +6,9 @@ import {
   StoreError,
   StoreFullError,
   TableFullError,
-} from "../errors.ts";
+} from "../base/errors.ts";
+import { encodableError } from "../codec/encodable-error.ts";
+import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import { Exchange } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";

@@ -1,4 +1,4 @@
-import { shown } from "../arguments.ts";
+import { shown } from "../base/arguments.ts";
 import { now } from "../store/real-time.ts";
 import type { Entry } from "./entry.ts";
 

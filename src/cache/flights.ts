@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { AbortedError, DeadlockError, TimedOutError } from "../errors.ts";
+import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
 import { startTimeout, startUserTimeout, type Timeout } from "../store/real-time.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";

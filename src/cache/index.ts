@@ -3,7 +3,7 @@
  *
  * @module
  */
-export type { Duration } from "../duration.ts";
+export type { Duration } from "../base/duration.ts";
 export { Cache, type CachedEntry } from "./cache.ts";
 export type { CacheFigures, CacheStats } from "./figures.ts";
 export type { CacheOptions, ComputeContext, GetOrSetOptions, Jitter, SetOptions } from "./options.ts";

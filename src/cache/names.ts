@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
 
 /** No character of UTF-16 takes more bytes of UTF-8. */

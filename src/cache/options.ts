@@ -1,7 +1,7 @@
-import { shown } from "../arguments.ts";
-import { type Duration, parseDuration } from "../duration.ts";
-import { InvalidArgumentError } from "../errors.ts";
-import { OptionNames } from "../option-names.ts";
+import { shown } from "../base/arguments.ts";
+import { type Duration, parseDuration } from "../base/duration.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import type { Size } from "../store/size.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
-import { checkOnlyOptions, refuseNew, shown } from "../arguments.ts";
-import { InvalidArgumentError, StoreClosedError } from "../errors.ts";
-import { OptionNames } from "../option-names.ts";
+import { checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
 import { startUserTimeout } from "../store/real-time.ts";
 import { StructureKind } from "../store/shared/structures.ts";

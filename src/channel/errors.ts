@@ -1,5 +1,5 @@
-import { nameErrors } from "../error-names.ts";
-import { type FailureContext, StoreError } from "../errors.ts";
+import { nameErrors } from "../base/error-names.ts";
+import { type FailureContext, StoreError } from "../base/errors.ts";
 
 const FULL_ADVICE = 'Send again later, or open the channel with overflow: "wait".';
 

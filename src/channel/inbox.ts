@@ -1,5 +1,5 @@
+import { FreedError, ObjectLostError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
-import { FreedError, ObjectLostError } from "../errors.ts";
 import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";

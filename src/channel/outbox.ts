@@ -1,5 +1,5 @@
+import { TimedOutError } from "../base/errors.ts";
 import { withPath } from "../codec/wire/errors.ts";
-import { TimedOutError } from "../errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";

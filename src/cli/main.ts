@@ -1,6 +1,6 @@
 #!/usr/bin/env bun
 import { CommanderError } from "commander";
-import { InvalidArgumentError, PlasmidError } from "../errors.ts";
+import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
 import { COMMANDS } from "./commands.ts";
 import { Failure, UsageError } from "./frame/errors.ts";
 import { Interrupted } from "./frame/interrupt.ts";

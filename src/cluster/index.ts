@@ -1,5 +1,5 @@
 /** A store as a node of a cluster: its programs read the objects of other machines as if they were here. */
-import { shown } from "../arguments.ts";
+import { shown } from "../base/arguments.ts";
 import {
   FreedError,
   InvalidArgumentError,
@@ -7,7 +7,7 @@ import {
   ObjectLostError,
   StoreClosedError,
   TimedOutError,
-} from "../errors.ts";
+} from "../base/errors.ts";
 import { checkShared } from "../native/backend.ts";
 import { isRefText, type ObjectRef } from "../object/ref.ts";
 import { checkObjectName } from "../store/name.ts";

@@ -7,7 +7,7 @@ import {
   NodeUnavailableError,
   PlasmidError,
   TimedOutError,
-} from "../errors.ts";
+} from "../base/errors.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { checkOptions } from "../arguments.ts";
+import { checkOptions } from "../base/arguments.ts";
 import { Decoder, type DecoderOptions } from "./decoder.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { shown, warnOnce } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { shown, warnOnce } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { BufferPart } from "./buffers/buffer-part.ts";
 import { type Callable, type Name, showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";

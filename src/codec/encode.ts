@@ -1,4 +1,4 @@
-import { checkOptions, shown, warnOnce } from "../arguments.ts";
+import { checkOptions, shown, warnOnce } from "../base/arguments.ts";
 import { Blobs } from "./blobs.ts";
 import { BufferList } from "./buffers/buffer-list.ts";
 import { Encoder } from "./encoder.ts";

@@ -4,7 +4,7 @@
  */
 import type { Table } from "@uwdata/flechette";
 import { Type, type TypeFacts } from "../arrow/format.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
 
 export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | Group;

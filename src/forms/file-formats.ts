@@ -1,5 +1,5 @@
+import { decodeText, encodingOf } from "../base/text-file.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
-import { decodeText, encodingOf } from "../text-file.ts";
 import type { Form } from "./forms.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
 

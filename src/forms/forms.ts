@@ -1,8 +1,8 @@
+import { decodeText } from "../base/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
 import { decode, encode } from "../codec/index.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
-import { decodeText } from "../text-file.ts";
 import { fromArrow, isTable, toArrow, toArrowPieces } from "./arrow.ts";
 import { isJson } from "./is-json.ts";
 import { parseJson } from "./parse-json.ts";

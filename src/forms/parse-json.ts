@@ -1,4 +1,4 @@
-import { decodeText } from "../text-file.ts";
+import { decodeText } from "../base/text-file.ts";
 import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 
 /** No JSON string contains a bare carriage return, so it can only end a line. */

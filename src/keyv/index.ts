@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { checkOnlyOptions } from "../arguments.ts";
+import { checkOnlyOptions } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 
 /**

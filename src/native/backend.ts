@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { InvalidArgumentError, PlatformError } from "../errors.ts";
+import { InvalidArgumentError, PlatformError } from "../base/errors.ts";
 
 /** The timers of the engine, taken when the package loads. The program may replace the global ones by fake timers before it opens a store. */
 export const { clearInterval, setImmediate, setInterval } = globalThis;

@@ -1,4 +1,4 @@
-import * as errors from "../errors.ts";
+import * as errors from "../base/errors.ts";
 import { Code } from "./code.ts";
 import { symbols } from "./symbols.ts";
 

@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { PlatformError } from "../errors.ts";
+import { PlatformError } from "../base/errors.ts";
 import { compiledCore } from "./compile.ts";
 import { embeddedLibraries, isBundled } from "./embedded.ts";
 import { checkBun, hostTarget, packagedName, targetName } from "./platform.ts";

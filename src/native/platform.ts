@@ -1,4 +1,4 @@
-import { PlatformError } from "../errors.ts";
+import { PlatformError } from "../base/errors.ts";
 import { interpreterOf } from "./elf.ts";
 
 /** A platform on which the core runs. */

@@ -1,5 +1,5 @@
 import { type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
-import type { StoreError } from "../errors.ts";
+import type { StoreError } from "../base/errors.ts";
 import { OpenFlag } from "./code.ts";
 import { failure } from "./failure.ts";
 import { COPIED_IN_USE, DATA_BYTES, Exchange, NAME_BYTES, Options, setU64 } from "./layout.ts";

@@ -1,4 +1,4 @@
-import { warnOnce } from "../arguments.ts";
+import { warnOnce } from "../base/arguments.ts";
 
 /** An object that warns when structured clone copies it. */
 export interface CloneGuard {

@@ -1,7 +1,7 @@
+import { InvalidArgumentError } from "../base/errors.ts";
 import type { Blobs } from "../codec/blobs.ts";
 import { CloneDecoder, type CloneOptions } from "../codec/cloner.ts";
 import { Decoder, Encoder } from "../codec/index.ts";
-import { InvalidArgumentError } from "../errors.ts";
 import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { CachedViews } from "./cached-views.ts";

@@ -1,7 +1,7 @@
-import { checkOptions, shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
-import { isOfClass, markClass } from "../loads.ts";
-import { OptionNames } from "../option-names.ts";
+import { checkOptions, shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
+import { isOfClass, markClass } from "../engine/hot-reload.ts";
 import type { CachedViews } from "./cached-views.ts";
 import { CLONE_GUARD, type CloneGuard } from "./clone-guard.ts";
 

@@ -1,4 +1,4 @@
-import { PlasmidError } from "../errors.ts";
+import { PlasmidError } from "../base/errors.ts";
 
 /**
  * A node refuses the request of another one. The codes of links are `ERR_PLASMID_LINK`, if the request is not signed as it must be, and

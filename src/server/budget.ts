@@ -1,4 +1,4 @@
-import { AbortedError } from "../errors.ts";
+import { AbortedError } from "../base/errors.ts";
 
 /** Returns a share to its budget. Further calls do nothing. */
 export type Release = () => void;

@@ -1,5 +1,5 @@
 /** The thread of the housekeeping. It also evicts single objects and lists objects, because both can take long. */
-import { StoreNotFoundError } from "../errors.ts";
+import { StoreNotFoundError } from "../base/errors.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";

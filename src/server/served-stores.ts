@@ -1,5 +1,5 @@
-import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../errors.ts";
-import { sizeText } from "../size-text.ts";
+import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
+import { sizeText } from "../base/size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
 import { POOL_CLIENTS } from "../tasks/host/child.ts";

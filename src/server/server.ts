@@ -1,6 +1,6 @@
 import type { RequestListener } from "node:http";
 import packageJson from "../../package.json" with { type: "json" };
-import { forHttp } from "../advice.ts";
+import { forHttp } from "../base/advice.ts";
 import { loadArrow } from "../forms/arrow.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext } from "./context.ts";

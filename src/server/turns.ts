@@ -1,4 +1,4 @@
-import { AbortedError } from "../errors.ts";
+import { AbortedError } from "../base/errors.ts";
 
 /** The longest piece of work before other requests get a turn. */
 const PIECE_MS = 1;

@@ -1,6 +1,6 @@
-import { shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
-import { isOfClass, isOfOtherCopy } from "../loads.ts";
+import { shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { isOfClass, isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Store } from "./store.ts";
 
 /** @throws InvalidArgumentError if it is no store. */

@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
-import { shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { isInProcess } from "../native/backend.ts";
 import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
-import { OptionNames } from "../option-names.ts";
 import { parseSize, type Size } from "./size.ts";
 
 /** PM_SPILL_DIRECTORIES. */

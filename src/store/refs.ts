@@ -1,6 +1,6 @@
-import { shown, warnOnce } from "../arguments.ts";
-import { FreedError, InvalidArgumentError, ObjectLostError } from "../errors.ts";
-import { isOfOtherCopy } from "../loads.ts";
+import { shown, warnOnce } from "../base/arguments.ts";
+import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
+import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";

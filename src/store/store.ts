@@ -1,11 +1,11 @@
-import { checkOptions, refuseNew, shown, warnOnce } from "../arguments.ts";
-import { type HolderSummary, StoreClosedError, StoreDestroyedError } from "../errors.ts";
-import { markClass } from "../loads.ts";
+import { checkOptions, refuseNew, shown, warnOnce } from "../base/arguments.ts";
+import { type HolderSummary, StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
+import { markClass } from "../engine/hot-reload.ts";
 import { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecMode, ObjectCodec } from "../object/object-codec.ts";
 import { type ExportOptions, localText, ObjectRef, type Origin, type PinName, type RefHome } from "../object/ref.ts";
-import { OptionNames } from "../option-names.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
 import { directoryOf, listStores } from "./admin/directory.ts";
 import { forgetStore, keepIfDropped } from "./admin/dropped-stores.ts";

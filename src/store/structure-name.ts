@@ -1,4 +1,4 @@
-import { BadNameError } from "../errors.ts";
+import { BadNameError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
 
 /** The kinds of shared structures, each with the letter that begins its names in the store. */

@@ -1,4 +1,4 @@
-import { ObjectLostError, type StoreError } from "../errors.ts";
+import { ObjectLostError, type StoreError } from "../base/errors.ts";
 import { Code } from "../native/code.ts";
 import { Home } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";

@@ -1,6 +1,6 @@
-import { checkOnlyOptions, shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
-import { OptionNames } from "../option-names.ts";
+import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 
 const MOST = 1e9;

@@ -1,5 +1,5 @@
-import { shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";

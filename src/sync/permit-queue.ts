@@ -1,4 +1,4 @@
-import { FreedError, TimedOutError } from "../errors.ts";
+import { FreedError, TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../store/fake-time.ts";
 import { now, startTimeout } from "../store/real-time.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";

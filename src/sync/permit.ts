@@ -1,5 +1,5 @@
-import { refuseNew } from "../arguments.ts";
-import { DeadlockError, TimedOutError } from "../errors.ts";
+import { refuseNew } from "../base/arguments.ts";
+import { DeadlockError, TimedOutError } from "../base/errors.ts";
 import { startTimeout } from "../store/real-time.ts";
 import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";

@@ -1,6 +1,6 @@
-import { checkOnlyOptions, shown } from "../arguments.ts";
-import { type Duration, parseDuration } from "../duration.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { type Duration, parseDuration } from "../base/duration.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { Code } from "../native/code.ts";
 import { Limited } from "../native/layout.ts";
 import { checkStore } from "../store/check-store.ts";

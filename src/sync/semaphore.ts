@@ -1,5 +1,5 @@
-import { checkOnlyOptions, shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { ClaimRequest } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";

@@ -1,8 +1,8 @@
-import { checkOnlyOptions } from "../arguments.ts";
+import { checkOnlyOptions } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { REDUCE } from "../codec/classes/serializers.ts";
-import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { OptionNames } from "../option-names.ts";
 import type { PoolClient } from "./client.ts";
 import { currentPool, poolWith } from "./current.ts";
 import { Definitions, type Identity, withoutFingerprints } from "./definitions.ts";

@@ -1,6 +1,6 @@
+import { nameErrors } from "../base/error-names.ts";
+import { PlasmidError } from "../base/errors.ts";
 import { storedError } from "../codec/wire/stored-error.ts";
-import { nameErrors } from "../error-names.ts";
-import { PlasmidError } from "../errors.ts";
 
 /**
  * Where a failed task ran.

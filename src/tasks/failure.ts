@@ -1,13 +1,13 @@
-import { REDUCE } from "../codec/classes/serializers.ts";
-import { encodableError } from "../codec/encodable-error.ts";
-import { storedError } from "../codec/wire/stored-error.ts";
 import {
   DirectoryUnavailableError,
   InvalidArgumentError,
   NodeUnavailableError,
   ObjectLostError,
   VersionError,
-} from "../errors.ts";
+} from "../base/errors.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
+import { encodableError } from "../codec/encodable-error.ts";
+import { storedError } from "../codec/wire/stored-error.ts";
 import { withoutFingerprints } from "./definitions.ts";
 import {
   ActorDiedError,

@@ -1,4 +1,4 @@
-import { StoreFullError } from "../errors.ts";
+import { StoreFullError } from "../base/errors.ts";
 import { Code } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Snapshot } from "../object/snapshot.ts";

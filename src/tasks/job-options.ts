@@ -1,5 +1,5 @@
-import { shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { checkRef } from "./ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 

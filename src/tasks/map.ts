@@ -1,7 +1,7 @@
-import { checkOnlyOptions, shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { OptionNames } from "../option-names.ts";
 import type { Store } from "../store/store.ts";
 import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
 import { ResultReader } from "./result-reader.ts";

@@ -1,4 +1,4 @@
-import { StoreDestroyedError } from "../errors.ts";
+import { StoreDestroyedError } from "../base/errors.ts";
 import { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 import { wordsOf } from "./ref-words.ts";

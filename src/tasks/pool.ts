@@ -1,10 +1,10 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { checkOnlyOptions } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { checkOnlyOptions } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { OptionNames } from "../option-names.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { isRef, ObjectRef } from "../object/ref.ts";
 import type { RefWords } from "./messages.ts";
 

@@ -1,5 +1,5 @@
+import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
 import { REDUCE } from "../codec/classes/serializers.ts";
-import { FreedError, InvalidArgumentError, ObjectLostError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 import { poolWith } from "./current.ts";

@@ -1,8 +1,8 @@
-import { checkOnlyOptions, shown } from "../arguments.ts";
+import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { OptionNames } from "../base/option-names.ts";
 import { REDUCE } from "../codec/classes/serializers.ts";
-import { InvalidArgumentError } from "../errors.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { OptionNames } from "../option-names.ts";
 import { startTimeout } from "../store/real-time.ts";
 import { currentPool, type TaskPool } from "./current.ts";
 import { Definitions, type Identity, withoutFingerprints } from "./definitions.ts";

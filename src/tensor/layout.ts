@@ -1,5 +1,5 @@
-import { shown } from "../arguments.ts";
-import { InvalidArgumentError } from "../errors.ts";
+import { shown } from "../base/arguments.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 
 /** The most dimensions, as in numpy. */
 export const MAX_DIMENSIONS = 64;

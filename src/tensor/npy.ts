@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { arrayOf, type DType } from "./dtype.ts";
 import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } from "./layout.ts";
 import { Tensor } from "./tensor.ts";

@@ -5,8 +5,8 @@
  *   record: length of the header (4 bytes) | header | in-band bytes | buffers | CRC-32 of the record so far (4 bytes)
  */
 import { crc32 } from "node:zlib";
+import { PlasmidError } from "../base/errors.ts";
 import { decode, encode } from "../codec/index.ts";
-import { PlasmidError } from "../errors.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 

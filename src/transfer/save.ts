@@ -1,4 +1,4 @@
-import { FreedError, ObjectLostError, ObjectNotFoundError } from "../errors.ts";
+import { FreedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { ObjectInfo } from "../store/admin/object-info.ts";

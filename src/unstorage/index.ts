@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { checkOnlyOptions, shown, warnOnce } from "../arguments.ts";
+import { checkOnlyOptions, shown, warnOnce } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 
 /**

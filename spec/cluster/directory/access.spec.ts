@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { DirectoryUnavailableError } from "../../../src/errors.ts";
+import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import { REPLY_MS, type Script } from "../../../src/cluster/directory/connection.ts";
 import * as scripts from "../../../src/cluster/directory/scripts.ts";
-import { DirectoryUnavailableError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join, someNode } from "./join.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
+import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../../../src/cluster/directory/members.ts";
 import { writeNode } from "../../../src/cluster/directory/node.ts";
-import { DirectoryUnavailableError } from "../../../src/errors.ts";
 import { DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
 import { until } from "../../support/until.ts";

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { AbortedError, BadNameError, NameTakenError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
-import { AbortedError, BadNameError, NameTakenError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join } from "./join.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
+import { InvalidArgumentError, NodeUnavailableError } from "../../../src/base/errors.ts";
 import { Directory } from "../../../src/cluster/directory/directory.ts";
-import { InvalidArgumentError, NodeUnavailableError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join, someNode } from "./join.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
+import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../../../src/cluster/directory/members.ts";
-import { DirectoryUnavailableError } from "../../../src/errors.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join } from "./join.ts";

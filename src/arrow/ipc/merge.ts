@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { hasBit } from "../bits.ts";
 import { elementBytes, isBinary, offsetBytes, parseFormat, type TypeFacts } from "../format.ts";
 import {

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { check, FlatTable, viewOf } from "./flatbuffers.ts";
 
 // The framing of streams and files. The positions of the fields are those of Arrow's Message.fbs and File.fbs.

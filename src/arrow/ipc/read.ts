@@ -1,5 +1,5 @@
-import { InvalidArgumentError } from "../../errors.ts";
-import { sizeText } from "../../size-text.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { sizeText } from "../../base/size-text.ts";
 import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
 import { toLittleEndian } from "./byte-order.ts";

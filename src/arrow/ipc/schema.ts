@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { formatOf, parseFormat, Type, type TypeFacts } from "../format.ts";
 import type { StoredField, StoredSchema } from "../stored.ts";
 import { check, type Fields, type FlatTable } from "./flatbuffers.ts";

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { hasBit, zeros } from "../bits.ts";
 import { elementBytes, hasOffsets, isBinary, isView, offsetBytes, parseFormat, Type } from "../format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "../stored.ts";

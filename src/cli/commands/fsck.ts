@@ -1,4 +1,4 @@
-import { CorruptError, type DamagedObject } from "../../errors.ts";
+import { CorruptError, type DamagedObject } from "../../base/errors.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";

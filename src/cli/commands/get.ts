@@ -1,5 +1,5 @@
+import { NotSealedError } from "../../base/errors.ts";
 import { encodeAsync } from "../../codec/index.ts";
-import { NotSealedError } from "../../errors.ts";
 import { isTable, toArrow } from "../../forms/arrow.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import { type JsonOptions, toJson } from "../../forms/to-json.ts";

@@ -1,4 +1,4 @@
-import { commandOf } from "../../process-command.ts";
+import { commandOf } from "../../base/process-command.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";

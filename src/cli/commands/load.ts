@@ -1,4 +1,4 @@
-import { StoreNotFoundError } from "../../errors.ts";
+import { StoreNotFoundError } from "../../base/errors.ts";
 import { explainFormat } from "../../forms/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { parseSize } from "../../store/size.ts";

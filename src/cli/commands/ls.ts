@@ -1,4 +1,4 @@
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { ageText } from "../frame/age-text.ts";

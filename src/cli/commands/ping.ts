@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { hidePassword } from "../../hide-password.ts";
+import { hidePassword } from "../../base/hide-password.ts";
+import { decodeText } from "../../base/text-file.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { decodeText } from "../../text-file.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
 import { print, printJson } from "../frame/output.ts";

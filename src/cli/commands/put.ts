@@ -1,6 +1,6 @@
 import { fstatSync } from "node:fs";
 import { Option } from "commander";
-import { StoreNotFoundError } from "../../errors.ts";
+import { StoreNotFoundError } from "../../base/errors.ts";
 import { loadArrow } from "../../forms/arrow.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS } from "../../forms/forms.ts";

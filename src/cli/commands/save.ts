@@ -1,4 +1,4 @@
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import { Store } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";

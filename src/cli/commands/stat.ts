@@ -1,4 +1,4 @@
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";

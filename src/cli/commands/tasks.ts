@@ -1,4 +1,4 @@
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { tableText } from "../frame/table-text.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { sizeText } from "../../base/size-text.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
-import { sizeText } from "../../size-text.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import { Store } from "../../store/store.ts";
 import { ageText } from "../frame/age-text.ts";

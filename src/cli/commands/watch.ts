@@ -1,4 +1,4 @@
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import type { StoreEvent } from "../../store/wait/events.ts";
 import { command } from "../frame/command.ts";
 import { Interrupted, interruptible } from "../frame/interrupt.ts";

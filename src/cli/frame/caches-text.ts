@@ -1,6 +1,6 @@
+import { sizeText } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/figures.ts";
-import { sizeText } from "../../size-text.ts";
 import { Store } from "../../store/store.ts";
 import { jsonText, printable } from "./printable.ts";
 import { tableText } from "./table-text.ts";

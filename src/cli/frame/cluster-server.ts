@@ -1,6 +1,6 @@
 import type { Command } from "commander";
+import { sizeText } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
-import { sizeText } from "../../size-text.ts";
 import { DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
 import { tableText } from "./table-text.ts";
 

@@ -1,4 +1,4 @@
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import { printable } from "./printable.ts";
 
 /** Work that takes less time shows nothing. */

@@ -1,5 +1,5 @@
-import { forCommandLine } from "../../advice.ts";
-import { hideRedisPassword } from "../../hide-password.ts";
+import { forCommandLine } from "../../base/advice.ts";
+import { hideRedisPassword } from "../../base/hide-password.ts";
 import { printableLines } from "./printable.ts";
 
 /** Tells a person why a list is empty. A script only gets the empty list. */

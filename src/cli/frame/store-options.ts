@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { PlasmidError } from "../../errors.ts";
+import { PlasmidError } from "../../base/errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";

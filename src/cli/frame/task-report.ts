@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { NodeUnavailableError } from "../../errors.ts";
+import { NodeUnavailableError } from "../../base/errors.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
 import { type ClusterOptions, serverOf, withClusterOptions } from "./cluster-server.ts";
 

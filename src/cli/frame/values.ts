@@ -1,4 +1,4 @@
-import { parseTime } from "../../duration.ts";
+import { parseTime } from "../../base/duration.ts";
 import { UsageError } from "./errors.ts";
 
 /** Reads a whole number, as an option's value. */

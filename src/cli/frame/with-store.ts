@@ -1,4 +1,4 @@
-import { PlasmidError } from "../../errors.ts";
+import { PlasmidError } from "../../base/errors.ts";
 import { Store } from "../../store/store.ts";
 import { report } from "./report.ts";
 

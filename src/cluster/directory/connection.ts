@@ -1,6 +1,6 @@
 import { RedisClient } from "bun";
-import { DirectoryUnavailableError, InvalidArgumentError } from "../../errors.ts";
-import { hidePassword } from "../../hide-password.ts";
+import { DirectoryUnavailableError, InvalidArgumentError } from "../../base/errors.ts";
+import { hidePassword } from "../../base/hide-password.ts";
 import { directoryError, replyCode } from "./failure.ts";
 
 /** The server has to reply within this time. Bun's client itself would wait forever. */

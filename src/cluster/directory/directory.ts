@@ -1,4 +1,4 @@
-import { AbortedError, InvalidArgumentError, NameTakenError } from "../../errors.ts";
+import { AbortedError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
 import { checkObjectName } from "../../store/name.ts";
 import type { DirectoryAddress } from "./connection.ts";
 import { Entries } from "./entries.ts";

@@ -1,4 +1,4 @@
-import { DirectoryUnavailableError } from "../../errors.ts";
+import { DirectoryUnavailableError } from "../../base/errors.ts";
 
 /** The first word of a server's error, and its meaning here. */
 const REASONS: Record<string, string> = {

@@ -1,4 +1,4 @@
-import { timeouts } from "../../timeouts.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import type { ClusterNode } from "./node.ts";
 
 export const { nodeLifeMs: LIFE_MS, renewalMs: RENEWAL_MS } = timeouts;

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 
 /** A node of the cluster, as it describes itself to the others. */
 export interface ClusterNode {

@@ -1,4 +1,4 @@
-import { DirectoryUnavailableError, NodeUnavailableError } from "../../errors.ts";
+import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { Connection, type DirectoryAddress, REPLY_MS, type Script } from "./connection.ts";
 import type { Entries } from "./entries.ts";
 import { LIFE_MS, type Members, RENEWAL_MS, RETRY_MS, SETTLE_MS } from "./members.ts";

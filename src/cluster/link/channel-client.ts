@@ -1,4 +1,4 @@
-import { NodeUnavailableError } from "../../errors.ts";
+import { NodeUnavailableError } from "../../base/errors.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { PlasmidError } from "../../errors.ts";
+import { PlasmidError } from "../../base/errors.ts";
 import { accept } from "../../rpc/accept.ts";
 import { decodeMessage, encodeToScratch, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";

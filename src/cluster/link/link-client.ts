@@ -1,10 +1,10 @@
 import { createConnection, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { AbortedError, NodeUnavailableError, PlasmidError } from "../../errors.ts";
+import { AbortedError, NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { connect } from "../../rpc/connect.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { timeouts } from "../../timeouts.ts";
 import { ChannelClient, ChannelLost } from "./channel-client.ts";
 import { newNonce } from "./link-server.ts";
 import {

@@ -1,4 +1,4 @@
-import { ObjectLostError } from "../../errors.ts";
+import { ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";

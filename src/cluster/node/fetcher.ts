@@ -8,13 +8,13 @@ import {
   StoreDestroyedError,
   StoreFullError,
   TableFullError,
-} from "../../errors.ts";
+} from "../../base/errors.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
-import { timeouts } from "../../timeouts.ts";
 import { Admission } from "./admission.ts";
 import type { Copies } from "./copies.ts";
 import type { HeldReferences } from "./held-references.ts";

@@ -1,6 +1,6 @@
-import { AbortedError, NodeUnavailableError } from "../../errors.ts";
+import { AbortedError, NodeUnavailableError } from "../../base/errors.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
-import { timeouts } from "../../timeouts.ts";
 import type { Directory } from "../directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
 import type { ClusterNode } from "../directory/node.ts";

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
+import { timeouts } from "../../base/timeouts.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import { decodeMessage } from "../../rpc/encoding.ts";
 import { Store } from "../../store/store.ts";
-import { timeouts } from "../../timeouts.ts";
 import { Directory } from "../directory/directory.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkServer, type SignedRequest } from "../link/link-server.ts";

@@ -1,4 +1,4 @@
-import { FreedError, NotSealedError, ObjectLostError } from "../../errors.ts";
+import { FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { SpilledFile } from "../../store/node/spilled-file.ts";

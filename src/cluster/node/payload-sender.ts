@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../native/layout.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";

@@ -1,5 +1,5 @@
+import * as errors from "../../base/errors.ts";
 import { callSite } from "../../engine/call-site.ts";
-import * as errors from "../../errors.ts";
 import { DecodeError, EncodeError } from "../wire/errors.ts";
 import { type Callable, registerAt } from "./names.ts";
 

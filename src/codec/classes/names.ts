@@ -1,6 +1,6 @@
-import { shown } from "../../arguments.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { type CallSite, callSite } from "../../engine/call-site.ts";
-import { InvalidArgumentError } from "../../errors.ts";
 import { engineClassName } from "./engine-classes.ts";
 
 /**

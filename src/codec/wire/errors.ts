@@ -1,5 +1,5 @@
-import { nameErrors } from "../../error-names.ts";
-import { PlasmidError } from "../../errors.ts";
+import { nameErrors } from "../../base/error-names.ts";
+import { PlasmidError } from "../../base/errors.ts";
 
 /**
  * A value cannot be encoded. The message names the member, its type and a solution.

@@ -1,4 +1,4 @@
-import { PlasmidError } from "../../errors.ts";
+import { PlasmidError } from "../../base/errors.ts";
 
 /** Marks an error that a value stands for, such as the failure of a task. A decoder that reads such a value throws the error itself. */
 const STORED: unique symbol = Symbol("plasmid.stored");

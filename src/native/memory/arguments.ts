@@ -1,4 +1,4 @@
-import { OutOfMemoryError } from "../../errors.ts";
+import { OutOfMemoryError } from "../../base/errors.ts";
 import { Item, Span, setU64, u64 } from "../layout.ts";
 import { bytesAt, type Instance } from "./instance.ts";
 

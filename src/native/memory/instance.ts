@@ -1,6 +1,6 @@
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { readFileSync } from "node:fs";
-import { PlatformError } from "../../errors.ts";
+import { PlatformError } from "../../base/errors.ts";
 import { setImmediate } from "../backend.ts";
 import { unstoppable } from "../clocks.ts";
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { sizeText } from "../../size-text.ts";
+import { sizeText } from "../../base/size-text.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { EncodeError } from "../../codec/index.ts";
-import { InvalidArgumentError } from "../../errors.ts";
 import { isTable, toArrow, toArrowPieces } from "../../forms/arrow.ts";
 import { explainFormat, JSON_LINES_TO_JSON, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";

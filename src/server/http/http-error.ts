@@ -1,4 +1,4 @@
-import { AbortedError, PlasmidError } from "../../errors.ts";
+import { AbortedError, PlasmidError } from "../../base/errors.ts";
 
 /** A request that ends with an error. The client gets the status, the code and the message. */
 export class HttpError extends Error {

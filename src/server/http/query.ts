@@ -1,4 +1,4 @@
-import { parseTime } from "../../duration.ts";
+import { parseTime } from "../../base/duration.ts";
 import { HttpError } from "./http-error.ts";
 
 /** `?pin`, `?pin=true` and `?pin=1` are true. `choices`: what an error suggests. */

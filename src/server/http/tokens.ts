@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { decodeText } from "../../text-file.ts";
+import { decodeText } from "../../base/text-file.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 
 export type Access = "read" | "write";

@@ -1,4 +1,4 @@
-import { ObjectNotFoundError } from "../../errors.ts";
+import { ObjectNotFoundError } from "../../base/errors.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";

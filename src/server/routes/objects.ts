@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { FreedError, NameTakenError, ObjectNotFoundError } from "../../errors.ts";
+import { FreedError, NameTakenError, ObjectNotFoundError } from "../../base/errors.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";

@@ -1,4 +1,4 @@
-import { commandOf } from "../../process-command.ts";
+import { commandOf } from "../../base/process-command.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call, Route } from "../http/router.ts";

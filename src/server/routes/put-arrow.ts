@@ -1,7 +1,7 @@
+import { sizeText } from "../../base/size-text.ts";
 import { type ArrowInput, openArrow, StoredStream } from "../../forms/arrow.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { sizeText } from "../../size-text.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerContext } from "../context.ts";

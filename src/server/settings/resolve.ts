@@ -1,6 +1,6 @@
-import { parseTime } from "../../duration.ts";
-import { PlasmidError } from "../../errors.ts";
-import { hideRedisPassword } from "../../hide-password.ts";
+import { parseTime } from "../../base/duration.ts";
+import { PlasmidError } from "../../base/errors.ts";
+import { hideRedisPassword } from "../../base/hide-password.ts";
 import { parseSize } from "../../store/size.ts";
 import { CONFIG_VARIABLE, checkVariables, readConfigFile } from "./config-file.ts";
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, variableOf } from "./list.ts";

@@ -1,5 +1,5 @@
+import { NodeUnavailableError } from "../../base/errors.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
-import { NodeUnavailableError } from "../../errors.ts";
 import type { Job } from "../../tasks/host/job.ts";
 import { ASK_LOAD, checkLoad, TaskPath } from "./task-messages.ts";
 

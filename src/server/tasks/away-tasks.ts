@@ -1,3 +1,4 @@
+import { timeouts } from "../../base/timeouts.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import { refKey } from "../../cluster/node/ref-key.ts";
 import type { Report } from "../../cluster/node/report.ts";
@@ -9,7 +10,6 @@ import type { Job } from "../../tasks/host/job.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/messages.ts";
 import { wordsOf } from "../../tasks/ref-words.ts";
-import { timeouts } from "../../timeouts.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import { DueNotices } from "./due-notices.ts";
 import type { ModuleTexts } from "./module-texts.ts";

@@ -1,4 +1,4 @@
-import { NodeUnavailableError } from "../../errors.ts";
+import { NodeUnavailableError } from "../../base/errors.ts";
 
 /** Numbers that other nodes are still to hear. They wait for a node that has left, because it may return without knowing that. */
 export class DueNotices {

@@ -1,7 +1,7 @@
+import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { LIFE_MS } from "../../cluster/directory/members.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import type { Report } from "../../cluster/node/report.ts";
-import { NodeUnavailableError, ObjectLostError } from "../../errors.ts";
 import { Code } from "../../native/code.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";

@@ -1,4 +1,4 @@
-import { timeouts } from "../../timeouts.ts";
+import { timeouts } from "../../base/timeouts.ts";
 
 interface Place {
   readonly until: number;

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { timeouts } from "../../timeouts.ts";
+import { timeouts } from "../../base/timeouts.ts";
 
 /** The name of this package in imports. A bundle leaves it out: a worker has one copy, which knows the tasks. */
 const PACKAGE = "plasmid-store";

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { VersionError } from "../../base/errors.ts";
 import type { NodeService } from "../../cluster/node/node-service.ts";
 import type { Report } from "../../cluster/node/report.ts";
-import { VersionError } from "../../errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { findWorkerProgram, type WorkerProgram } from "../../tasks/host/child.ts";
 import { ModuleRules } from "../../tasks/host/module-rules.ts";

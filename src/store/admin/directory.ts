@@ -10,10 +10,10 @@ import {
   statfsSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { shown } from "../../arguments.ts";
-import { InvalidArgumentError, SystemError } from "../../errors.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
+import { sizeText } from "../../base/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
-import { sizeText } from "../../size-text.ts";
 import { inProcessDirectory, inProcessFiles } from "./in-process.ts";
 import { memoryLimit } from "./memory-limit.ts";
 

@@ -1,4 +1,4 @@
-import type { HolderSummary } from "../../errors.ts";
+import type { HolderSummary } from "../../base/errors.ts";
 import { HoldKind } from "../../native/code.ts";
 import { HolderRow, HoldRow, HoldSum, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";

@@ -1,6 +1,6 @@
 import { isAbsolute } from "node:path";
-import { shown } from "../../arguments.ts";
-import { InvalidArgumentError, NoSpaceError, PlatformError, SystemError } from "../../errors.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError, NoSpaceError, PlatformError, SystemError } from "../../base/errors.ts";
 import type { OpenSettings } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
 

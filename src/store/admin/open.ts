@@ -1,5 +1,5 @@
-import { warnOnce } from "../../arguments.ts";
-import { CapacityError, InvalidArgumentError, StoreNotFoundError } from "../../errors.ts";
+import { warnOnce } from "../../base/arguments.ts";
+import { CapacityError, InvalidArgumentError, StoreNotFoundError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { OpenFlag } from "../../native/code.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";

@@ -1,8 +1,8 @@
-import { CorruptError, type DamagedObject, InvalidArgumentError } from "../../errors.ts";
+import { CorruptError, type DamagedObject, InvalidArgumentError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
 import { Code } from "../../native/code.ts";
 import { PayloadCheck, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import { OptionNames } from "../../option-names.ts";
 import { ObjectRows } from "./object-info.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { CapacityError } from "../../errors.ts";
+import { CapacityError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";

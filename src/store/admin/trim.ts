@@ -1,5 +1,5 @@
-import { checkOptions, shown } from "../../arguments.ts";
-import { InvalidArgumentError } from "../../errors.ts";
+import { checkOptions, shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 
 /** What `Store.trim` returns. */

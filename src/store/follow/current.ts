@@ -1,5 +1,5 @@
+import { FreedError, ObjectLostError } from "../../base/errors.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
-import { FreedError, ObjectLostError } from "../../errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";

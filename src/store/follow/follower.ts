@@ -1,5 +1,4 @@
-import { checkOnlyOptions, shown } from "../../arguments.ts";
-import { DecodeError } from "../../codec/wire/errors.ts";
+import { checkOnlyOptions, shown } from "../../base/arguments.ts";
 import {
   AbortedError,
   FreedError,
@@ -7,9 +6,10 @@ import {
   ObjectLostError,
   StoreClosedError,
   StoreDestroyedError,
-} from "../../errors.ts";
+} from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import { DecodeError } from "../../codec/wire/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { OptionNames } from "../../option-names.ts";
 import { signalOf, type WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import type { NameVersions } from "./name-versions.ts";

@@ -1,5 +1,5 @@
-import { shown } from "../../arguments.ts";
-import { InvalidArgumentError } from "../../errors.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { endLeases } from "../../object/lease-rows.ts";
 import type { ValueWithBuffers } from "../../object/object-codec.ts";

@@ -1,5 +1,5 @@
-import { shown } from "../../arguments.ts";
-import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../errors.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";

@@ -1,4 +1,4 @@
-import { ObjectLostError } from "../../errors.ts";
+import { ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";

@@ -1,5 +1,5 @@
 /** The format versions of shared structures. docs/format.md lists them. */
-import { VersionError } from "../../errors.ts";
+import { VersionError } from "../../base/errors.ts";
 import { ChannelHeader } from "../../native/layout.ts";
 import { StructureKind } from "../structure-name.ts";
 

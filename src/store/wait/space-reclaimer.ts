@@ -1,4 +1,4 @@
-import { type StoreError, StoreFullError, TableFullError } from "../../errors.ts";
+import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";

@@ -1,5 +1,5 @@
-import { shown } from "../../arguments.ts";
-import { InvalidArgumentError, type PlasmidError } from "../../errors.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError, type PlasmidError } from "../../base/errors.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";

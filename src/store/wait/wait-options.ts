@@ -1,6 +1,6 @@
-import { checkOptions, shown, warnOfOptions, warnOnce } from "../../arguments.ts";
-import { AbortedError, InvalidArgumentError, TimedOutError } from "../../errors.ts";
-import type { OptionNames } from "../../option-names.ts";
+import { checkOptions, shown, warnOfOptions, warnOnce } from "../../base/arguments.ts";
+import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
+import type { OptionNames } from "../../base/option-names.ts";
 import { now, startUserTimeout } from "../real-time.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { PlasmidError } from "../../errors.ts";
+import type { PlasmidError } from "../../base/errors.ts";
 import { startUserTimeout, type Timeout } from "../real-time.ts";
 import { aborted, checkSignal, LONGEST_TIMER_MS, timeoutOf, type WaitOptions, whenAborted } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";

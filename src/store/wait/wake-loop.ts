@@ -1,4 +1,4 @@
-import { type PlasmidError, SystemError } from "../../errors.ts";
+import { type PlasmidError, SystemError } from "../../base/errors.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";

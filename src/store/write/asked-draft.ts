@@ -1,4 +1,4 @@
-import { checkOptions } from "../../arguments.ts";
+import { checkOptions } from "../../base/arguments.ts";
 import { PUT_OPTION_NAMES, type PutOptions } from "../options.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Draft, ViewConstructor, ViewMaker } from "./draft.ts";

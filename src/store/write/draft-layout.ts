@@ -1,7 +1,7 @@
-import { shown } from "../../arguments.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { kindOfPrototype, TYPED_ARRAYS } from "../../codec/buffers/typed-array.ts";
 import { isSerialized } from "../../codec/classes/serializers.ts";
-import { InvalidArgumentError } from "../../errors.ts";
 import type { View, ViewConstructor, ViewMaker, Views } from "./draft.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../errors.ts";
+import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { type PutCondition, setCondition } from "./put-condition.ts";

@@ -1,5 +1,5 @@
-import { shown } from "../../arguments.ts";
-import { InvalidArgumentError } from "../../errors.ts";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { ExportFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ExportOptions, isRefText, ObjectRef, type PinName, parsedOriginOf, pinNameOf } from "../../object/ref.ts";

@@ -1,8 +1,8 @@
 import type { Pointer } from "bun:ffi";
-import { shown, warnOnce } from "../../arguments.ts";
+import { shown, warnOnce } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
-import { InvalidArgumentError } from "../../errors.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { DraftItem } from "../../object/draft-item.ts";

@@ -1,4 +1,4 @@
-import { InvalidArgumentError, StoreDestroyedError } from "../../errors.ts";
+import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../actor.ts";

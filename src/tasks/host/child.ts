@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
-import { PlatformError, VersionError } from "../../errors.ts";
+import { PlatformError, VersionError } from "../../base/errors.ts";
 import { now, startTimeout } from "../../store/real-time.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../messages.ts";
 import { launchOf } from "./launch.ts";

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import type { TaskCall } from "../task-call.ts";
 import type { Job } from "./job.ts";
 

@@ -1,4 +1,4 @@
-import type { VersionError } from "../../errors.ts";
+import type { VersionError } from "../../base/errors.ts";
 import { startTimeout } from "../../store/real-time.ts";
 import type { WorkerSettings } from "./child.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { VersionError } from "../../errors.ts";
+import { VersionError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { UNDECLARED_PROTOCOL } from "../messages.ts";
 import own from "../protocol.json" with { type: "json" };

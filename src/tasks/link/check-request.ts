@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "../../errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import type { JobOptions } from "../job-options.ts";
 import type { ActorAddress, ActorRequest, FromClient, RefWords, SubmitMessage } from "../messages.ts";
 

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { NodeUnavailableError, ObjectLostError } from "../../errors.ts";
+import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";

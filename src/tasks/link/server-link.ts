@@ -1,5 +1,5 @@
 import { createConnection } from "node:net";
-import { NodeUnavailableError, VersionError } from "../../errors.ts";
+import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
 import { connect } from "../../rpc/connect.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";

@@ -1,7 +1,7 @@
+import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
-import { timeouts } from "../../timeouts.ts";
 import { freeParameters } from "../parameters.ts";
 
 /** How long a result waits for space. */

@@ -1,4 +1,4 @@
-import { TimedOutError } from "../../errors.ts";
+import { TimedOutError } from "../../base/errors.ts";
 import type { Store } from "../../store/store.ts";
 import type { FromWorker } from "../messages.ts";
 

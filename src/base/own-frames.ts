@@ -1,6 +1,10 @@
-/** The folder of an installed package, whose code its users do not need to see. Undefined in a checkout and in a bundle. */
+import { dirname } from "node:path";
+
 // bun-ignore TS100175: the path is only compared with stack frames.
-const INSTALLED = /\/node_modules\/.*\/src$/.test(import.meta.dir) ? `${import.meta.dir}/` : undefined;
+const SOURCES = dirname(import.meta.dir);
+
+/** The source directory of an installed package, whose code its users do not need to see. Undefined in a checkout or bundle. */
+const INSTALLED = SOURCES.includes("/node_modules/") && SOURCES.endsWith("/src") ? `${SOURCES}/` : undefined;
 
 /**
  * Takes the functions of this package from the stack of an error. Bun prints the code around the first function, which then is the program's own
