@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { installDebianPackages } from "../debian.ts";
 import { directoryProgram } from "../directory-program.ts";
-import { findPython } from "../python.ts";
+import { findPython, installArrowPython } from "../python.ts";
 import { findZig } from "../zig.ts";
 import { done, type Outcome } from "./report.ts";
 
@@ -19,6 +19,7 @@ const PROGRAMS = {
   "redis-server": { debian: "redis-server", purpose: "the cluster", isThere: () => directoryProgram() !== null },
   ip: { debian: "iproute2", purpose: "network partitions", isThere: isOnPath("ip") },
   numpy: { debian: "python3-numpy", purpose: "the Python package", isThere: () => findPython("numpy") !== undefined },
+  pyarrow: { purpose: "Arrow tables in Python", isThere: installArrowPython },
   promtool: { debian: "prometheus", purpose: "metrics", isThere: isOnPath("promtool") },
   zsh: { debian: "zsh", purpose: "completion", isThere: isOnPath("zsh") },
   fish: { debian: "fish", purpose: "completion", isThere: isOnPath("fish") },
@@ -36,7 +37,15 @@ const PROGRAMS = {
 export type Program = keyof typeof PROGRAMS;
 
 /** What the specs of `verify` use. */
-export const FEATURE_PROGRAMS: readonly Program[] = ["redis-server", "ip", "numpy", "promtool", "zsh", "fish"];
+export const FEATURE_PROGRAMS: readonly Program[] = [
+  "redis-server",
+  "ip",
+  "numpy",
+  "pyarrow",
+  "promtool",
+  "zsh",
+  "fish",
+];
 
 /** Installs the missing programs where that is possible. It never fails; its note lists those that are still missing. */
 export async function installPrograms(programs: readonly Program[]): Promise<Outcome> {
