@@ -22,6 +22,8 @@ Summary: Immutable objects in shared memory, in common with Bun: read in place a
 License: MIT
 Requires-Python: >=3.9
 Requires-Dist: numpy>=1.21
+Provides-Extra: arrow
+Requires-Dist: pyarrow>=16; extra == "arrow"
 Description-Content-Type: text/markdown
 
 """

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-import datetime
 import struct
 from collections.abc import Sequence
 from typing import Any, NoReturn
 
 import numpy as np
 
-from ._encoder import EPOCH, SAFE
+from . import _arrow, _instant
+from ._arrow_read import table_of_batches, table_of_stream
+from ._encoder import SAFE
+from ._fault import Fault
 from .errors import DecodeError
 from .types import BigInt, Map, undefined
 
@@ -20,7 +22,10 @@ _DTYPES = tuple(
 
 _DATA_VIEW = 12
 _TENSOR = ("Tensor", "plasmid-store/tensor")
-_TABLES = (("tableOf", "plasmid-store/arrow"), ("tableOfStream", "plasmid-store/arrow"))
+_TABLES = {
+    ("tableOf", _arrow.MODULE): table_of_batches,
+    ("tableOfStream", _arrow.MODULE): table_of_stream,
+}
 _TENSOR_DTYPES = frozenset(
     "bool int8 uint8 int16 uint16 int32 uint32 int64 uint64 float16 float32 float64".split()
 )
@@ -34,7 +39,6 @@ _FOREIGN = {
     48: "a URL",
     49: "a URLSearchParams",
     50: "a Headers",
-    51: "a Temporal value",
     52: "a Blob",
     54: "an instance of a class",
     55: "a DOMException",
@@ -55,14 +59,6 @@ _DAMAGE = (
     ValueError,
     struct.error,
 )
-
-
-class _Fault(Exception):
-    """Goes up through the containers of a value, which add their keys to the path."""
-
-    def __init__(self, what: str) -> None:
-        self.what = what
-        self.path: list[str] = []
 
 
 class _Buffer:
@@ -97,7 +93,7 @@ class Decoder:
         """Returns the value. Raises DecodeError with the path of what Python has no type for."""
         try:
             return self._message()
-        except _Fault as fault:
+        except Fault as fault:
             raise DecodeError(fault.what, "$" + "".join(reversed(fault.path))) from None
         except RecursionError:
             raise DecodeError("the value is nested too deeply for Python", "$") from None
@@ -120,7 +116,7 @@ class Decoder:
         return value
 
     def _fail(self, what: str) -> NoReturn:
-        raise _Fault(what)
+        raise Fault(what)
 
     def _take(self, size: int) -> bytes:
         end = self._at + size
@@ -131,6 +127,9 @@ class Decoder:
         return part
 
     def _uint(self, size: int) -> int:
+        if size == 1 and self._at < len(self._data):
+            self._at += 1
+            return self._data[self._at - 1]
         return int.from_bytes(self._take(size), "big")
 
     def _number(self, value: Any) -> Any:
@@ -184,7 +183,7 @@ class Decoder:
         try:
             for _ in range(count):
                 array.append(self._value())
-        except _Fault as fault:
+        except Fault as fault:
             fault.path.append(f"[{len(array)}]")
             raise
         return array
@@ -198,7 +197,7 @@ class Decoder:
                 if type(key) is not str:
                     return self._foreign_map(value, key, count)
                 value[key] = self._value()
-        except _Fault as fault:
+        except Fault as fault:
             is_name = isinstance(key, str) and key.isidentifier()
             fault.path.append(f".{key}" if is_name else f"[{key!r:.40}]")
             raise
@@ -350,7 +349,7 @@ class Decoder:
     # ---- dates --------------------------------------------------------------------------------
 
     def _invalid_date(self, _: int) -> np.datetime64:
-        return self._number(np.datetime64("NaT", "us"))
+        return self._number(_instant.value_of(None))
 
     def _timestamp(self, size: int) -> Any:
         if size == 12:
@@ -359,7 +358,13 @@ class Decoder:
             nanos, seconds = divmod(self._uint(size), 1 << 34)
         else:
             self._fail("a damaged message: a timestamp has 4, 8 or 12 bytes")
-        return self._number(_date(seconds * 1_000_000 + nanos // 1000))
+        return self._number(_instant.value_of(seconds * 10**9 + nanos))
+
+    def _temporal(self, _: int) -> Any:
+        self._parts(0x90, 0xDC)
+        if self._text() != "Instant":
+            self._fail("a Temporal value has no counterpart in Python: put an Instant or text")
+        return self._number(_instant.value_of(_instant.parse(self._text())))
 
     # ---- arrays and buffers -------------------------------------------------------------------
 
@@ -401,22 +406,16 @@ class Decoder:
             self._objects[index] = value
         return value
 
-    def _reduced(self, _: int) -> np.ndarray:
-        """A Tensor. Other objects of this kind belong to classes of JavaScript."""
+    def _reduced(self, _: int) -> Any:
+        """A Tensor or a table. Other objects of this kind belong to classes of JavaScript."""
         index = len(self._objects)
         self._number(None)
         self._parts(0x90, 0xDC)
         name = self._name()
-        if name in _TABLES:
-            self._fail("an Arrow table has no counterpart in Python: put typed arrays instead")
-        if name != _TENSOR:
+        build = _tensor if name == _TENSOR else _TABLES.get(name)
+        if build is None:
             self._fail(f"an instance of the class {name[0]}: put a plain object instead")
-        data, shape, strides, dtype = self._value()
-        if dtype not in _TENSOR_DTYPES or np.dtype(dtype).itemsize != data.itemsize:
-            self._fail(f"a damaged message: a Tensor of {dtype!r}")
-        elements = data.view(dtype)
-        steps = [stride * data.itemsize for stride in strides]
-        value = np.ndarray(shape, elements.dtype, elements, strides=steps)
+        value = build(*self._value())
         if self._is_graph:
             self._objects[index] = value
         return value
@@ -454,9 +453,9 @@ class Decoder:
         if code == 5:
             return _numbers(items)
         if code == 7:
-            scale = 1_000_000 if kind == 6 else 1000
-            dates = [at if at != at else int(at) * scale for at in items.tolist()]
-            return [self._number(_date(date)) for date in dates]
+            scale = 10**9 if kind == 6 else 10**6
+            dates = [None if at != at else int(at) * scale for at in items.tolist()]
+            return [self._number(_instant.value_of(date)) for date in dates]
         if code == 9:
             none = np.iinfo(items.dtype).max
             return [None if n == none else self._known(n) for n in items.tolist()]
@@ -513,14 +512,12 @@ class Decoder:
         return arrays
 
 
-def _date(microseconds: float) -> Any:
-    """A datetime in UTC; a datetime64 for years that datetime does not have, or an invalid Date."""
-    if microseconds != microseconds:
-        return np.datetime64("NaT", "us")
-    try:
-        return EPOCH + datetime.timedelta(microseconds=microseconds)
-    except OverflowError:
-        return np.datetime64(int(microseconds), "us")
+def _tensor(data: np.ndarray, shape: list[int], strides: list[int], dtype: str) -> np.ndarray:
+    if dtype not in _TENSOR_DTYPES or np.dtype(dtype).itemsize != data.itemsize:
+        raise Fault(f"a damaged message: a Tensor of {dtype!r}")
+    elements = data.view(dtype)
+    steps = [stride * data.itemsize for stride in strides]
+    return np.ndarray(shape, elements.dtype, elements, strides=steps)
 
 
 def _hashable(value: Any) -> Any:
@@ -553,7 +550,7 @@ def _view(buffer: _Buffer, kind: int, offset: int, length: int | None) -> Any:
     if length is None:
         end -= (end - offset) % dtype.itemsize
     if not 0 <= offset <= end <= buffer.data.size:
-        raise _Fault("a damaged message: a view is outside of its buffer")
+        raise Fault("a damaged message: a view is outside of its buffer")
     part = buffer.data[offset:end]
     return part.data if kind == _DATA_VIEW else part.view(dtype)
 
@@ -584,6 +581,7 @@ _READERS: dict[int, Any] = {
     27: Decoder._packed_set,
     41: Decoder._instance,
     46: lambda decoder, _: decoder._later_view(tracks=True),
+    51: Decoder._temporal,
     53: Decoder._reduced,
     255: Decoder._timestamp,
 }

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-import dataclasses
 import datetime
-import enum
 import struct
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 
+from . import _arrow, _instant
+from ._fault import Fault
 from ._ref import ObjectRef
+from ._refusals import check_subclass, refuse_records, unsupported, unsupported_elements
 from .errors import EncodeError
 from .types import BigInt, Map, Undefined
 
@@ -22,9 +24,7 @@ PACKED_DEPTH = 120
 """Lists of numbers are packed from this length on, and only in so many other containers."""
 
 SAFE = 2**53 - 1
-EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
-SECOND = datetime.timedelta(seconds=1)
-MOST_SECONDS = 8_640_000_000_000
+_TOO_LONG = "the value takes 4 GiB or more beside its arrays: store long text as bytes"
 
 KINDS = {
     "i1": 0,
@@ -41,35 +41,13 @@ KINDS = {
 }
 """The kinds of views by the type of their elements."""
 
-_HINTS: tuple[tuple[str, str], ...] = (
-    ("date", "store a datetime, or value.isoformat()"),
-    ("timedelta", "store value.total_seconds()"),
-    ("complex", "store [value.real, value.imag]"),
-    ("range", "store list(value)"),
-    ("generator", "store list(value)"),
-    ("deque", "store list(value)"),
-    ("time", "store str(value)"),
-    ("Decimal", "store str(value)"),
-    ("Fraction", "store str(value)"),
-    ("UUID", "store str(value)"),
-    ("PosixPath", "store str(value)"),
-)
-
-
-class _Refusal(Exception):
-    """Goes up through the containers of a value, which add their keys to the path."""
-
-    def __init__(self, what: str) -> None:
-        self.what = what
-        self.path: list[str] = []
-
 
 class Encoder:
     """One message. `out` is the message, `buffers` and `refs` are what it refers to."""
 
     def __init__(self) -> None:
         self.out = bytearray()
-        self.buffers: list[np.ndarray] = []
+        self.buffers: list[np.ndarray | _arrow.Stream] = []
         self.refs: list[ObjectRef] = []
         self._next = 0
         self._numbers: dict[int, int] = {}
@@ -81,13 +59,15 @@ class Encoder:
         """Returns the message. Raises EncodeError with the path of what cannot be stored."""
         try:
             self._write(value)
-        except _Refusal as refusal:
+        except Fault as refusal:
             path = "$" + "".join(reversed(refusal.path))
             raise EncodeError(refusal.what, path) from None
         except RecursionError:
             raise EncodeError("the value is nested too deeply for Python", "$") from None
+        except struct.error:  # a length that needs more than 32 bits
+            raise EncodeError(_TOO_LONG, "$") from None
         if len(self.out) > 0xFFFFFFF0:
-            raise EncodeError("the value takes 4 GiB or more beside its arrays", "$")
+            raise EncodeError(_TOO_LONG, "$")
         if not self._is_graph:
             return bytes(self.out)
         return b"\xc9" + struct.pack(">IBB", len(self.out) + 1, 127, 1) + self.out
@@ -109,12 +89,19 @@ class Encoder:
         elif kind is list or kind is tuple:
             self._list(value)
         elif kind is np.ndarray:
-            self._array(value)
+            self._array(value, value)
+        elif kind is bytes:
+            self._bytes(value)
+        elif kind is datetime.datetime:
+            self._instant(value)
         else:
             self._write_other(value)
 
     def _write_other(self, value: Any) -> None:
-        _refuse_records(value)
+        if _arrow.is_table(type(value)):
+            self._table(value)
+            return
+        refuse_records(value)
         if isinstance(value, ObjectRef):
             self._index(4, len(self.refs))
             self.refs.append(value)
@@ -123,7 +110,7 @@ class Encoder:
         elif isinstance(value, BigInt):
             self._big(value)
         elif isinstance(value, np.ndarray) and not isinstance(value, np.ma.MaskedArray):
-            self._array(value)
+            self._array(np.asarray(value), value)
         elif isinstance(value, np.generic):
             self._scalar(value)
         elif isinstance(value, (bytes, bytearray)):
@@ -131,7 +118,7 @@ class Encoder:
         elif isinstance(value, memoryview):
             self._memory(value)
         elif isinstance(value, datetime.datetime):
-            self._datetime(value)
+            self._instant(value)
         elif isinstance(value, (set, frozenset)):
             self._set(value)
         elif isinstance(value, dict):
@@ -139,13 +126,14 @@ class Encoder:
         elif isinstance(value, (list, tuple)):
             self._list(value)
         elif isinstance(value, str):
-            self._text(str(value))
+            self._text(_plain(value, str, str.__str__))
         elif isinstance(value, int):
-            self._integer(int(value))
+            self._integer(_plain(value, int, int.__int__))
         elif isinstance(value, float):
-            self._write(float(value))
+            self._write(_plain(value, float, float.__float__))
         else:
-            raise _Refusal(_unsupported(value))
+            raise Fault(unsupported(value))
+        check_subclass(value)
 
     # ---- plain data ---------------------------------------------------------------------------
 
@@ -254,7 +242,7 @@ class Encoder:
         try:
             for at, member in enumerate(members):  # noqa: B007
                 self._write(member)
-        except _Refusal as refusal:
+        except Fault as refusal:
             refusal.path.append(f"[{at}]")
             raise
         self._depth -= 1
@@ -278,7 +266,7 @@ class Encoder:
             for key, member in entries:
                 self._write(key)
                 self._write(member)
-        except _Refusal as refusal:
+        except Fault as refusal:
             is_name = isinstance(key, str) and key.isidentifier()
             refusal.path.append(f".{key}" if is_name else f"[{key!r:.40}]")
             raise
@@ -291,17 +279,20 @@ class Encoder:
         self._members(tuple(value))
         self._end(begin)
 
-    def _datetime(self, value: datetime.datetime) -> None:
-        if value.tzinfo is None:
-            raise _Refusal(
-                "this datetime has no time zone: use datetime.now(timezone.utc) or .astimezone()"
-            )
-        seconds, rest = divmod(value - EPOCH, SECOND)
-        self._timestamp(seconds, rest.microseconds)
-
-    def _timestamp(self, seconds: int, microseconds: int) -> None:
+    def _instant(self, value: datetime.datetime | np.datetime64) -> None:
+        """Writes a Date, or a Temporal.Instant if there are digits after the microseconds."""
         self._next += 1
-        nanos = microseconds * 1000
+        nanoseconds = _instant.nanoseconds_of(value)
+        if nanoseconds is None:
+            self._extension(16, b"")
+        elif nanoseconds % 1000 == 0:
+            self._timestamp(*divmod(nanoseconds, 10**9))
+        else:
+            begin = self._begin(51)
+            self._members(("Instant", _instant.text_of(nanoseconds)))
+            self._end(begin)
+
+    def _timestamp(self, seconds: int, nanos: int) -> None:
         if nanos == 0 and 0 <= seconds < 2**32:
             self._extension(255, seconds.to_bytes(4, "big"))
         elif 0 <= seconds < 2**34:
@@ -317,29 +308,19 @@ class Encoder:
         elif isinstance(value, np.floating) and value.dtype.itemsize <= 8:
             self._write(float(value))
         elif isinstance(value, np.datetime64):
-            self._datetime64(value)
-        elif isinstance(value, (np.str_, np.bytes_)):
-            self._write(value.item())
+            self._instant(value)
+        elif isinstance(value, np.str_):  # item() would drop trailing NULs
+            self._text(str.__str__(value))
+        elif isinstance(value, np.bytes_):
+            self._write(b"".join([memoryview(value)]))
         else:
-            raise _Refusal(_unsupported(value))
-
-    def _datetime64(self, value: np.datetime64) -> None:
-        if np.isnat(value):
-            self._next += 1
-            self._extension(16, b"")
-            return
-        whole = value.astype("datetime64[us]")
-        seconds, micros = divmod(int(whole.astype(np.int64)), 1_000_000)
-        if whole != value or abs(seconds) > MOST_SECONDS:
-            raise _Refusal("this datetime64 is finer than microseconds, or no Date can hold it")
-        self._timestamp(seconds, micros)
+            raise Fault(unsupported(value))
 
     # ---- arrays -------------------------------------------------------------------------------
 
-    def _array(self, array: np.ndarray) -> None:
-        identity = array
+    def _array(self, array: np.ndarray, identity: object) -> None:
         if array.dtype.str[1:] not in KINDS and array.dtype != np.bool_:
-            raise _Refusal(_unsupported_elements(array.dtype))
+            raise Fault(unsupported_elements(array.dtype))
         if array.dtype.byteorder == ">":
             array = array.astype(array.dtype.newbyteorder("<"))
         if array.ndim == 1 and array.dtype != np.bool_:
@@ -361,17 +342,42 @@ class Encoder:
         kind = KINDS[array.dtype.str[1:]]
         data = array.view(np.uint8)
         if data.size >= BUFFER_BYTES:
-            begin = self._begin(19)
-            self.out += bytes((kind, 0))
-            self._integer(array.size)
-            self._index(18, len(self.buffers))
-            self._end(begin)
-            self.buffers.append(data)
+            self._buffer_view(kind, array.size, data)
         elif kind == 1:
             self._size(data.size, 0xC4)
             self.out += data.data
         else:
             self._extension(20, bytes((kind,)) + data.tobytes())
+
+    def _buffer_view(self, kind: int, length: int, data: np.ndarray | _arrow.Stream) -> None:
+        begin = self._begin(19)
+        self.out += bytes((kind, 0))
+        self._integer(length)
+        self._index(18, len(self.buffers))
+        self._end(begin)
+        self.buffers.append(data)
+
+    def _begin_reduced(self, builder: str, module: str, arguments: int) -> int:
+        """Begins an object that a function of Bun builds. Its arguments and `_end` must follow."""
+        begin = self._begin(53)
+        self.out.append(0x92)
+        name = self._begin(40)
+        self._text(builder)
+        self._text(module)
+        self._end(name)
+        self.out.append(0x90 | arguments)
+        return begin
+
+    def _table(self, value: object) -> None:
+        if self._known(value, 5):  # also the name, the arguments, the stream and its buffer
+            return
+        stream = _arrow.stream_of(value)
+        begin = self._begin_reduced("tableOfStream", _arrow.MODULE, 1)
+        if stream.size >= BUFFER_BYTES:
+            self._buffer_view(KINDS["u1"], stream.size, stream)
+        else:
+            self._view(stream.copy())
+        self._end(begin)
 
     def _tensor(self, array: np.ndarray) -> None:
         """Writes the Tensor of Bun. Fortran's order stays; other gaps and orders need a copy."""
@@ -379,13 +385,7 @@ class Encoder:
         array = array if is_fortran else np.ascontiguousarray(array).reshape(array.shape)
         flat = array.reshape(-1, order="F" if is_fortran else "C")
         strides = _strides(array.shape[::-1])[::-1] if is_fortran else _strides(array.shape)
-        begin = self._begin(53)
-        self.out.append(0x92)
-        name = self._begin(40)
-        self._text("Tensor")
-        self._text("plasmid-store/tensor")
-        self._end(name)
-        self.out.append(0x94)
+        begin = self._begin_reduced("Tensor", "plasmid-store/tensor", 4)
         self._next += 4  # the name, the arguments, the elements and their buffer
         self._view(flat.view(np.uint8) if array.dtype == np.bool_ else flat)
         for numbers in (array.shape, strides):
@@ -397,7 +397,7 @@ class Encoder:
     def _memory(self, value: memoryview) -> None:
         """Writes plain memory, which is an ArrayBuffer."""
         if value.format != "B" or value.ndim != 1:
-            self._array(np.asarray(value))
+            self._array(np.asarray(value), value)
             return
         if self._known(value):
             return
@@ -407,6 +407,11 @@ class Encoder:
             self.buffers.append(data)
         else:
             self._extension(17, data.tobytes())
+
+
+def _plain(value: Any, base: type, convert: Callable[[Any], Any]) -> Any:
+    """The contents of a subclass's instance, whatever its own `__str__` or `__int__` returns."""
+    return convert(value) if issubclass(type(value), base) else base(value)  # or of a proxy
 
 
 def _packed_numbers(values: Any) -> bytes | None:
@@ -433,39 +438,3 @@ def _strides(shape: tuple[int, ...]) -> list[int]:
         strides.append(step)
         step *= length
     return strides[::-1]
-
-
-def _refuse_records(value: object) -> None:
-    """Refuses objects that look like plain data, but would lose their names or their type."""
-    name = type(value).__name__
-    if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        raise _Refusal(f"{name} is a dataclass: store dataclasses.asdict(value)")
-    if isinstance(value, enum.Enum):
-        raise _Refusal(f"{name} is an enum: store value.value")
-    if isinstance(value, tuple) and hasattr(value, "_asdict"):
-        raise _Refusal(f"{name} is a named tuple: store value._asdict()")
-    is_container = isinstance(value, (dict, list, tuple, set, frozenset, str, int, float))
-    if is_container and getattr(value, "__dict__", None):
-        raise _Refusal(f"{name} has attributes of its own, which would be lost: store plain data")
-
-
-def _unsupported(value: object) -> str:
-    name = type(value).__name__
-    for type_name, hint in _HINTS:
-        if name == type_name:
-            return f"{name} has no counterpart in a store: {hint}"
-    if isinstance(value, np.ma.MaskedArray):
-        return "a masked array has no counterpart in a store: store its .data and its .mask"
-    if hasattr(value, "__array__"):
-        return f"{name} has no counterpart in a store: store numpy.asarray(value)"
-    return f"{name} has no counterpart in a store: store dicts, lists, text, numbers and arrays"
-
-
-def _unsupported_elements(dtype: np.dtype) -> str:
-    if dtype.kind in "mM":
-        return f'an array of {dtype} cannot be stored: store array.astype("int64") and its unit'
-    if dtype.kind in "OUST":
-        return f"an array of {dtype} cannot be stored: store array.tolist()"
-    if dtype.names is not None:
-        return "an array of records cannot be stored: store a dict with an array for each field"
-    return f"an array of {dtype} cannot be stored: store integers or floats of up to 64 bits"

@@ -6,7 +6,11 @@ import ctypes
 import os
 import platform
 import sys
+import threading
+from collections.abc import Iterator
 from ctypes import POINTER, c_char_p, c_int32, c_uint32, c_uint64, c_void_p
+from itertools import repeat
+from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
@@ -77,7 +81,8 @@ class Stats(ctypes.Structure):
     ]
 
 
-# A result of plasmid_open.
+# A flag and a result of plasmid_open.
+OPEN_EXISTING = 1
 COPIED_IN_USE = 1
 
 # plasmid_exchange: the header up to `reference_rows`, then the name and the data.
@@ -96,6 +101,8 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "error_message": (c_char_p, [c_int32]),
     "put_small": (c_int32, [c_void_p, c_uint32]),
     "put_many": (c_int32, [c_void_p, POINTER(Item), c_uint32]),
+    "create": (c_int32, [c_void_p, POINTER(Item)]),
+    "seal": (c_int32, [c_void_p, c_uint32]),
     "peek": (c_int32, [c_void_p, *REF]),
     "peek_name": (c_int32, [c_void_p, c_uint32]),
     "lease": (c_int32, [c_void_p, *REF]),
@@ -105,7 +112,6 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "find": (c_int32, [c_void_p, c_uint32]),
     "retain": (c_int32, [c_void_p, *REF]),
     "context": (c_uint64, [c_void_p, c_uint32]),
-    "forget": (c_int32, [c_void_p, c_uint32]),
     "pin": (c_int32, [c_void_p, *REF]),
     "unpin": (c_int32, [c_void_p, *REF]),
     "adopt": (c_int32, [c_void_p, *REF, c_uint32, c_uint32, c_uint32]),
@@ -197,5 +203,19 @@ release = _quick_library.plasmid_release
 release.restype, release.argtypes = None, [c_void_p, c_void_p]
 drop = _quick_library.plasmid_drop
 drop.restype, drop.argtypes = None, [c_void_p, c_void_p]
-detail = _quick_library.plasmid_detail
-detail.restype, detail.argtypes = c_char_p, []
+_detail = _quick_library.plasmid_detail
+_detail.restype, _detail.argtypes = c_void_p, []
+
+
+class _Thread(threading.local):
+    def __init__(self) -> None:
+        self.detail = c_char_p(_detail())
+
+
+details: Iterator[bytes] = map(attrgetter("detail.value"), repeat(_Thread()))
+"""Each item is the cause of this thread's last failure. Reading one runs no Python code."""
+
+bytes_at = ctypes.PYFUNCTYPE(ctypes.py_object, c_void_p, ctypes.c_ssize_t)(
+    ("PyBytes_FromStringAndSize", ctypes.pythonapi)
+)
+"""Copies memory. `ctypes.string_at` truncates the size to 32 bits."""

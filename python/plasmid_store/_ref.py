@@ -1,29 +1,15 @@
-"""Refs to objects, and what ends when the last of them is gone."""
+"""Refs to objects."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from ._library import release
+from ._finalizer import Finalizer, hide_from_collector
 from ._session import REF_TEXT
 from .errors import InvalidArgumentError
 
 if TYPE_CHECKING:
     from ._store import Store
-
-
-class Handle:
-    """Keeps an object in the store. It ends with its last ref, on whatever thread that happens."""
-
-    __slots__ = ("_context",)
-
-    def __init__(self, context: int) -> None:
-        self._context = context
-
-    # At the end of the interpreter the module's names may be gone, but not a default.
-    def __del__(self, release: Callable[[None, int], None] = release) -> None:
-        release(None, self._context)
 
 
 class ObjectRef:
@@ -33,11 +19,13 @@ class ObjectRef:
 
     __slots__ = ("words", "store", "_handle")
 
-    def __init__(self, words: tuple[int, ...], store: Store, handle: Handle | None) -> None:
+    def __init__(self, words: tuple[int, ...], store: Store, handle: Finalizer | None) -> None:
         self.words = words
         """The slot, which is a hint, and the four words of the id."""
         self.store = store
         self._handle = handle
+        if handle is not None:
+            hide_from_collector(handle)
 
     def export(self) -> str:
         """Pins the object, and returns text for `store.parse` in any process, Bun's included."""

@@ -5,15 +5,15 @@ from __future__ import annotations
 import ctypes
 import functools
 import os
-import queue
 import re
 import struct
-import threading
 import warnings
-from collections.abc import Callable
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterable, Iterator
+from itertools import repeat, starmap
+from typing import Any
 
 from . import errors
+from ._finalizer import Finalizer, hide_from_collector
 from ._library import (
     COPIED_IN_USE,
     DATA_BYTES,
@@ -23,12 +23,12 @@ from ._library import (
     EXCHANGE_NAME,
     NAME_BYTES,
     Options,
+    Stats,
     core,
-    detail,
+    details,
     drop,
+    release,
 )
-
-T = TypeVar("T")
 
 REF_TEXT = re.compile(
     r"plasmid:([0-9a-f]{32})@([0-9]{1,10})(?:/[0-9a-f]{16})?"
@@ -47,29 +47,61 @@ LARGE = -30
 SPILLED = -31
 SPILL_LIMIT = -32
 NO_VIEW = -36
+OUT_OF_SPACE = (STORE_FULL, TABLE_FULL, NO_SPACE, SPILL_LIMIT)
+
+SLICE_MS = 100
+"""The longest wait inside the core, where Python cannot run signal handlers."""
 
 # The core leaves no detail for these codes: a detail would be that of an earlier call.
 _WITHOUT_DETAIL = {NOT_FOUND, TIMED_OUT, NOT_SEALED, FREED, LOST}
 
 
-def failure(code: int, store: str | None = None, object: str | None = None) -> errors.StoreError:
-    """The exception for a negative code, which the last call of this thread returned."""
-    said = b"" if code in _WITHOUT_DETAIL else detail()
-    what = (said or core.error_message(code)).decode(errors="replace")
+_RELEASE, _NULL = repeat(release), repeat(None)
+
+Contexts = Callable[["Session", int], Iterable[int]]
+"""Returns the contexts of the leases, handles or drafts that a call took, given its result."""
+
+
+def failure(
+    code: int, store: str | None = None, object: str | None = None, cause: str | None = None
+) -> errors.StoreError:
+    """The exception for a negative code; by default one that this thread's last call returned."""
+    what = cause or _cause(code, next(details))
     return errors.BY_CODE.get(code, errors.SystemError)(what, store, object)
 
 
+def _cause(code: int, said: bytes) -> str:
+    is_useful = said and code not in _WITHOUT_DETAIL
+    return (said if is_useful else core.error_message(code)).decode(errors="replace")
+
+
+Opening = tuple[int, bytes, ctypes.c_void_p, Finalizer]
+"""The result of plasmid_open, its detail, the store's address, and what drops the store."""
+
+
+def open_into(openings: list[Opening], directory: str, name: str, options: Options) -> None:
+    """Opens a store and appends the outcome in one step, before a signal handler can run."""
+    at = ctypes.c_void_p()
+    # The core closes and frees a store that is dropped. `filter` skips one that never opened.
+    dropper = Finalizer(list, map(drop, [None], filter(None, [at])))
+    hide_from_collector(dropper)
+    codes = map(core.open, [os.fsencode(directory)], [name.encode()], [options], [at])
+    openings.extend(zip(codes, details, [at], [dropper]))
+
+
+def open_session(directory: str, name: str, options: Options) -> Session:
+    openings: list[Opening] = []
+    open_into(openings, directory, name, options)
+    return Session(name, openings.pop())
+
+
 class Session:
-    """Belongs to the thread that opens it: the core closes it when that thread ends."""
+    """Serves one call at a time. The core closes it when the thread that opened it exits."""
 
-    at: int | None = None
-
-    def __init__(self, directory: str, name: str, options: Options) -> None:
-        at = ctypes.c_void_p()
-        path = os.fsencode(directory)
-        code = core.open(path, name.encode(), ctypes.byref(options), ctypes.byref(at))
+    def __init__(self, name: str, opening: Opening) -> None:
+        code, said, at, self._dropper = opening
         if code < 0:
-            raise failure(code, name)
+            raise failure(code, name, cause=_cause(code, said))
         if code == COPIED_IN_USE:
             warnings.warn(
                 f'the store "{name}" is a copy, made while a process had the store open or after '
@@ -77,23 +109,77 @@ class Session:
                 "wrong values. Copy a store with `plasmid save`, or after all its processes have "
                 "closed it",
                 RuntimeWarning,
-                stacklevel=3,
+                stacklevel=4,
             )
-        self.at = at.value
+        self.at = self._as_parameter_ = at.value
         self.name = name
+        self.client: int = core.context(at, 0)
+        """The base of all contexts; the same for all sessions of this process on one segment."""
+        self.holds: list[Finalizer] = []
+        """The leases, handles and drafts that the current call has taken, in order."""
+        self.is_unsettled = False
+        self._results: list[tuple[int, bytes]] = []
+        self._last = (0, b"")
+        self._contexts_of: Contexts | None = None
+        self._unclaimed: Iterator[int] = iter(())
         exchange = (ctypes.c_ubyte * EXCHANGE_BYTES).from_address(core.exchange_of(self.at))
         self._memory = memoryview(exchange).cast("B")
 
-    # The core frees the memory of a closed store once the program has no reference to it.
-    def __del__(self, drop: Callable[[None, int], None] = drop) -> None:
-        if self.at is not None:
-            drop(None, self.at)
+    def acquire(self, contexts_of: Contexts, function: Callable[..., int], *arguments: Any) -> int:
+        """Calls the core, adds what it took to `holds`, and returns its result."""
+        self.is_unsettled = True
+        self._contexts_of = contexts_of
+        # One step, so that no interrupt loses the result, and no nested call replaces the detail.
+        self._results.extend(zip(starmap(function, ((self.at, *arguments),)), details))
+        self._claim(contexts_of)
+        return self._last[0]
+
+    def _claim(self, contexts_of: Contexts) -> None:
+        """Creates each hold exactly once, even if this is interrupted anywhere and repeated."""
+        if self._results:
+            code, _ = self._last = self._results[0]
+            self._unclaimed = iter(contexts_of(self, code) if code >= 0 else ())
+            self._results.clear()
+        self.holds.extend(map(Finalizer, _RELEASE, _NULL, self._unclaimed))
+        self._contexts_of = None
+
+    def settle(self) -> None:
+        """Ends a call: releases what it took, unless a ref or an array now owns that."""
+        if self._contexts_of is not None:
+            self._claim(self._contexts_of)
+        self.holds.clear()
+        self._last = (0, b"")
+        self.is_unsettled = False
+
+    def token(self, token: int) -> tuple[int]:
+        """For `acquire`: the result is a token."""
+        return (self.client + token,)
+
+    def nothing(self, _: int) -> tuple[()]:
+        """For `acquire`: the call takes nothing."""
+        return ()
+
+    def close(self) -> None:
+        self.settle()
+        core.close(self.at)
+
+    def cause(self, code: int) -> str:
+        """Describes a negative code that the last call returned."""
+        return _cause(code, self._last[1] if code == self._last[0] else next(details))
+
+    def failure(self, code: int, object: str | None = None) -> errors.StoreError:
+        return failure(code, self.name, object, self.cause(code))
 
     def check(self, code: int, object: str | None = None) -> int:
         """Returns the code if it is not negative, and else raises its error."""
         if code < 0:
-            raise failure(code, self.name, object)
+            raise self.failure(code, object)
         return code
+
+    def stats(self) -> Stats:
+        stats = Stats()
+        self.check(core.stats_of(self.at, stats))
+        return stats
 
     def write_name(self, name: str) -> int:
         """Puts the name of an object where the next call finds it. Returns its length."""
@@ -140,93 +226,3 @@ def name_bytes(name: Any) -> bytes:
 def is_ref_text(text: object) -> bool:
     """Whether this is the text of a ref, which is never a name."""
     return isinstance(text, str) and REF_TEXT.fullmatch(text) is not None
-
-
-class Turn:
-    """Gives one thread at a time the session of a Store, until it is closed."""
-
-    def __init__(self, session: Session) -> None:
-        self._session = session
-        self._lock = threading.RLock()
-        self._forks = forks
-        self.closed = False
-
-    def __enter__(self) -> Session:
-        # First, because the lock may be that of a thread of the parent, which has no copy here.
-        if self._forks != forks:
-            what = "a forked child cannot use the store of its parent"
-            raise errors.ForkedError(what, self._session.name)
-        self._lock.acquire()
-        if self.closed:
-            self._lock.release()
-            raise errors.StoreClosedError(
-                "the store was closed in this process", self._session.name
-            )
-        return self._session
-
-    def __exit__(self, *_: object) -> None:
-        self._lock.release()
-
-    def close(self) -> None:
-        """Closes the session. A forked child only forgets that of its parent."""
-        if self.closed or self._forks != forks:
-            self.closed = True
-            return
-        with self._lock:
-            if not self.closed:
-                self.closed = True
-                core.close(self._session.at)
-
-
-# ---- a thread that never ends --------------------------------------------------------------
-
-
-class _Keeper:
-    """Opens the sessions of Stores, so that they outlive the thread that asked for them."""
-
-    def __init__(self) -> None:
-        self._orders: queue.SimpleQueue[tuple[Callable[[], Any], queue.SimpleQueue[Any]]] = (
-            queue.SimpleQueue()
-        )
-        threading.Thread(target=self._serve, name="plasmid", daemon=True).start()
-
-    def _serve(self) -> None:
-        while True:
-            work, answer = self._orders.get()
-            try:
-                answer.put((work(), None))
-            except BaseException as error:  # the caller raises it
-                answer.put((None, error))
-            del work, answer
-
-    def run(self, work: Callable[[], T]) -> T:
-        answer: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        self._orders.put((work, answer))
-        result, error = answer.get()
-        if error is not None:
-            raise error
-        return result
-
-
-_keeper: _Keeper | None = None
-_keeper_lock = threading.Lock()
-forks = 0
-"""How often this process was forked off. A Store belongs to the process that opened it."""
-
-
-def _forked() -> None:
-    global _keeper, _keeper_lock, forks
-    _keeper, _keeper_lock = None, threading.Lock()
-    forks += 1
-
-
-os.register_at_fork(after_in_child=_forked)
-
-
-def in_keeper(work: Callable[[], T]) -> T:
-    """Runs `work` on the thread that never ends."""
-    global _keeper
-    with _keeper_lock:
-        if _keeper is None:
-            _keeper = _Keeper()
-    return _keeper.run(work)

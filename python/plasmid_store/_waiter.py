@@ -5,27 +5,53 @@ from __future__ import annotations
 import gc
 import os
 import select
+import threading
 import time
+import weakref
+from itertools import chain
 from types import TracebackType
 
-from ._library import Options, core
-from ._session import Session
+from ._finalizer import Finalizer
+from ._library import OPEN_EXISTING, Options, core
+from ._session import open_session
 
-_OPEN_EXISTING = 1
 _EVENT_COLLECT = 2
 
 _SLICE_S = 1.0
 """The core wakes a waiter. This is how soon it notices that its Store was closed."""
+
+_NESTED_SLICE_S = 0.005
+"""A thread has one wake-up socket, which belongs to its outermost waiter. A wait in a signal
+handler or finalizer that interrupts that one polls at this interval."""
+
+
+class _Thread(threading.local):
+    outermost: weakref.ref[Finalizer] | None = None
+
+
+_thread = _Thread()
 
 
 class Waiter:
     """A session of this thread alone. Objects that it was woken for stay until it ends."""
 
     def __init__(self, directory: str, name: str) -> None:
-        self._session = Session(directory, name, Options(flags=_OPEN_EXISTING))
-        self._fd = self._session.check(core.wake_fd(self._session.at))
+        session = self._session = open_session(directory, name, Options(flags=OPEN_EXISTING))
         self._poll = select.poll()
-        self._poll.register(self._fd, select.POLLIN)
+        sockets: list[int] = []
+        # The iterators are lazy and run once: in `__exit__`, or else when the waiter is dropped.
+        steps = chain(
+            map(core.lookup_done, [session]),
+            map(core.wake_fd_close, filter((0).__le__, sockets)),
+            map(core.close, [session]),
+            map(os.close, filter((0).__le__, sockets)),
+        )
+        self._close = Finalizer(list, steps)
+        self._is_nested = _thread.outermost is not None and _thread.outermost() is not None
+        if not self._is_nested:
+            _thread.outermost = weakref.ref(self._close)
+            sockets.extend(map(core.wake_fd, [session]))
+            self._poll.register(session.check(sockets[0]), select.POLLIN)
 
     def __enter__(self) -> Waiter:
         return self
@@ -36,10 +62,9 @@ class Waiter:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        core.lookup_done(self._session.at)
-        core.wake_fd_close(self._fd)
-        os.close(self._fd)
-        core.close(self._session.at)
+        self._close()
+        if not self._is_nested:
+            _thread.outermost = None
 
     def watch(self, target: str | tuple[int, ...]) -> bool:
         """Returns whether the target is ready. If not, `sleep` ends when that may have changed."""
@@ -50,10 +75,9 @@ class Waiter:
 
     def sleep(self, deadline: float) -> None:
         """Sleeps until a watched target may be ready, for a second, or until the deadline."""
-        seconds = min(_SLICE_S, deadline - time.monotonic())
-        if not self._poll.poll(max(0, seconds * 1000)):
-            return
-        os.read(self._fd, 64)
+        seconds = min(_NESTED_SLICE_S if self._is_nested else _SLICE_S, deadline - time.monotonic())
+        for socket, _ in self._poll.poll(max(0, seconds * 1000)):
+            os.read(socket, 64)
         if core.events(self._session.at) & _EVENT_COLLECT:
             gc.collect()  # another process needs space, which cycles here may keep
             core.drain(self._session.at)

@@ -1,15 +1,22 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { findPython } from "../../scripts/python.ts";
+import { findArrowPython, findPython } from "../../scripts/python.ts";
 import { directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
+import { scaled } from "../support/long.ts";
 
 /** The interpreter; undefined if none has numpy. */
 export const python = findPython("numpy");
 
 /** A test that needs Python. Without one that has numpy it is skipped. */
 export const pythonTest = test.skipIf(python === undefined);
+
+const arrowPython = findArrowPython();
+
+/** A test that needs pyarrow, pandas, polars or DuckDB. Its programs run with the argument `WITH_ARROW`. */
+export const arrowTest = test.skipIf(arrowPython === undefined);
+export const WITH_ARROW = { python: arrowPython };
 
 const PROLOGUE = `
 import sys
@@ -22,11 +29,11 @@ def say(line):
 name, *arguments = sys.argv[1:] or [None]
 `;
 
-/** The arguments of a program, and perhaps its standard input. */
-type Given = readonly (string | { stdin: string })[];
+/** The arguments of a program, and perhaps its standard input or another interpreter. */
+type Given = readonly (string | { stdin?: string; python?: string })[];
 
 /** The command and environment of a Python program that finds the package of this checkout and the stores of this test. */
-function command(program: string, given: readonly string[]): [string[], Record<string, string | undefined>] {
+function command(program: string, given: Given): [string[], Record<string, string | undefined>] {
   // The threads of numpy's BLAS spin after the import.
   const env = {
     ...process.env,
@@ -34,11 +41,12 @@ function command(program: string, given: readonly string[]): [string[], Record<s
     PLASMID_DIRECTORY: directory,
     OPENBLAS_NUM_THREADS: "1",
   };
-  return [[python!, "-c", PROLOGUE + program, ...given], env];
+  const interpreter = given.find(one => typeof one !== "string")?.python ?? python!;
+  return [[interpreter, "-c", PROLOGUE + program, ...given.filter(one => typeof one === "string")], env];
 }
 
 /** Starts a Python program, whose arguments are the name of a store, and others. It uses `say` to send a line. */
-export function startPython(program: string, ...given: string[]): Child {
+export function startPython(program: string, ...given: Given): Child {
   return new Child(...command(program, given));
 }
 
@@ -51,11 +59,10 @@ export async function runPython(program: string, ...given: Given): Promise<strin
 
 /** Runs such a program to its end, and returns how it ended. */
 export async function endPython(program: string, ...given: Given) {
-  const texts = given.filter(one => typeof one === "string");
-  const [words, env] = command(program, texts);
-  const input = given.find(one => typeof one !== "string");
-  const stdin = input === undefined ? "ignore" : Buffer.from(input.stdin);
-  const child = Bun.spawn(words, { env, stdin, stdout: "pipe", stderr: "pipe", timeout: 60_000 });
+  const [words, env] = command(program, given);
+  const input = given.find(one => typeof one !== "string")?.stdin;
+  const stdin = input === undefined ? "ignore" : Buffer.from(input);
+  const child = Bun.spawn(words, { env, stdin, stdout: "pipe", stderr: "pipe", timeout: scaled(60_000, 600_000) });
   const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
   await child.exited;
   return { code: child.exitCode, signal: child.signalCode, stdout: stdout.trim(), stderr };

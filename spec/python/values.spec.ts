@@ -1,6 +1,4 @@
 import { expect } from "bun:test";
-import * as arrow from "apache-arrow";
-import { useArrow } from "../../src/arrow/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { describeValue } from "../codec/describe.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
@@ -175,14 +173,14 @@ pythonTest("a list that grows during a put is stored with its original elements"
   const program = `
 store = Store.open(name)
 log = []
-class Growing(str):
-    def __str__(self):
+class Growing(dict):
+    def items(self):
         log.append("late")
-        return "first"
-log.append(Growing("first"))
+        return super().items()
+log.append(Growing(first=1))
 say(store.get(store.put([log, 5])))
 `;
-  expect(await runPython(program, freshStore().name)).toBe("[['first'], 5]");
+  expect(await runPython(program, freshStore().name)).toBe("[[{'first': 1}], 5]");
 });
 
 pythonTest("arrays have numpy types and are read-only", async () => {
@@ -258,7 +256,6 @@ for text in arguments:
 });
 
 pythonTest("a JavaScript value without a Python counterpart is refused with its path", async () => {
-  useArrow(arrow);
   const store = freshStore();
   class Point {
     x = 1;
@@ -276,7 +273,7 @@ pythonTest("a JavaScript value without a Python counterpart is refused with its 
     ],
     [new Set([{}]), "$: a Set of objects"],
     [Object.assign([1], { named: 1 }), "$: an object with hidden, symbol or array properties"],
-    [{ table: arrow.tableFromArrays({ x: [1] }) }, "$.table: an Arrow table has no counterpart in Python"],
+    [{ day: Temporal.PlainDate.from("2024-02-29") }, "$.day: a Temporal value has no counterpart in Python"],
   ];
   expect(() => store.put(new Point())).toThrow();
   for (const [i, [value]] of values.entries()) store.put(value, { name: `v${i}`, pin: true });

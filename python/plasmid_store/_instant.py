@@ -1,0 +1,94 @@
+"""Converts points in time to and from nanoseconds since 1970, without rounding."""
+
+from __future__ import annotations
+
+import datetime
+import importlib
+import re
+from typing import Any
+
+import numpy as np
+
+from ._fault import Fault
+
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
+_MICROSECOND = datetime.timedelta(microseconds=1)
+_MAX_NANOSECONDS = 8_640_000_000_000 * 10**9
+"""The range of a Date and of a Temporal.Instant."""
+
+_ATTOSECONDS = {
+    "W": 604_800 * 10**18,
+    "D": 86_400 * 10**18,
+    "h": 3600 * 10**18,
+    "m": 60 * 10**18,
+    **{unit: 1000**power for power, unit in enumerate(("as", "fs", "ps", "ns", "us", "ms", "s"))},
+}
+
+_TEXT = re.compile(r"([+-]?\d{4,6}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?Z", re.ASCII)
+
+
+def nanoseconds_of(value: Any) -> int | None:
+    """Accepts a datetime, a pandas.Timestamp or a datetime64. Returns None for NaT."""
+    if value != value:
+        return None
+    if isinstance(value, np.datetime64):
+        return _of_datetime64(value)
+    is_pandas = hasattr(value, "to_datetime64")
+    if value.utcoffset() is None:
+        fix = (
+            'value.tz_localize("UTC")'
+            if is_pandas
+            else "datetime.now(timezone.utc) or .astimezone()"
+        )
+        raise Fault(f"this datetime has no time zone: use {fix}")
+    if is_pandas:
+        return _of_datetime64(value.to_datetime64())
+    return (value - _EPOCH) // _MICROSECOND * 1000
+
+
+def _of_datetime64(value: np.datetime64) -> int:
+    """Computes with Python's integers, because numpy's conversions between units wrap around."""
+    unit, step = np.datetime_data(value.dtype)
+    count = int(value.astype(np.int64)) * step
+    if unit in ("Y", "M") and abs(count) < 2**32:
+        unit, count = "D", int(value.astype("datetime64[D]").astype(np.int64))
+    nanoseconds, rest = divmod(count * _ATTOSECONDS.get(unit, _ATTOSECONDS["W"]), 10**9)
+    if rest or abs(nanoseconds) > _MAX_NANOSECONDS:
+        raise Fault("this datetime64 is finer than nanoseconds, or no Date can hold it")
+    _check_range(nanoseconds)
+    return nanoseconds
+
+
+def _check_range(nanoseconds: int) -> None:
+    if nanoseconds % 1000 and abs(nanoseconds) >= 2**63:
+        raise Fault("an instant with nanoseconds must be in the years 1678 to 2261: round it")
+
+
+def value_of(nanoseconds: int | None) -> Any:
+    """A datetime in UTC. With nanoseconds it is a pandas.Timestamp, if pandas is installed. What
+    neither can hold is a datetime64."""
+    if nanoseconds is None:
+        return np.datetime64("NaT", "us")
+    if nanoseconds % 1000:
+        _check_range(nanoseconds)
+        try:
+            return importlib.import_module("pandas").Timestamp(nanoseconds, tz="UTC")
+        except ImportError:
+            return np.datetime64(nanoseconds, "ns")
+    try:
+        return _EPOCH + nanoseconds // 1000 * _MICROSECOND
+    except OverflowError:
+        return np.datetime64(nanoseconds // 1000, "us")
+
+
+def text_of(nanoseconds: int) -> str:
+    """The text of a Temporal.Instant."""
+    return f"{np.datetime64(nanoseconds, 'ns')}".rstrip("0") + "Z"
+
+
+def parse(text: str) -> int:
+    match = _TEXT.fullmatch(text)
+    if match is None:
+        raise Fault(f"a damaged message: {text!r:.40} is not an instant")
+    seconds = int(np.datetime64(match[1], "s").astype(np.int64))
+    return seconds * 10**9 + int((match[2] or "").ljust(9, "0"))

@@ -1,0 +1,159 @@
+"""The sessions of a Store, which serve its threads and its nested calls."""
+
+from __future__ import annotations
+
+import _thread
+import os
+import queue
+from collections import deque
+from collections.abc import Callable
+from itertools import repeat, starmap
+from typing import Any, TypeVar
+
+from ._finalizer import Finalizer
+from ._library import OPEN_EXISTING, Options
+from ._session import Opening, Session, open_into
+from .errors import ForkedError, StoreClosedError, StoreDestroyedError, StoreNotFoundError
+
+T = TypeVar("T")
+
+
+class Pool:
+    """Lends each call a session of its own, and opens another one when all are in use.
+
+    A signal handler or finalizer can call the Store in the middle of another call. With a lock it
+    would deadlock or overwrite that call's exchange, and an interrupt could leave the lock held.
+    """
+
+    def __init__(self, first: Session, directory: str) -> None:
+        self.closed = False
+        self._directory = directory
+        self._name = first.name
+        self._client = first.client
+        self._forks = _forks
+        self._idle = deque([first])
+        self._openings: list[Opening] = []
+        # In one step: removes an idle session, and creates the loan whose end puts it back.
+        sessions = starmap(self._idle.popleft, repeat(()))
+        self._loans = map(Finalizer, repeat(self._idle.append), sessions)
+
+    def run(self, work: Callable[..., T], *arguments: object) -> T:
+        """Returns `work(session, *arguments)`."""
+        if self._forks != _forks:
+            raise ForkedError("a forked child cannot use the store of its parent", self._name)
+        loan = None
+        try:
+            while loan is None:
+                loan = self._borrow() if self._idle else self._grow()
+            session: Session = loan.args[0]
+            if self.closed:
+                raise self._closed_error()
+            if session.is_unsettled:  # a second interrupt cut the cleanup below short
+                session.settle()
+            result = work(session, *arguments)
+            if session.is_unsettled:
+                session.settle()
+            return result
+        except BaseException:
+            if loan is not None:
+                loan.args[0].settle()
+            raise
+        finally:
+            del loan  # a traceback would keep it
+            if self.closed:
+                self.close()
+
+    def close(self) -> None:
+        """Closes the idle sessions. Calls in progress finish, and then close their own."""
+        self.closed = True
+        if self._forks != _forks:
+            return
+        self._openings.clear()
+        try:
+            for _ in range(len(self._idle)):
+                loan = self._borrow()
+                if loan is not None:
+                    loan.args[0].close()
+                loan = None
+        finally:
+            loan = None
+
+    def _borrow(self) -> Finalizer | None:
+        try:
+            return next(self._loans)
+        except IndexError:  # another call was faster
+            return None
+
+    def _grow(self) -> None:
+        """Adds an idle session, unless another call takes it first."""
+        if self.closed:
+            raise self._closed_error()
+        # Opening can outlast a fast timer's interval. Its handler must be able to use the result,
+        # or each handler would start to open a session and be interrupted by the next.
+        if not self._openings:
+            options = Options(flags=OPEN_EXISTING)
+            in_lasting_thread(
+                lambda: open_into(self._openings, self._directory, self._name, options)
+            )
+        try:
+            session = Session(self._name, self._openings.pop())
+        except IndexError:
+            return
+        except StoreNotFoundError:
+            session = None
+        # The name may belong to a new store by now.
+        if session is None or session.client != self._client:
+            raise StoreDestroyedError("the store was destroyed", self._name)
+        self._idle.append(session)
+
+    def _closed_error(self) -> StoreClosedError:
+        return StoreClosedError("the store was closed in this process", self._name)
+
+
+_Order = tuple[Callable[[], Any], "queue.SimpleQueue[Any]"]
+
+_orders: queue.SimpleQueue[_Order] = queue.SimpleQueue()
+_keepers: set[int] = set()
+"""The threads that serve `_orders`. A race can start a second one, which does no harm."""
+
+_forks = 0
+"""How often this process was forked off. A Store belongs to the process that opened it."""
+
+
+def _forked() -> None:
+    global _orders, _keepers, _forks
+    _orders, _keepers = queue.SimpleQueue(), set()
+    _forks += 1
+
+
+os.register_at_fork(after_in_child=_forked)
+
+
+def _serve() -> None:
+    while True:
+        work, answer = _orders.get()
+        try:
+            answer.put((work(), None))
+        except BaseException as error:  # the caller raises it
+            answer.put((None, error))
+        del work, answer
+
+
+def in_lasting_thread(work: Callable[[], T]) -> T:
+    """Runs `work` on a thread that never exits, because a session is closed with its thread."""
+    is_main = _thread.get_native_id() == os.getpid()
+    # Started early, because Python 3.12 starts no threads once the main script has finished.
+    if not _keepers:
+        try:
+            _keepers.add(_thread.start_new_thread(_serve, ()))
+        except RuntimeError:
+            if not is_main:
+                raise
+    if is_main or _thread.get_ident() in _keepers:
+        return work()
+    answer: queue.SimpleQueue[Any] = queue.SimpleQueue()
+    _orders.put((work, answer))
+    result, error = answer.get()
+    if error is not None:
+        raise error
+    return result

@@ -1,0 +1,145 @@
+"""Copies or leases the parts of an object."""
+
+from __future__ import annotations
+
+import struct
+import time
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ._finalizer import Finalizer
+from ._library import bytes_at, core
+from ._ref import ObjectRef
+from ._session import (
+    FREED,
+    LARGE,
+    LOST,
+    NO_VIEW,
+    NOT_FOUND,
+    NOT_SEALED,
+    OUT_OF_SPACE,
+    SLICE_MS,
+    SPILLED,
+    TIMED_OUT,
+    Session,
+)
+
+if TYPE_CHECKING:
+    from ._store import Store
+
+Parts = tuple[bytes, list[np.ndarray], list[ObjectRef]]
+
+_RESTORE_S = 60.0
+
+
+class _Lease:
+    """Keeps the bytes of an array in place. numpy's array refers to it."""
+
+    __slots__ = ("__array_interface__", "_hold")
+
+    def __init__(self, address: int, size: int, hold: Finalizer) -> None:
+        self._hold = hold
+        self.__array_interface__ = {
+            "version": 3,
+            "typestr": "|u1",
+            "shape": (size,),
+            "data": (address, True),
+        }
+
+
+def read(session: Session, target: str | ObjectRef, store: Store) -> Parts | None:
+    """The parts of a sealed object, or None."""
+    while True:
+        if isinstance(target, str):
+            code = core.peek_name(session.at, session.write_name(target))
+        else:
+            code = core.peek(session.at, *target.words)
+        if code >= 0:
+            return _copied(session, code)
+        if code in (NOT_SEALED, NOT_FOUND):
+            return None
+        words = session.ref() if isinstance(target, str) else target.words
+        leased = _Leased()
+        if code == LARGE:
+            code = session.acquire(leased.contexts, core.lease, *words)
+        if code in (SPILLED, NO_VIEW):
+            code = _restore(session, words, code)
+            if code == SPILLED:
+                continue
+            if code in (NO_VIEW, *OUT_OF_SPACE):  # no space for it, or for its view
+                code = session.acquire(leased.contexts, core.lease_private, *words)
+        if code >= 0:
+            return leased.parts(session, store)
+        # A name may have got another object since the lookup.
+        if not isinstance(target, str) or code not in (FREED, LOST, NOT_SEALED):
+            raise session.failure(code, repr(target) if isinstance(target, str) else str(target))
+
+
+class _Leased:
+    """The outcome of plasmid_lease."""
+
+    __slots__ = ("_header", "_buffers", "_references")
+
+    def contexts(self, session: Session, _: int) -> list[int]:
+        """For `Session.acquire`: those of the buffers, of the refs, and of the in-band part."""
+        self._header = session.header()
+        buffers, references, token, _, _, rows, reference_rows = self._header[6:]
+        self._buffers = _rows("<3Q", rows, 24 * buffers)
+        self._references = _rows("<6IQ", reference_rows, 32 * references)
+        contexts = [row[-1] for row in self._buffers + self._references if row[-1]]
+        return [*contexts, *session.token(token)] if token else contexts
+
+    def parts(self, session: Session, store: Store) -> Parts:
+        """Each array ends its own lease, and each ref its handle."""
+        inband, inband_at = self._header[5], self._header[10]
+        data = bytes_at(inband_at, inband) if inband_at else session.data(inband)
+        holds = iter(session.holds)
+        arrays = [
+            np.asarray(_Lease(address, size, next(holds))) if size else np.empty(0, np.uint8)
+            for address, size, _ in self._buffers
+        ]
+        refs: list[ObjectRef] = []
+        handles: dict[int, Finalizer] = {}
+        for *words, group, context in self._references:
+            if context:
+                handles[group] = next(holds)
+            refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
+        if inband_at:
+            session.settle()
+            core.drain(session.at)  # an idle process must not keep the copied part leased
+        return data, arrays, refs
+
+
+def _rows(layout: str, address: int, size: int) -> list[tuple[int, ...]]:
+    return list(struct.iter_unpack(layout, bytes_at(address, size))) if size else []
+
+
+def _restore(session: Session, words: tuple[int, ...], code: int) -> int:
+    """Reads an object back from disk. SPILLED: it may be read again now."""
+    deadline = time.monotonic() + _RESTORE_S
+    while code == SPILLED:
+        result = session.acquire(Session.nothing, core.restore, *words, SLICE_MS)
+        if result >= 0 or result in (FREED, NOT_SEALED):
+            return SPILLED
+        if result != TIMED_OUT or time.monotonic() >= deadline:
+            code = result
+    return code
+
+
+def _copied(session: Session, size: int) -> Parts:
+    """The parts of an object that plasmid_peek has copied."""
+    data = session.data(size)
+    inband, buffers = session.header()[5:7]
+    if not buffers:
+        return data, [], []
+    arrays = [
+        np.frombuffer(data, np.uint8, length, offset)
+        for offset, length in struct.iter_unpack("<2Q", _table(data, inband, buffers))
+    ]
+    return data[:inband], arrays, []
+
+
+def _table(data: bytes, inband: int, buffers: int) -> bytes:
+    begin = (inband + 7) & ~7
+    return data[begin : begin + 16 * buffers]

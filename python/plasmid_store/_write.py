@@ -1,0 +1,165 @@
+"""Creates an object from an encoded value, and frees space for it."""
+
+from __future__ import annotations
+
+import ctypes
+import gc
+import math
+import struct
+import threading
+import time
+from collections.abc import Callable
+
+import numpy as np
+
+from ._arrow import Stream
+from ._directory import memory_limit
+from ._encoder import Encoder
+from ._library import Item, bytes_at, core
+from ._session import OUT_OF_SPACE, SLICE_MS, STORE_FULL, Session, name_bytes
+from .errors import StoreFullError
+
+_RAW = 32
+
+_RIVALS_S = 5.0
+"""How long a put waits for space that the unfinished puts of other threads may be using."""
+
+_writers: dict[int, int] = {}
+"""The client that each thread is copying buffers to, by the thread's id."""
+
+
+def put(
+    session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
+) -> tuple[int, ...]:
+    """Returns the words of the new object. Its handle is the last of `session.holds`."""
+    is_plain = not (encoder.buffers or encoder.refs or flags or name is not None)
+    if is_plain and session.fits(len(message)):
+        session.write_data(message)
+        code, words = session.acquire(Session.token, core.put_small, len(message)), session.ref()
+    else:
+        code, words = _put_item(session, encoder, message, name, flags)
+    if code in OUT_OF_SPACE:
+        code, words = _retry(session, encoder, message, name, flags, timeout)
+    if code < 0:
+        raise session.failure(code, name and repr(name))
+    return words
+
+
+def _retry(
+    session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
+) -> tuple[int, tuple[int, ...]]:
+    size = len(message) + sum(data.size for data in encoder.buffers)
+    stats = session.stats()
+    # Finalizers and other threads run from here on, and may change the caller's arrays.
+    if size <= stats.capacity or stats.spill_folders:
+        encoder.buffers = [data.copy() for data in encoder.buffers]
+    words: tuple[int, ...] = ()
+
+    def attempt() -> int:
+        nonlocal words
+        code, words = _put_item(session, encoder, message, name, flags)
+        return code
+
+    code = _reclaim(session, attempt, size, timeout)
+    return code, words
+
+
+def _put_item(
+    session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int
+) -> tuple[int, tuple[int, ...]]:
+    inband = np.frombuffer(message, np.uint8)
+    spans = np.array([(_address(data), data.size) for data in encoder.buffers], np.uint64)
+    refs = np.array([ref.words for ref in encoder.refs], np.uint32)
+    label = np.frombuffer(b"" if name is None else name_bytes(name), np.uint8)
+    item = Item(
+        inband=_address(inband),
+        inband_bytes=inband.size,
+        buffers=_address(spans),
+        buffer_count=len(encoder.buffers),
+        references=_address(refs),
+        reference_count=len(encoder.refs),
+        name=_address(label),
+        name_bytes=label.size,
+        flags=flags,
+    )
+    thread = threading.get_ident()
+    try:
+        if encoder.buffers:
+            _writers[thread] = session.client
+            if Stream in map(type, encoder.buffers):
+                return _put_draft(session, item, encoder.buffers), session.ref()
+        code = session.acquire(lambda own, _: own.token(item.token), core.put_many, item, 1)
+        return code, tuple(item.ref)
+    finally:
+        _writers.pop(thread, None)
+
+
+def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream]) -> int:
+    """Copies the pieces of streams into place, because the core only takes contiguous buffers."""
+    item.flags |= _RAW
+    try:
+        draft = session.acquire(Session.token, core.create, item)
+        if draft < 0:
+            return draft
+        ctypes.memmove(item.room, item.inband, item.inband_bytes)
+        table = bytes_at(item.room + ((item.inband_bytes + 7) & ~7), 16 * len(buffers))
+        for data, (offset, _) in zip(buffers, struct.iter_unpack("<2Q", table)):
+            for piece in data.pieces if isinstance(data, Stream) else [data]:
+                ctypes.memmove(item.room + offset, _address(piece), piece.size)
+                offset += piece.size
+        code = session.acquire(Session.token, core.seal, draft)
+        del session.holds[0]
+        return code
+    except BaseException:
+        session.settle()
+        raise
+    finally:
+        core.drain(session.at)  # an idle process must not keep the draft, its name or its lease
+
+
+def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: float) -> int:
+    """Collects garbage, spills, moves arrays to private memory; then asks other processes."""
+    at = session.at
+    gc.collect()
+    core.drain(at)
+    had_rivals = _has_rivals(session)
+    code = _spill(session, attempt, attempt(), size)
+    start = time.monotonic()
+    core.reap(at)
+    while code in OUT_OF_SPACE:
+        waited = time.monotonic() - start
+        if waited < timeout and core.others(at) > 0:
+            if core.collection_due(at) == 1:
+                core.request_collection(at)
+                core.collection_asked(at)  # not of this process
+            core.wait_space(at, math.ceil(min((timeout - waited) * 1000, SLICE_MS)))
+        elif waited < _RIVALS_S and (had_rivals or _has_rivals(session)):
+            time.sleep(0.001)
+        else:
+            break
+        had_rivals = _has_rivals(session)
+        code = _spill(session, attempt, attempt(), size)
+    if code != STORE_FULL:
+        return code
+    what = session.cause(code).split(". ")[0].rstrip(".")
+    what += f": {size:,} bytes asked, {session.stats().largest:,} is the largest free extent"
+    raise StoreFullError(what, session.name)
+
+
+def _has_rivals(session: Session) -> bool:
+    own = threading.get_ident()
+    return any(at != own and client == session.client for at, client in _writers.copy().items())
+
+
+def _spill(session: Session, attempt: Callable[[], int], code: int, size: int) -> int:
+    """Spills, then moves arrays to private memory, until the attempt has space, or that is all."""
+    while code == STORE_FULL and core.spill(session.at, size) > 0:
+        code = attempt()
+    while code == STORE_FULL and core.privatize(session.at, min(1 << 30, memory_limit() // 8)) > 0:
+        code = attempt()
+    return code
+
+
+def _address(data: np.ndarray | Stream) -> int:
+    """0 for a stream, whose bytes the core then only reserves."""
+    return 0 if isinstance(data, Stream) or not data.size else data.__array_interface__["data"][0]

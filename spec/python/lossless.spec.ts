@@ -1,0 +1,175 @@
+import { expect } from "bun:test";
+import { freemem } from "node:os";
+import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
+import { isLong } from "../support/long.ts";
+import { arrowTest, pythonTest, runPython, WITH_ARROW } from "./python.ts";
+
+cleanUpAfterEach();
+
+/** Prints the error of putting each expression in `arguments`. */
+const REFUSING = `
+store = Store.open(name)
+for text in arguments:
+    try:
+        say(f"stored {store.get(store.put(eval(text)))!r}")
+    except EncodeError as error:
+        say(error)
+`;
+
+async function expectRefused(imports: string, refused: Record<string, string>, options = {}): Promise<void> {
+  const output = await runPython(imports + REFUSING, freshStore().name, ...Object.keys(refused), options);
+  expect(output.split("\n")).toEqual(Object.values(refused).map(advice => expect.stringContaining(advice)));
+}
+
+arrowTest("a pandas.Timestamp keeps its nanoseconds in Python and in Bun", async () => {
+  const store = freshStore();
+  const program = `
+import pandas as pd
+store = Store.open(name)
+shared = [1]
+times = [pd.Timestamp("2024-01-01T02:00:00.123456789+02:00"), pd.Timestamp(-1, tz="UTC"), pd.Timestamp.max.tz_localize("UTC"),
+         pd.Timestamp("2024-01-01T00:00:00.5Z"), shared, shared]
+say(store.get(store.put(times, name="times", pin=True)) == times)
+say(store.get(store.put(pd.NaT, name="invalid", pin=True)))
+`;
+  expect(await runPython(program, store.name, WITH_ARROW)).toBe("True\nNaT");
+  const times = store.peek<unknown[]>("times")!;
+  expect(times.slice(0, 3).map(time => (time as Temporal.Instant).epochNanoseconds)).toEqual([
+    1_704_067_200_123_456_789n,
+    -1n,
+    2n ** 63n - 1n,
+  ]);
+  expect(times[3]).toEqual(new Date("2024-01-01T00:00:00.500Z"));
+  expect(times[5]).toBe(times[4]);
+  expect(store.peek<Date>("invalid")!.getTime()).toBeNaN();
+});
+
+pythonTest("without pandas, an instant with nanoseconds is a datetime64", async () => {
+  const store = freshStore();
+  const texts = ["2024-01-01T00:00:00.00000001Z", "2024-01-01T00:00:00Z", "-020000-01-01T00:00:00.5Z"];
+  store.put(
+    texts.map(text => Temporal.Instant.from(text)),
+    { name: "instants", pin: true },
+  );
+  const program = `
+sys.modules["pandas"] = None
+store = Store.open(name)
+instants = store.get("instants")
+for each in instants:
+    say(each)
+store.put(instants[0], name="again", pin=True)
+`;
+  expect((await runPython(program, store.name)).split("\n")).toEqual([
+    "2024-01-01T00:00:00.000000010",
+    "2024-01-01 00:00:00+00:00",
+    "-20000-01-01T00:00:00.500000",
+  ]);
+  expect(String(store.peek("again"))).toBe(texts[0]!);
+});
+
+pythonTest("scalars are stored exactly, or refused with advice that loses nothing", async () => {
+  const classes = `
+import datetime as dt
+class Masked(str):
+    def __str__(self):
+        return "***"
+class Rounded(float):
+    def __float__(self):
+        return 0.0
+class Labelled:
+    def __array__(self):
+        return np.zeros(1)
+`;
+  await expectRefused(classes, {
+    "np.datetime64(2**64 // 10**6 + 1, 's')": "no Date can hold it",
+    "np.datetime64(2**62, 'Y')": "no Date can hold it",
+    "np.datetime64(1, 'ps')": "finer than nanoseconds",
+    "np.datetime64('2024-03')": "stored datetime.datetime(2024, 3, 1, 0, 0,",
+    "np.datetime64(3, '10ms')": "stored datetime.datetime(1970, 1, 1, 0, 0, 0, 30000,",
+    "[Masked('secret'), Rounded(0.5)]": "stored ['secret', 0.5]",
+    "[np.str_('a\\0'), {np.bytes_(b'a\\0')}]": "stored ['a\\x00', {b'a\\x00'}]",
+    "np.longdouble(1) / 3": "store str(value)",
+    "np.timedelta64(1, 'ns')": 'store value.astype("int64") and its unit',
+    "dt.timedelta.max": "store value // timedelta(microseconds=1)",
+    "np.zeros(1, complex)": "store array.real and array.imag",
+    "Labelled()": "any labels, units or masks separately",
+  });
+});
+
+arrowTest(
+  "values of pandas, polars and pyarrow that make no exact table are refused with advice that loses nothing",
+  async () => {
+    const refused = {
+      "pd.Timedelta(1)": "store value.isoformat()",
+      "pd.NA": "store None",
+      "pd.Timestamp(1)": 'use value.tz_localize("UTC")',
+      "pd.Categorical(['a'])": "pandas.DataFrame(",
+      "pd.Index([1])": "pandas.DataFrame(",
+      "pd.array([2**62 + 1, None])": "pandas.DataFrame(",
+      "pa.array([2**62 + 1, None])": "pyarrow.table(",
+      "{'t': pd.DataFrame({'a': [1, 'x']})}": "$.t: this DataFrame cannot be converted to Arrow",
+      "pd.DataFrame([[1, 2]], columns=['a', 'a'])": "Duplicate column names",
+      "pd.DataFrame({'a': pd.arrays.SparseArray([1])})": "Sparse pandas data",
+      "pl.Series('o', [object()])": "the column 'o' has Python objects",
+      "pd.DataFrame({'a': [2**70]})": "this DataFrame cannot be converted to Arrow",
+      "pd.Series([pd.Timestamp(1)], dtype=object, name='at')": "the object column 'at' would lose its nanoseconds",
+    };
+    await expectRefused("import pandas as pd, polars as pl, pyarrow as pa", refused, WITH_ARROW);
+  },
+);
+
+pythonTest("a subclass whose attributes are lost causes a warning", async () => {
+  const program = `
+import tempfile, warnings
+class Quantity(np.ndarray):
+    pass
+class Tagged(list):
+    __slots__ = ("tag",)
+class Plain(bytes):
+    pass
+length = np.ones(2).view(Quantity)
+length.unit = "km"
+store = Store.open(name)
+with warnings.catch_warnings(record=True) as caught, tempfile.TemporaryFile() as file:
+    store.put([length, Tagged(), Plain(b"a"), np.memmap(file, shape=1), BigInt(1)])
+for warning in caught:
+    say(warning.message)
+`;
+  expect((await runPython(program, freshStore().name)).split("\n")).toEqual(
+    ["Quantity", "Tagged"].map(name => `${name} is stored without its attributes: store them separately`),
+  );
+});
+
+pythonTest("limits that need more than 32 bits are refused, not truncated", async () => {
+  const program = `
+for options in [{"max_objects": 2**32 + 100}, {"max_clients": 2**32 + 4}, {"capacity": 2**64 + 2**24}]:
+    try:
+        Store.open(name, **options)
+    except InvalidArgumentError as error:
+        say(error.code)
+`;
+  expect(await runPython(program, freshStore().name)).toBe(Array(3).fill("ERR_PLASMID_INVALID").join("\n"));
+});
+
+pythonTest.if(isLong && freemem() > 14 * 2 ** 30)(
+  "a message of more than 2 GiB is read back, and one of 4 GiB is refused",
+  async () => {
+    const program = `
+store = Store.open(name)
+size = 2**31 + 5
+ref = store.put(["x" * size, "end"])
+text, end = store.get(ref)
+say([len(text) == size, end])
+del text
+try:
+    store.put("x" * 2**32)
+except EncodeError as error:
+    say(error)
+`;
+    expect((await runPython(program, freshStore({ capacity: "2200MiB" }).name)).split("\n")).toEqual([
+      "[True, 'end']",
+      expect.stringContaining("4 GiB or more"),
+    ]);
+  },
+  600_000,
+);
