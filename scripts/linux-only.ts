@@ -13,7 +13,7 @@ const ALLOWED = [
   "src/capture/start.ts", // without user ids, no folder is private
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link}/**",
-  "src/tasks/worker-state.ts",
+  "src/tasks/protocol/worker-state.ts",
 ].map(pattern => new Bun.Glob(pattern));
 
 /** The lines of a text that use Linux alone, by number. Comments may name it. */

@@ -2,12 +2,12 @@
 
 import { expect, test } from "bun:test";
 import { NodeUnavailableError } from "../../src/base/errors.ts";
-import { AwayTasks } from "../../src/server/tasks/away-tasks.ts";
-import { GuestTasks } from "../../src/server/tasks/guest-tasks.ts";
-import { Line } from "../../src/server/tasks/line.ts";
-import { Offers } from "../../src/server/tasks/offers.ts";
-import { type CallsOf, type SentCall, TaskPath } from "../../src/server/tasks/task-messages.ts";
-import type { Job } from "../../src/tasks/host/job.ts";
+import { Offers } from "../../src/cluster/tasks/offers.ts";
+import { RemoteDispatcher } from "../../src/cluster/tasks/remote-dispatcher.ts";
+import { RemoteExecutor } from "../../src/cluster/tasks/remote-executor.ts";
+import { Sequencer } from "../../src/cluster/tasks/sequencer.ts";
+import { type CallsOf, type SentCall, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
+import type { Job } from "../../src/tasks/scheduler/job.ts";
 import { until } from "../support/until.ts";
 
 const OTHER = "other";
@@ -24,7 +24,7 @@ function sender(answer: (path: string, message: CallsOf<never>) => unknown, host
   const texts = { versionOf: () => "1", bundleOf: async () => "bundle" } as never;
   return {
     node,
-    away: new AwayTasks(
+    away: new RemoteDispatcher(
       node,
       { putAsync: async () => ({}) } as never,
       { hasEnded: () => false, ...host } as never,
@@ -46,7 +46,7 @@ async function receiver() {
     wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(ignore)),
   };
   const node = { number: "own", others: [] };
-  const guests = new GuestTasks(node as never, store as never, host as never, {} as never, {} as never, ignore);
+  const guests = new RemoteExecutor(node as never, store as never, host as never, {} as never, {} as never, ignore);
   guests.callActors(OTHER, { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result: RESULT }] });
   await until(() => seen.pop() === "call");
   return { guests, seen };
@@ -122,7 +122,7 @@ test("a task counts as failed also if the message about its end gets lost", asyn
 
 test("steps keep the order of their places, until one is a second late", async () => {
   const taken: number[] = [];
-  const line = new Line();
+  const line = new Sequencer();
   const [late, second, third] = [line.join(), line.join(), line.join()];
   third(() => taken.push(3));
   second(() => taken.push(2));

@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ModuleTexts } from "../../src/server/tasks/module-texts.ts";
+import { ModuleTexts } from "../../src/cluster/tasks/module-texts.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 test("the version of a module is cached for a second, even if the scan of its files took longer", () => {

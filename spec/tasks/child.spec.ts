@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Child, type WorkerSettings } from "../../src/tasks/host/child.ts";
+import { Child, type WorkerSettings } from "../../src/tasks/process/child.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 test("a message to a process that has closed its channel is dropped", async () => {

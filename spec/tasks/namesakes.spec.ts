@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from "bun:test";
 import { join } from "node:path";
-import { Definitions } from "../../src/tasks/definitions.ts";
+import { Definitions } from "../../src/tasks/protocol/definitions.ts";
 import { ServeProcess } from "../server/serve.ts";
 import { AppFolder, report } from "./app-folder.ts";
 

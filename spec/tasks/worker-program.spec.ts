@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { findWorkerProgram } from "../../src/tasks/host/child.ts";
+import { findWorkerProgram } from "../../src/tasks/process/child.ts";
 import { TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";

@@ -1,4 +1,4 @@
-import type { NodeService } from "../cluster/node/node-service.ts";
+import type { NodeService } from "../cluster/node-service.ts";
 import type { Bodies } from "./bodies.ts";
 import type { EventFeeds } from "./event-feeds.ts";
 import type { Housekeeping } from "./housekeeping.ts";

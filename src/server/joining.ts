@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { NodeService } from "../cluster/node/node-service.ts";
+import { NodeService } from "../cluster/node-service.ts";
 import { Tokens } from "./http/tokens.ts";
 import type { Listener } from "./listeners.ts";
 import type { Log } from "./log.ts";

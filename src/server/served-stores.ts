@@ -2,7 +2,7 @@ import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/e
 import { sizeText } from "../base/size-text.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import { Store } from "../store/store.ts";
-import { POOL_CLIENTS } from "../tasks/host/child.ts";
+import { POOL_CLIENTS } from "../tasks/process/child.ts";
 import type { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";

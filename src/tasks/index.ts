@@ -1,5 +1,5 @@
 /** Functions that run in other processes, on the objects of a store. */
-import "./names.ts";
+import "./client/names.ts";
 
 export { inspectSerializability } from "../codec/index.ts";
 export {
@@ -11,24 +11,12 @@ export {
   actor,
   actorProxy,
   sentActor,
-} from "./actor.ts";
-export { PoolClient } from "./client.ts";
-export {
-  ActorDiedError,
-  TaskCancelledError,
-  TaskError,
-  type TaskPlace,
-  TaskQueueFullError,
-  TaskUnknownError,
-  WorkerDiedError,
-} from "./errors.ts";
-export { failedTask } from "./failure.ts";
-export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-export { LinkedPool } from "./link/linked-pool.ts";
-export type { MapOptions } from "./map.ts";
-export { Pool, type PoolOptions } from "./pool.ts";
-export type { Progress } from "./progress.ts";
-export { RefStream, refStream } from "./stream.ts";
+} from "./client/actor.ts";
+export { PoolClient } from "./client/client.ts";
+export { type TaskContext, taskContext } from "./client/context.ts";
+export type { MapOptions } from "./client/map.ts";
+export type { Progress } from "./client/progress.ts";
+export { RefStream, refStream } from "./client/stream.ts";
 export {
   type BoundTask,
   type OrRef,
@@ -39,6 +27,18 @@ export {
   Task,
   type TaskOptions,
   task,
-} from "./task.ts";
-export type { TraceEvent } from "./trace.ts";
-export { type TaskContext, taskContext } from "./worker/context.ts";
+} from "./client/task.ts";
+export type { TraceEvent } from "./host/trace.ts";
+export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
+export { LinkedPool } from "./link/linked-pool.ts";
+export { Pool, type PoolOptions } from "./pool.ts";
+export {
+  ActorDiedError,
+  TaskCancelledError,
+  TaskError,
+  type TaskPlace,
+  TaskQueueFullError,
+  TaskUnknownError,
+  WorkerDiedError,
+} from "./protocol/errors.ts";
+export { failedTask } from "./protocol/failure.ts";

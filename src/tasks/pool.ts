@@ -8,22 +8,22 @@ import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";
-import type { ActorId, ActorOptions, ActorPool } from "./actor.ts";
-import { beforeBlocking } from "./before-blocking.ts";
-import { PoolClient } from "./client.ts";
-import { currentPool, enterPool } from "./current.ts";
-import { TaskQueueFullError } from "./errors.ts";
-import { checkProgram, POOL_CLIENTS, WORKER_VARIABLE } from "./host/child.ts";
+import type { ActorId, ActorOptions, ActorPool } from "./client/actor.ts";
+import { beforeBlocking } from "./client/before-blocking.ts";
+import { PoolClient } from "./client/client.ts";
+import { currentPool, enterPool } from "./client/current.ts";
+import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
 import { InlineRunner } from "./host/inline-runner.ts";
+import { notePool } from "./host/reloads.ts";
 import { TaskHost } from "./host/task-host.ts";
-import { checkResources } from "./job-options.ts";
+import { type TraceEvent, traceOf } from "./host/trace.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import type { ActorAddress } from "./messages.ts";
-import { type Progress, ProgressBar, progressOf } from "./progress.ts";
-import { checkRef } from "./ref-words.ts";
-import { notePool } from "./reloads.ts";
-import type { TaskCall } from "./task-call.ts";
-import { type TraceEvent, traceOf } from "./trace.ts";
+import { checkProgram, POOL_CLIENTS, WORKER_VARIABLE } from "./process/child.ts";
+import { TaskQueueFullError } from "./protocol/errors.ts";
+import { checkResources } from "./protocol/job-options.ts";
+import type { ActorAddress } from "./protocol/messages.ts";
+import { checkRef } from "./protocol/ref-words.ts";
+import type { TaskCall } from "./protocol/task-call.ts";
 
 /**
  * How a pool is opened: the options of `Store.open`, and those of the workers.

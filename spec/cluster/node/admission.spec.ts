@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Admission } from "../../../src/cluster/node/admission.ts";
+import { Admission } from "../../../src/cluster/objects/admission.ts";
 
 /** Starts a transfer that ends when the test calls `end`. */
 function transfer(admission: Admission, log: string[], name: string, bytes: number, priority = 2) {

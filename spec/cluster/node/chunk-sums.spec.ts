@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ChunkSums } from "../../../src/cluster/node/chunk-sums.ts";
+import { ChunkSums } from "../../../src/cluster/objects/chunk-sums.ts";
 
 const sumOf = (value: number) => new Uint8Array(8).fill(value);
 const never = () => {

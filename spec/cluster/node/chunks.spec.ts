@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { chunksOf } from "../../../src/cluster/node/chunks.ts";
+import { chunksOf } from "../../../src/cluster/objects/chunks.ts";
 
 /** The size of a chunk in these tests, in bytes. */
 const SIZE = 8;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { ObjectLostError } from "../../../src/base/errors.ts";
-import { ExportedObjects } from "../../../src/cluster/node/exported-objects.ts";
+import { ExportedObjects } from "../../../src/cluster/objects/exported-objects.ts";
 import { Code } from "../../../src/native/code.ts";
 import type { ObjectRef } from "../../../src/object/ref.ts";
 

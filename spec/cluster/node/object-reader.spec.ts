@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { ExportedObjects } from "../../../src/cluster/node/exported-objects.ts";
-import { ObjectReader } from "../../../src/cluster/node/object-reader.ts";
+import { ExportedObjects } from "../../../src/cluster/objects/exported-objects.ts";
+import { ObjectReader } from "../../../src/cluster/objects/object-reader.ts";
 import { Store } from "../../../src/store/store.ts";
 import { TestFolder } from "../../server/serve.ts";
 

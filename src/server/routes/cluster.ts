@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { ObjectNotFoundError } from "../../base/errors.ts";
-import type { NodeStatus } from "../../cluster/node/node-service.ts";
+import type { NodeStatus } from "../../cluster/node-service.ts";
 import type { ServerContext } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";

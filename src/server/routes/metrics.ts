@@ -1,5 +1,5 @@
 import { Counter, Gauge, Registry } from "prom-client";
-import type { NodeService } from "../../cluster/node/node-service.ts";
+import type { NodeService } from "../../cluster/node-service.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext } from "../context.ts";

@@ -1,4 +1,4 @@
-import type { NodeService } from "../../cluster/node/node-service.ts";
+import type { NodeService } from "../../cluster/node-service.ts";
 import type { ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
 

@@ -1,7 +1,8 @@
 import { serveChannel } from "../../cluster/link/channel-server.ts";
 import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
-import { PRESENCE_PATH } from "../../cluster/node/locations.ts";
-import type { NodeService } from "../../cluster/node/node-service.ts";
+import type { NodeService } from "../../cluster/node-service.ts";
+import { PRESENCE_PATH } from "../../cluster/objects/locations.ts";
+import { TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
@@ -9,7 +10,6 @@ import type { ServerContext } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call, Route } from "../http/router.ts";
-import { TaskPath } from "../tasks/task-messages.ts";
 import { nodeOf } from "./node-of.ts";
 
 type NodeCall = Call<ServerContext>;

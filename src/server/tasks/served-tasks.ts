@@ -1,18 +1,18 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { VersionError } from "../../base/errors.ts";
-import type { NodeService } from "../../cluster/node/node-service.ts";
-import type { Report } from "../../cluster/node/report.ts";
+import type { NodeService } from "../../cluster/node-service.ts";
+import type { Report } from "../../cluster/objects/report.ts";
+import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
+import { ModuleTexts } from "../../cluster/tasks/module-texts.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { findWorkerProgram, type WorkerProgram } from "../../tasks/host/child.ts";
 import { ModuleRules } from "../../tasks/host/module-rules.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
-import { workerVersionError } from "../../tasks/host/worker-version.ts";
+import { findWorkerProgram, type WorkerProgram } from "../../tasks/process/child.ts";
+import { workerVersionError } from "../../tasks/process/worker-version.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { ServedStores } from "../served-stores.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
-import { ClusterTasks } from "./cluster-tasks.ts";
-import { ModuleTexts } from "./module-texts.ts";
 import { serveClient } from "./serve-client.ts";
 
 /** Runs the tasks of programs on the stores of the server. */

@@ -2,14 +2,14 @@ import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { now, sleep } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
-import { cancelledCall, Failure } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
-import type { ActorSource, FromWorker } from "../messages.ts";
-import { freeParameters } from "../parameters.ts";
-import { wordsOf } from "../ref-words.ts";
-import { Child, type WorkerSettings } from "./child.ts";
+import { Child, type WorkerSettings } from "../process/child.ts";
+import { workerVersionError } from "../process/worker-version.ts";
+import { cancelledCall, Failure } from "../protocol/failure.ts";
+import type { ActorSource, FromWorker } from "../protocol/messages.ts";
+import { freeParameters } from "../protocol/parameters.ts";
+import { wordsOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
 import { InlineActor } from "./inline-actor.ts";
-import { workerVersionError } from "./worker-version.ts";
 
 /** The calls of an actor have so long to end by themselves. */
 const GRACE_MS = 1000;
@@ -115,7 +115,7 @@ export class ActorHost {
   }
 
   #drop({ number, method, result }: Call): void {
-    giveFailure(this.#store, [result], cancelledCall(`${this.#settings.type}.${method}`));
+    rejectResults(this.#store, [result], cancelledCall(`${this.#settings.type}.${method}`));
     this.#finish(number);
   }
 
@@ -184,7 +184,7 @@ export class ActorHost {
     for (const call of begun) this.#fail(call, why);
     if (!again) {
       this.onEnd();
-      if (!isMade) giveFailure(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
+      if (!isMade) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
       return;
     }
     this.#child = isMade ? this.#start(this.#store.promise(), true) : this.#start(this.#made, false);
@@ -194,7 +194,7 @@ export class ActorHost {
   }
 
   #fail({ method, args, result }: Call, why: string): void {
-    giveFailure(this.#store, [result], actorGone(`${this.#settings.type}.${method}`, why, this.#child.pid));
+    rejectResults(this.#store, [result], actorGone(`${this.#settings.type}.${method}`, why, this.#child.pid));
     freeParameters(this.#store, args);
   }
 }

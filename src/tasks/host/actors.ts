@@ -1,14 +1,14 @@
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId } from "../actor.ts";
-import { giveFailure } from "../give-failure.ts";
-import type { ActorRules, ActorSource, FromWorker } from "../messages.ts";
-import { freeParameters } from "../parameters.ts";
-import { refOf, wordsOf } from "../ref-words.ts";
+import type { ActorId } from "../client/actor.ts";
+import type { WorkerSettings } from "../process/child.ts";
+import { workerVersionError } from "../process/worker-version.ts";
+import type { ActorRules, ActorSource, FromWorker } from "../protocol/messages.ts";
+import { freeParameters } from "../protocol/parameters.ts";
+import { refOf, wordsOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
 import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
-import type { WorkerSettings } from "./child.ts";
-import { workerVersionError } from "./worker-version.ts";
 
 /** How often the host looks for actors that nobody can call any more. */
 const LOOK_MS = 500;
@@ -187,7 +187,7 @@ export class Actors {
       return;
     }
     const { type, why, pid } = this.#ended.get(actor) ?? { type: "?", why: "it has ended", pid: 0 };
-    giveFailure(this.#store, [result], actorGone(`${type}.${method}`, why, pid));
+    rejectResults(this.#store, [result], actorGone(`${type}.${method}`, why, pid));
     freeParameters(this.#store, args);
   }
 

@@ -1,5 +1,5 @@
-import type { ToClient } from "../messages.ts";
-import type { Job } from "./job.ts";
+import type { ToClient } from "../protocol/messages.ts";
+import type { Job } from "../scheduler/job.ts";
 
 /** How often clients hear how many of their tasks run. A message for each start would slow short tasks. */
 const RUNNING_MS = 100;

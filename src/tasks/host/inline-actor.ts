@@ -1,5 +1,5 @@
 import type { Store } from "../../store/store.ts";
-import type { FromWorker, ToWorker } from "../messages.ts";
+import type { FromWorker, ToWorker } from "../protocol/messages.ts";
 import { ActorRunner } from "../worker/actor-runner.ts";
 
 /** An actor within this process, where no other one can open its store. Its host uses it like a `Child`. */

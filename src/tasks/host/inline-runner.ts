@@ -1,15 +1,15 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import { startUserTimeout, type Timeout } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
-import { cancelledMessage, Failure } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
-import { freeParameters } from "../parameters.ts";
-import type { Progress } from "../progress.ts";
-import { findTask, taskConflictOf } from "../task.ts";
-import type { TaskCall } from "../task-call.ts";
-import { taskContext } from "../worker/context.ts";
+import { taskContext } from "../client/context.ts";
+import type { Progress } from "../client/progress.ts";
+import type { TaskFunction } from "../client/sent-functions.ts";
+import { findTask, taskConflictOf } from "../client/task.ts";
+import { cancelledMessage, Failure } from "../protocol/failure.ts";
+import { freeParameters } from "../protocol/parameters.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
+import type { TaskCall } from "../protocol/task-call.ts";
 import { type CallOutcome, runCall } from "../worker/run-call.ts";
-import type { TaskFunction } from "../worker/sent-functions.ts";
 
 /** A task may go on for so long after its time is over. */
 const GRACE_MS = 1000;
@@ -114,7 +114,7 @@ export class InlineRunner {
     if (found === undefined) {
       const { module, task, results } = job.call;
       const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
-      giveFailure(this.#store, results, new Failure({ kind: "unknown", message, task, pid: process.pid }));
+      rejectResults(this.#store, results, new Failure({ kind: "unknown", message, task, pid: process.pid }));
       return this.#end(job, true);
     }
     let retries = options.retries;
@@ -138,7 +138,7 @@ export class InlineRunner {
     const { task, results, options } = job.call;
     const message = cancelledMessage(task, job.isLate ? options.timeoutMs : undefined);
     const pid = job.hasBegun ? process.pid : 0;
-    giveFailure(this.#store, results, new Failure({ kind: "cancelled", message, task, pid }));
+    rejectResults(this.#store, results, new Failure({ kind: "cancelled", message, task, pid }));
     this.#end(job, true);
     if (!job.hasBegun) return;
     const { signal } = job.controller;

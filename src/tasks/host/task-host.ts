@@ -1,10 +1,11 @@
 import { now, sleep } from "../../store/real-time.ts";
-import "../names.ts";
+import "../client/names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId } from "../actor.ts";
-import { Failure, failureOf, failureOfRequest } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
+import type { ActorId } from "../client/actor.ts";
+import { openGate, withoutValues } from "../client/stream.ts";
+import type { WorkerProgram, WorkerSettings } from "../process/child.ts";
+import { Failure, failureOf, failureOfRequest } from "../protocol/failure.ts";
 import type {
   ActorAddress,
   ActorRequest,
@@ -15,20 +16,19 @@ import type {
   RefWords,
   SubmitMessage,
   Welcome,
-} from "../messages.ts";
-import { refOf } from "../ref-words.ts";
-import { openGate, withoutValues } from "../stream.ts";
-import type { TaskCall } from "../task-call.ts";
-import { traceOf } from "../trace.ts";
+} from "../protocol/messages.ts";
+import { refOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
+import type { TaskCall } from "../protocol/task-call.ts";
+import type { Job } from "../scheduler/job.ts";
+import { Scheduler } from "../scheduler/scheduler.ts";
+import { type FinishedTask, TaskHistory } from "../scheduler/task-history.ts";
+import type { WorkerLimits } from "../scheduler/worker-set.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
-import type { WorkerProgram, WorkerSettings } from "./child.ts";
 import { type Client, Clients } from "./clients.ts";
-import type { Job } from "./job.ts";
 import type { ModuleRules } from "./module-rules.ts";
-import { Scheduler } from "./scheduler.ts";
-import { type FinishedTask, TaskHistory } from "./task-history.ts";
-import type { WorkerLimits } from "./worker-set.ts";
+import { traceOf } from "./trace.ts";
 
 /** Rows of a report. */
 const MOST_ROWS = 1000;
@@ -432,7 +432,7 @@ export class TaskHost {
       return true;
     } catch (error) {
       // Without any, nobody can read the results any more.
-      giveFailure(this.#store, promised, failureOf(error, { task, pid: 0 }));
+      rejectResults(this.#store, promised, failureOf(error, { task, pid: 0 }));
       return false;
     }
   }
@@ -451,7 +451,7 @@ export class TaskHost {
     } catch (error) {
       value = failureOfRequest(error, { task: "actor", pid: process.pid });
     }
-    if (value instanceof Failure) giveFailure(this.#store, [answer], value);
+    if (value instanceof Failure) rejectResults(this.#store, [answer], value);
     else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
     // This process has no proxy of the actor, which must not live until a garbage collection here.
     const token = (value as Partial<ActorId> | null)?.token;

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import type { JobOptions } from "../job-options.ts";
-import type { ActorAddress, ActorRequest, FromClient, RefWords, SubmitMessage } from "../messages.ts";
+import type { JobOptions } from "../protocol/job-options.ts";
+import type { ActorAddress, ActorRequest, FromClient, RefWords, SubmitMessage } from "../protocol/messages.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 

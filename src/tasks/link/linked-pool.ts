@@ -1,13 +1,13 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorId, ActorOptions, ActorPool } from "../actor.ts";
-import { PoolClient } from "../client.ts";
-import { Failure } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
-import type { ActorAddress, FromClient, RefWords, SubmitMessage, ToClient, Welcome } from "../messages.ts";
-import { checkRef, wordsOf } from "../ref-words.ts";
-import type { TaskCall } from "../task-call.ts";
-import { currentJob } from "../worker/context.ts";
+import type { ActorId, ActorOptions, ActorPool } from "../client/actor.ts";
+import { PoolClient } from "../client/client.ts";
+import { currentJob } from "../client/context.ts";
+import { Failure } from "../protocol/failure.ts";
+import type { ActorAddress, FromClient, RefWords, SubmitMessage, ToClient, Welcome } from "../protocol/messages.ts";
+import { checkRef, wordsOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
+import type { TaskCall } from "../protocol/task-call.ts";
 
 /** Calls of one message. The host does other work between two messages. */
 const MOST_CALLS = 1000;
@@ -135,7 +135,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   /** @internal The host has ended. This process is still responsible for the results that the host had not taken. */
   protected failKept(message: string): void {
     const results = [...this.#answers, ...this.#kept.splice(0).flatMap(kept => kept.results)];
-    giveFailure(this.store, results, new Failure({ kind: "died", message, task: "unknown", pid: 0 }));
+    rejectResults(this.store, results, new Failure({ kind: "died", message, task: "unknown", pid: 0 }));
   }
 
   /** @internal Sends the calls of this turn now. */

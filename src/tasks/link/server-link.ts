@@ -5,7 +5,7 @@ import type { Connection } from "../../rpc/connection.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { startTimeout } from "../../store/real-time.ts";
-import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../messages.ts";
+import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
 

@@ -1,11 +1,11 @@
 import { setImmediate } from "node:timers/promises";
 import type { Store } from "../../store/store.ts";
-import { actorConflictOf, findActorType } from "../actor.ts";
-import { cancelledCall, failureOf } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
-import type { ActorMessage, CallMessage, FromWorker } from "../messages.ts";
-import { resolveParameters } from "../parameters.ts";
-import { refOf } from "../ref-words.ts";
+import { actorConflictOf, findActorType } from "../client/actor.ts";
+import { cancelledCall, failureOf } from "../protocol/failure.ts";
+import type { ActorMessage, CallMessage, FromWorker } from "../protocol/messages.ts";
+import { resolveParameters } from "../protocol/parameters.ts";
+import { refOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
 import { Cancellation } from "./cancellation.ts";
 import { runCall } from "./run-call.ts";
 import { isIterator } from "./send-stream.ts";
@@ -56,7 +56,7 @@ export class ActorRunner {
     const at = this.#queue.findIndex(call => call.job === job);
     if (at < 0) return;
     const [{ method, result }] = this.#queue.splice(at, 1) as [CallMessage];
-    giveFailure(this.#store, [refOf(result)], cancelledCall(`${this.#message.type}.${method}`));
+    rejectResults(this.#store, [refOf(result)], cancelledCall(`${this.#message.type}.${method}`));
     this.#report(job);
   }
 
@@ -82,7 +82,7 @@ export class ActorRunner {
       this.#store.writer.fulfil(refOf(made), true);
       this.#next();
     } catch (error) {
-      giveFailure(this.#store, [refOf(made)], failureOf(error, { task: type, pid: process.pid }));
+      rejectResults(this.#store, [refOf(made)], failureOf(error, { task: type, pid: process.pid }));
       this.#onFailure();
     }
   }
@@ -127,7 +127,7 @@ export class ActorRunner {
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
     if ((await runCall(this.#store, call, cancellation)) === "cancelled")
-      giveFailure(this.#store, call.results, cancelledCall(task, process.pid));
+      rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
     this.#running.delete(job);
     this.#report(job);
     this.#next();

@@ -1,4 +1,4 @@
-import { proxyCounts } from "../actor.ts";
+import { proxyCounts } from "../client/actor.ts";
 
 const LOOK_MS = 1000;
 

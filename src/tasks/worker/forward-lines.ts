@@ -1,5 +1,5 @@
-import type { FromWorker } from "../messages.ts";
-import { currentJob } from "./context.ts";
+import { currentJob } from "../client/context.ts";
+import type { FromWorker } from "../protocol/messages.ts";
 
 /** The characters that a worker forwards in a period. More would delay the messages about tasks. */
 const MOST_LENGTH = 65_536;

@@ -2,7 +2,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
-import { freeParameters } from "../parameters.ts";
+import { freeParameters } from "../protocol/parameters.ts";
 
 /** How long a result waits for space. */
 const FULL_MS = 30_000;

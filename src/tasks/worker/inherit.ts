@@ -1,4 +1,4 @@
-import type { Inherited } from "../messages.ts";
+import type { Inherited } from "../protocol/messages.ts";
 
 /** Repeats what the host did after Bun had started it: runs its preloads, and then moves to its working directory. */
 export async function inherit({ preloads, cwd, bunOptions }: Inherited): Promise<void> {

@@ -1,11 +1,11 @@
 /** The program of a worker: it opens the store of its pool, and runs the tasks that it gets. */
 import { endWith } from "../../native/process.ts";
 import { Store } from "../../store/store.ts";
-import "../names.ts";
-import { enterPool } from "../current.ts";
+import "../client/names.ts";
+import { enterPool } from "../client/current.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
-import type { FromWorker, Inherited, OpenMessage, ToWorker } from "../messages.ts";
-import { OwnState } from "../worker-state.ts";
+import type { FromWorker, Inherited, OpenMessage, ToWorker } from "../protocol/messages.ts";
+import { OwnState } from "../protocol/worker-state.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
 import { forwardLines, type LineListener } from "./forward-lines.ts";

@@ -1,6 +1,6 @@
 import { Console } from "node:console";
 import { Writable } from "node:stream";
-import { taskContext } from "./context.ts";
+import { taskContext } from "../client/context.ts";
 import type { LineListener } from "./forward-lines.ts";
 
 /** Makes `console` write the task and the process in front of each line, because all workers write to the same place. */

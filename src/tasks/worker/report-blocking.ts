@@ -1,6 +1,6 @@
 import { TimedOutError } from "../../base/errors.ts";
 import type { Store } from "../../store/store.ts";
-import type { FromWorker } from "../messages.ts";
+import type { FromWorker } from "../protocol/messages.ts";
 
 /** A read that is done within this time is not worth a message. */
 const SHORT_MS = 2;

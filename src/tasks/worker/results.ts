@@ -1,7 +1,7 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { failureOf } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
+import { failureOf } from "../protocol/failure.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
 import { fulfilWhenFits, type UsedParameters } from "./fulfil.ts";
 import { isIterator, sendStream } from "./send-stream.ts";
 
@@ -31,7 +31,7 @@ export async function giveResults(
     }
     return "done";
   } catch (error) {
-    giveFailure(store, results, failureOf(error, { task, pid: process.pid }));
+    rejectResults(store, results, failureOf(error, { task, pid: process.pid }));
     return "failed";
   }
 }

@@ -1,15 +1,15 @@
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
-import { failureOf } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
-import { awaitParameters, resolveParameters } from "../parameters.ts";
-import { ownTurn, whenReturned } from "../returned.ts";
-import { retriesOf } from "../task.ts";
+import { contextOf, runInContext } from "../client/context.ts";
+import { ownTurn, whenReturned } from "../client/returned.ts";
+import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
+import { retriesOf } from "../client/task.ts";
+import { failureOf } from "../protocol/failure.ts";
+import { awaitParameters, resolveParameters } from "../protocol/parameters.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
 import { isAborted } from "./cancellation.ts";
-import { contextOf, runInContext } from "./context.ts";
 import { giveResults } from "./results.ts";
-import { functionOf, type TaskFunction } from "./sent-functions.ts";
 
 /** A call whose function is known. */
 export interface RunnableCall {
@@ -62,7 +62,7 @@ export async function runCall(
     } catch (own) {
       reason = own; // `retryOn` is code of the user, too.
     }
-    giveFailure(store, results, failureOf(reason, { task, pid: process.pid }));
+    rejectResults(store, results, failureOf(reason, { task, pid: process.pid }));
     return "failed";
   }
 }

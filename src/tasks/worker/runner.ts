@@ -1,7 +1,7 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { Failure } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
+import { findTask, type Task, taskConflictOf } from "../client/task.ts";
+import { Failure } from "../protocol/failure.ts";
 import {
   aheadAfter,
   type FromWorker,
@@ -11,10 +11,10 @@ import {
   type RefWords,
   RunFlag,
   type ToWorker,
-} from "../messages.ts";
-import { refOf } from "../ref-words.ts";
-import { findTask, type Task, taskConflictOf } from "../task.ts";
-import type { OwnState } from "../worker-state.ts";
+} from "../protocol/messages.ts";
+import { refOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
+import type { OwnState } from "../protocol/worker-state.ts";
 import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { type CallOutcome, runCall } from "./run-call.ts";
@@ -156,7 +156,7 @@ export class Runner {
     let outcome: CallOutcome = "failed";
     const found = code ? undefined : (findTask(call.module, call.task) ?? (await this.#import(call)));
     if (found instanceof Failure) {
-      giveFailure(this.#store, results, found);
+      rejectResults(this.#store, results, found);
     } else {
       const why = this.#broken.get(call.module);
       const run = found === undefined ? () => undefined : why === undefined ? found.run : explained(found.run, why);

@@ -1,11 +1,11 @@
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { failureOf } from "../failure.ts";
-import { giveFailure } from "../give-failure.ts";
-import { wordsOf } from "../ref-words.ts";
-import { ownTurn, whenReturned } from "../returned.ts";
-import { MOST_IN_GROUP, type StreamCell } from "../stream.ts";
+import { ownTurn, whenReturned } from "../client/returned.ts";
+import { MOST_IN_GROUP, type StreamCell } from "../client/stream.ts";
+import { failureOf } from "../protocol/failure.ts";
+import { wordsOf } from "../protocol/ref-words.ts";
+import { rejectResults } from "../protocol/reject-results.ts";
 import { fulfilWhenFits, putWhenFits } from "./fulfil.ts";
 import type { ResultsOf } from "./results.ts";
 
@@ -73,7 +73,7 @@ export async function sendStream(
   } catch (error) {
     isDone = false;
     if (!cancellation.signal.aborted) {
-      giveFailure(store, [cell], failureOf(error, { task, pid: process.pid }));
+      rejectResults(store, [cell], failureOf(error, { task, pid: process.pid }));
       throw error;
     }
   }

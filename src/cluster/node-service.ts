@@ -1,0 +1,421 @@
+import { randomBytes } from "node:crypto";
+import type { ServerResponse } from "node:http";
+import { timeouts } from "../base/timeouts.ts";
+import { ObjectRef, parsedOriginOf } from "../object/ref.ts";
+import { decodeMessage } from "../rpc/encoding.ts";
+import { Store } from "../store/store.ts";
+import { Directory } from "./directory/directory.ts";
+import type { ClusterNode } from "./directory/node.ts";
+import { LinkServer, type SignedRequest } from "./link/link-server.ts";
+import { PROTOCOL_VERSION } from "./link/protocol.ts";
+import type { ClusterSettings } from "./objects/cluster-settings.ts";
+import { Copies } from "./objects/copies.ts";
+import { ExportedObjects } from "./objects/exported-objects.ts";
+import { Fetcher, type FetcherStats } from "./objects/fetcher.ts";
+import { FreedNotices } from "./objects/freed-notices.ts";
+import { HeldReferences } from "./objects/held-references.ts";
+import { askPresence, type Presence, presenceOf } from "./objects/locations.ts";
+import {
+  checkObjectsRequest,
+  checkReferencesRequest,
+  checkRefsMessage,
+  type PackedAnswers,
+  REF_WORDS,
+  refsOf,
+} from "./objects/messages.ts";
+import { NetworkPeers } from "./objects/network-peers.ts";
+import { ObjectReader } from "./objects/object-reader.ts";
+import { PayloadSender } from "./objects/payload-sender.ts";
+import { PublishedNames } from "./objects/published-names.ts";
+import { ReadyNotices } from "./objects/ready-notices.ts";
+import type { Report } from "./objects/report.ts";
+import { Traffic, type TrafficBytes } from "./objects/traffic.ts";
+
+/** How often the nodes hear of refs that began or ended, and of freed objects. */
+const UPDATE_MS = 200;
+
+/** How often a node with a full store asks the others for garbage collections. */
+const COLLECTION_PAUSE_MS = 500;
+
+/** One node, for people. */
+export interface NodeStatus extends ClusterNode, TrafficBytes {
+  /** Whether it is this one. */
+  readonly isSelf: boolean;
+  /** The objects of this node that it needs or has copies of. */
+  readonly references: number;
+}
+
+/** This machine's part in a cluster: it serves the store's objects to other nodes, and fetches theirs. */
+export class NodeService {
+  readonly #store: Store;
+  readonly #settings: ClusterSettings;
+  readonly #peers: NetworkPeers;
+  readonly #exported: ExportedObjects;
+  readonly #held: HeldReferences;
+  readonly #notices: FreedNotices;
+  readonly #ready: ReadyNotices;
+  readonly #copies: Copies;
+  readonly #published: PublishedNames;
+  readonly #fetcher: Fetcher;
+  readonly #reader: ObjectReader;
+  readonly #sender: PayloadSender;
+  readonly #traffic = new Traffic();
+  /** The number of this node in refs. */
+  readonly number: string;
+  /** Checks the requests of other nodes. */
+  readonly link: LinkServer;
+  /** Called when another node has claimed the name of an actor of this one. */
+  onActorLost: (name: string) => void = () => undefined;
+  readonly #log: Report;
+  #directory!: Directory;
+  #timer: Timer | undefined;
+  #isUpdating = false;
+  #isStopped = false;
+  /** When this node was last asked for a collection, or has asked others. */
+  #collectedAt = Number.NEGATIVE_INFINITY;
+  /** The names of all nodes that have been seen. */
+  readonly #names = new Map<string, string>();
+  /** When each node sent its last message. */
+  readonly #heard = new Map<string, number>();
+
+  private constructor(store: Store, settings: ClusterSettings, log: Report) {
+    const access = store.node;
+    access.join();
+    this.number = access.number!;
+    this.#store = store;
+    this.#settings = settings;
+    this.#log = log;
+    const { secret, authority } = settings;
+    this.#peers = new NetworkPeers(access, {
+      node: access.number!,
+      secret,
+      ...(authority !== undefined && { authority }),
+    });
+    this.#exported = new ExportedObjects(access);
+    this.#held = new HeldReferences(access, this.#peers);
+    this.#notices = new FreedNotices(this.#peers);
+    this.#ready = new ReadyNotices(store, this.#peers);
+    this.#copies = new Copies(access, {
+      addCopies: ids => this.#directory.addCopies(ids),
+      dropCopies: ids => this.#directory.dropCopies(ids),
+    });
+    this.#published = new PublishedNames(store, {
+      unpublish: name => this.unpublish(name),
+      hasCopy: async id => (await this.#directory.holders(id)).length > 0,
+    });
+    const capacity = () => store.stats().capacity;
+    this.#fetcher = new Fetcher(access, this.#peers, this.#held, this.#copies, this.#traffic, capacity, log);
+    this.#reader = new ObjectReader(store, this.#exported);
+    this.#sender = new PayloadSender(access, this.#reader, this.#traffic);
+    this.link = new LinkServer({ node: access.number!, secret });
+  }
+
+  /**
+   * Joins the cluster. This process must be the store's server.
+   *
+   * @throws DirectoryUnavailableError, and the errors of `Store.open`
+   */
+  static async start(
+    name: string,
+    directory: string | undefined,
+    settings: ClusterSettings,
+    log: Report,
+  ): Promise<NodeService> {
+    const store = Store.openMessages(name, { directory, mustExist: true });
+    try {
+      const service = new NodeService(store, settings, log);
+      await service.#start();
+      return service;
+    } catch (error) {
+      store.close();
+      throw error;
+    }
+  }
+
+  get isDirectoryAvailable(): boolean {
+    return this.#directory.isAvailable;
+  }
+
+  /** The names of actors in the directory. */
+  get actorNames(): Pick<Directory, "claimActor" | "releaseActor" | "nodeOfActor"> {
+    return this.#directory;
+  }
+
+  get fetches(): FetcherStats {
+    return this.#fetcher.stats;
+  }
+
+  get traffic(): TrafficBytes {
+    return this.#traffic.total;
+  }
+
+  /** How many objects of this node others need. */
+  get neededObjects(): number {
+    return this.#exported.needed;
+  }
+
+  /** The numbers of the other living nodes. */
+  get others(): string[] {
+    return this.#directory.nodes().flatMap(({ id }) => (id === this.number ? [] : [id]));
+  }
+
+  /** Whether another node needs an object of this one. */
+  isNeeded(ref: ObjectRef): boolean {
+    return this.neededBy(ref).length > 0;
+  }
+
+  /** The nodes that need an object of this one. */
+  neededBy(ref: ObjectRef): string[] {
+    return this.#exported.neededBy(ref);
+  }
+
+  /** Collects garbage on this machine, because it may keep objects of another node that needs space. */
+  collect(): void {
+    this.#collectedAt = performance.now();
+    this.#store.node.collectAll();
+  }
+
+  /** The name of a node, also of one that has left. */
+  nameOf(node: string): string {
+    return this.#names.get(node) ?? node;
+  }
+
+  /** `explain` gives an object that is lost a value that says why, or returns false. */
+  explainLosses(explain: (words: ArrayLike<number>) => boolean): void {
+    this.#fetcher.explainLoss = explain;
+  }
+
+  /** Sends a message to another node, and returns the answer. @throws (rejects) NodeUnavailableError, LinkError */
+  ask(node: string, path: string, message: unknown): Promise<unknown> {
+    return this.#peers.send(node, path, message);
+  }
+
+  nodes(): NodeStatus[] {
+    const counts = this.#exported.counts();
+    return this.#directory.nodes().map(node => ({
+      ...node,
+      isSelf: node.id === this.number,
+      references: counts.get(node.id) ?? 0,
+      ...this.#traffic.with(node.id),
+    }));
+  }
+
+  /** The nodes that have an object: its home first. */
+  async locate(text: string): Promise<string[]> {
+    // A ref that keeps nothing: otherwise a look at an object would keep it.
+    const ref = this.#store.server.parse(text);
+    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.originOf(ref)!;
+    const copies = await this.#directory.holders(text.slice(8, 40));
+    const ask = async (other: string) => {
+      const refs = Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d);
+      const presence = other === this.number ? this.presence({ refs }) : await askPresence(this.#peers, other, refs);
+      return [other, presence] as const;
+    };
+    const presences = new Map(await Promise.all([this.number, ...this.others].map(ask)));
+    const home = presences.get(node) === "ended" ? [] : [node];
+    const here = this.#store.contains(ref) ? [this.number] : [];
+    const unlisted = presences.keys().filter(other => presences.get(other) === "unlisted");
+    const listed = copies.map(({ id }) => id).filter(other => presences.get(other) !== "ended");
+    return [...new Set([...home, ...here, ...listed, ...unlisted])];
+  }
+
+  /** Tells what this node has of an object. */
+  presence(body: unknown): Presence {
+    return presenceOf(this.#store.node, this.#copies, body);
+  }
+
+  /** Publishes a name in the whole cluster. @throws NameTakenError, DirectoryUnavailableError */
+  async publish(name: string, text: string, replace: boolean): Promise<void> {
+    const ref = ObjectRef.parse(text);
+    await this.#published.beforePublish(name);
+    await this.#directory.publish(name, text, { replace });
+    if (parsedOriginOf(ref)?.node === this.number) this.#published.add(name, ref);
+  }
+
+  /** Ends a name that this node has published. False if it has not. */
+  async unpublish(name: string): Promise<boolean> {
+    this.#published.delete(name);
+    return await this.#directory.unpublish(name);
+  }
+
+  /** The ref of a published name. Undefined if there is none before the signal is aborted. */
+  async lookUp(name: string, signal?: AbortSignal): Promise<string | undefined> {
+    if (signal === undefined) return await this.#directory.lookUp(name);
+    try {
+      return await this.#directory.waitFor(name, signal);
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      throw error;
+    }
+  }
+
+  /** Checks a signed request, and returns its sender and message. @throws LinkError, DecodeError */
+  open(request: SignedRequest, body: Uint8Array): { peer: string; message: unknown } {
+    const peer = this.link.verify(request, body);
+    this.hear(peer);
+    return { peer, message: decodeMessage(body) };
+  }
+
+  /** Notes that a node has sent a message. */
+  hear(peer: string): void {
+    this.#heard.set(peer, performance.now());
+  }
+
+  /** Describes objects to another node, which refers to them from now on. */
+  async describe(peer: string, body: unknown): Promise<PackedAnswers> {
+    const { refs, at } = checkObjectsRequest(body);
+    // The asker knows the slots of its home's objects only.
+    const own = this.#ownRefs(refs);
+    this.#exported.add(peer, at, own);
+    const answers = await this.#reader.describe(refs);
+    this.#traffic.addSent(peer, answers.payload.length);
+    const early: Uint32Array[] = [];
+    let i = -1;
+    for (const object of answers.objects) {
+      i = answers.small.indexOf(-1, i + 1);
+      if (object.state === "unsealed") early.push(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
+      if (object.state !== "sealed") continue;
+      this.#exported.add(peer, at, refsOf(this.number, object.references));
+      this.#traffic.addSent(peer, object.payload?.length ?? 0);
+    }
+    if (early.length > 0) this.#ready.add(peer, early);
+    return answers;
+  }
+
+  /** Fetches objects that are there now, and were not when this node asked for them. */
+  fetchReady(body: unknown): void {
+    this.#fetcher.retry(checkRefsMessage(body).refs);
+  }
+
+  /** Notes which objects another node needs. */
+  updateReferences(peer: string, body: unknown): void {
+    this.#exported.apply(peer, checkReferencesRequest(body));
+  }
+
+  /** Frees the copies of objects that their home has freed. */
+  free(peer: string, body: unknown): void {
+    const { refs } = checkRefsMessage(body);
+    const access = this.#store.node;
+    for (let at = 0; at < refs.length; at += REF_WORDS) {
+      const words = refs.slice(at, at + REF_WORDS);
+      words[0] = 0;
+      if (this.#store.originOf(access.refOf(words))?.node === peer) access.free(words);
+    }
+  }
+
+  /** Sends an object's payload to another node. */
+  send(peer: string, response: ServerResponse, id: string, slot: number, from: number): Promise<void> {
+    return this.#sender.send(peer, response, ObjectRef.parse(`plasmid:${id}@${slot}`), from);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    clearInterval(this.#timer);
+    this.#ready.stop();
+    await this.#fetcher.stop();
+    while (this.#isUpdating) await Bun.sleep(1);
+    this.#peers.close();
+    await this.#directory.close().catch(() => undefined);
+    this.#store.node.leave();
+    this.#store.close();
+  }
+
+  async #start(): Promise<void> {
+    const { address, cluster, directory: url, name, authority } = this.#settings;
+    const { capacity, used } = this.#store.stats();
+    const node = {
+      id: this.number,
+      epoch: randomBytes(12).toString("hex"),
+      name,
+      address,
+      version: PROTOCOL_VERSION,
+      capacity,
+      used,
+    };
+    this.#directory = await Directory.connect({
+      url,
+      cluster,
+      node,
+      ...(authority !== undefined && url.startsWith("rediss:") && { tls: { ca: authority } }),
+      onJoined: other => {
+        this.#names.set(other.id, other.name);
+        this.#peers.joined(other);
+        this.#held.reset(other.id);
+      },
+      onLeft: other => this.#left(other),
+      onReturned: () => {
+        for (const { id } of this.#directory?.nodes() ?? []) if (id !== this.number) this.#held.reset(id);
+      },
+      onActorLost: name => this.onActorLost(name),
+      onNameLost: name => {
+        this.#published.delete(name);
+        this.#log("another node has published a name of this one", name);
+      },
+    });
+    this.#peers.use(this.#directory);
+    for (const { words, bytes } of this.#store.node.copies()) this.#copies.add(words, bytes);
+    this.#store.node.onNeedOfSpace(() => this.#askForCollections());
+    this.#fetcher.run().catch(error => this.#log("fetching has ended", error));
+    this.#timer = setInterval(() => void this.#update(), UPDATE_MS);
+  }
+
+  // This store is full. The garbage of other nodes may keep objects in it.
+  #askForCollections(): void {
+    if (performance.now() - this.#collectedAt < COLLECTION_PAUSE_MS) return;
+    this.#collectedAt = performance.now();
+    for (const node of this.#exported.counts().keys())
+      this.#peers.send(node, "/v1/cluster/collect", null).catch(() => undefined);
+  }
+
+  #left(node: ClusterNode): void {
+    this.#peers.left(node);
+    this.#forgetLater(node.id, performance.now());
+  }
+
+  #forgetLater(node: string, since: number): void {
+    const forget = () => {
+      if (this.#isStopped || this.#peers.isAlive(node)) return;
+      // A node that still sends messages only lost the directory, and is about to come back.
+      if ((this.#heard.get(node) ?? 0) > since) return this.#forgetLater(node, performance.now());
+      this.#forget(node);
+    };
+    setTimeout(forget, timeouts.nodeGoneMs);
+  }
+
+  // A node without the directory can still ask for objects after it has left. Nobody reports its end then.
+  #forgetUnlisted(): void {
+    for (const [node, heardAt] of this.#heard)
+      if (performance.now() - heardAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
+  }
+
+  #forget(node: string): void {
+    this.#heard.delete(node);
+    this.#exported.forget(node);
+    this.#held.forget(node);
+    this.#notices.forget(node);
+  }
+
+  async #update(): Promise<void> {
+    if (this.#isUpdating) return;
+    this.#isUpdating = true;
+    try {
+      const { used, freedTotal, evictedTotal } = this.#store.stats();
+      this.#directory.update({ used });
+      this.#forgetUnlisted();
+      for (const [node, refs] of this.#exported.update(freedTotal)) this.#notices.add(node, refs);
+      this.#notices.send();
+      this.#copies.update();
+      this.#published.update(freedTotal + evictedTotal);
+      await this.#held.update();
+    } catch (error) {
+      this.#log("the refs of other nodes cannot be updated", error);
+    } finally {
+      this.#isUpdating = false;
+    }
+  }
+
+  #ownRefs(refs: Uint32Array): Uint32Array {
+    const isOwn = (_: number, at: number) => refs[at - (at % REF_WORDS)] !== 0;
+    return refs.every(isOwn) ? refs : refs.filter(isOwn);
+  }
+}

@@ -1,0 +1,252 @@
+import { localText, ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { ActorId } from "../../tasks/client/actor.ts";
+import { openGate } from "../../tasks/client/stream.ts";
+import type { ModuleRules } from "../../tasks/host/module-rules.ts";
+import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
+import type { ActorAddress } from "../../tasks/protocol/messages.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
+import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { Job } from "../../tasks/scheduler/job.ts";
+import { isPlain } from "../../tasks/scheduler/job-queue.ts";
+import type { NodeService } from "../node-service.ts";
+import type { Report } from "../objects/report.ts";
+import { bestNodeFor, bytesHere, decidingRefs } from "./locality.ts";
+import type { ModuleTexts } from "./module-texts.ts";
+import { NO_LOAD, Offers, PAUSE_MS } from "./offers.ts";
+import { RemoteDispatcher } from "./remote-dispatcher.ts";
+import { RemoteExecutor } from "./remote-executor.ts";
+import { Sequencer } from "./sequencer.ts";
+import {
+  ASK_LOAD,
+  checkActorCalls,
+  checkCallNumbers,
+  checkCalls,
+  checkDone,
+  checkGate,
+  checkNumbers,
+  checkTexts,
+  TaskPath,
+} from "./task-messages.ts";
+
+/** How often the nodes are looked at. */
+const LOOK_MS = 500;
+
+/** The tasks of a store that is a node of a cluster. They run where their parameters are, or where workers are idle. */
+export class ClusterTasks implements Placement {
+  readonly #node: NodeService;
+  readonly #store: Store;
+  readonly #host: TaskHost;
+  readonly #texts: ModuleTexts;
+  readonly #away: RemoteDispatcher;
+  readonly #guests: RemoteExecutor;
+  readonly #look: Timer;
+  readonly #offers: Offers;
+  /** The jobs that wait for their places, by program. Another node may have to answer first. */
+  readonly #lines = new Map<number, Sequencer>();
+  /** Counts the jobs that this node cannot run, so that the others take turns. */
+  #turn = 0;
+  #isStopped = false;
+
+  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: Report) {
+    this.#node = node;
+    this.#store = store;
+    this.#host = host;
+    this.#texts = texts;
+    this.#away = new RemoteDispatcher(node, store, host, texts, log, job => void this.#place(job, node.number));
+    this.#guests = new RemoteExecutor(node, store, host, rules, texts, log);
+    this.#offers = new Offers(node, host.scheduler, this.#away, this.#guests);
+    node.onActorLost = name => host.loseActorName(name);
+    this.#look = setInterval(() => {
+      const living = new Set(node.others);
+      this.#guests.removeOthers(living);
+      this.#offers.update(living);
+      this.#away.absent.update(living, job => void this.#place(job, node.number));
+      // A node that does not answer is asked again.
+      this.#away.update(living).catch(() => undefined);
+    }, LOOK_MS);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#offers.stop();
+    this.#guests.stop();
+    clearInterval(this.#look);
+    this.#texts.clear();
+  }
+
+  /** See `RemoteExecutor.settled`. */
+  settled(end: number): Promise<void> {
+    return this.#guests.settled(end);
+  }
+
+  get node(): string {
+    return this.#node.number;
+  }
+
+  get otherWorkers(): number {
+    return this.#offers.otherWorkers;
+  }
+
+  async findActor(name: string): Promise<ActorId | undefined> {
+    for (;;) {
+      const node = await this.#node.actorNames.nodeOfActor(name);
+      if (node === undefined) return undefined;
+      if (node === this.#node.number) return this.#host.findOwnActor(name);
+      if (this.#node.others.includes(node)) {
+        const [number] = checkNumbers(await this.#node.ask(node, TaskPath.FIND_ACTOR, [name]));
+        return number === undefined ? undefined : { number, node };
+      }
+      // The node has just joined. This one learns its address with the next renewal.
+      await Bun.sleep(PAUSE_MS);
+    }
+  }
+
+  claimName(name: string): Promise<boolean> {
+    return this.#node.actorNames.claimActor(name);
+  }
+
+  releaseName(name: string): Promise<void> {
+    return this.#node.actorNames.releaseActor(name);
+  }
+
+  callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
+    this.#away.callActor(actor, method, args, result);
+  }
+
+  cancelCall(result: ObjectRef): void {
+    this.#away.cancelCall(result);
+  }
+
+  async endActor({ number, node }: ActorAddress): Promise<void> {
+    await this.#node.ask(node!, TaskPath.END_ACTOR, [number]);
+  }
+
+  neededBy(ref: ObjectRef): string[] {
+    return this.#node.neededBy(ref);
+  }
+
+  async keep(refs: readonly ObjectRef[]): Promise<boolean> {
+    const nodes = new Set(refs.flatMap(ref => this.neededBy(ref)));
+    const texts = refs.map(localText);
+    const answers = await Promise.all([...nodes].map(node => this.#node.ask(node, TaskPath.KEEP, texts)));
+    return answers.some(isKept => isKept !== false);
+  }
+
+  openGate(node: string, gate: string, goesOn: boolean): void {
+    void this.#openGate(node, gate, goesOn);
+  }
+
+  // The generator would wait for ever if this message got lost.
+  async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
+    while (!this.#isStopped && this.#node.others.includes(node)) {
+      const isOpen = await this.#node.ask(node, TaskPath.GATE, { gate, goesOn }).then(
+        () => true,
+        () => false,
+      );
+      if (isOpen) return;
+      await Bun.sleep(PAUSE_MS);
+    }
+  }
+
+  /** Answers a message of another node. @throws ClusterProtocolError */
+  answer(path: string, peer: string, message: unknown): unknown {
+    if (path === TaskPath.FIND_ACTOR) {
+      return checkTexts(message).flatMap(name => this.#host.findOwnActor(name)?.number ?? []);
+    }
+    if (path === TaskPath.CALL_ACTOR) this.#guests.callActors(peer, checkActorCalls(message));
+    if (path === TaskPath.END_ACTOR)
+      return Promise.all(checkNumbers(message).map(number => this.#host.endActor({ number }))).then(() => null);
+    if (path === TaskPath.KEEP) return checkTexts(message).some(text => this.#host.keeps(ObjectRef.parse(text)));
+    if (path === TaskPath.IDLE) {
+      const load = this.#guests.isOpen ? this.#offers.ownLoad : NO_LOAD;
+      return message === ASK_LOAD ? load : load.idle;
+    }
+    if (path === TaskPath.BYTES)
+      return checkTexts(message).map(text => bytesHere(this.#store, this.#store.server.parse(text)));
+    if (path === TaskPath.RUN) return this.#guests.run(peer, checkCalls(message));
+    if (path === TaskPath.STATES) return this.#guests.states(peer, checkCallNumbers(message));
+    if (path === TaskPath.CANCEL) this.#guests.cancel(peer, checkCallNumbers(message));
+    if (path === TaskPath.ENDED) this.#guests.endPrograms(peer, checkCallNumbers(message));
+    if (path === TaskPath.GATE) {
+      const { gate, goesOn } = checkGate(message);
+      openGate(this.#store, ObjectRef.parse(gate), goesOn);
+    }
+    if (path === TaskPath.DONE) {
+      this.#away.finish(peer, checkDone(message));
+      this.#offers.onDone(peer);
+    }
+    return null;
+  }
+
+  place(call: TaskCall, owner: number, parent: number | undefined): void {
+    const { scheduler } = this.#host;
+    // Later calls with its results wait for the job, so it must be known before its place is.
+    const job = scheduler.addAway(call, owner, parent);
+    const ends = decidingRefs(call)
+      .filter(ref => this.#isOpen(ref))
+      .map(ref => this.#away.callEnded(ref) ?? scheduler.ended(ref));
+    if (ends.length === 0) void this.#placeInTurn(job, owner);
+    else void Promise.all(ends).then(() => this.#placeInTurn(job, owner));
+  }
+
+  isPlacing(owner: number): boolean {
+    return this.#lines.has(owner);
+  }
+
+  async #placeInTurn(job: Job, owner: number): Promise<void> {
+    const inTurn = this.#lineOf(owner).join();
+    const best = await bestNodeFor(job.call, this.#store, this.#node).catch(() => this.#node.number);
+    inTurn(() => void this.#place(job, best));
+  }
+
+  // Tries the best node first, and others only if this one lacks what the job needs.
+  async #place(job: Job, best: string): Promise<void> {
+    const { scheduler } = this.#host;
+    const { absent } = this.#away;
+    const canRun = scheduler.canRun(job.call);
+    const others = canRun ? [best] : [best, ...this.#inTurn().filter(node => node !== best)];
+    const isPossible = (node: string) => this.#node.others.includes(node) && this.#away.isPossible(node, job);
+    for (const node of others) {
+      if (job.state !== "away" || job.isCancelled) break;
+      if (!isPossible(node) || absent.has(node)) continue;
+      if (isPlain(job) && job.call.near === undefined) return this.#offers.add(job, node);
+      if ((await this.#away.send(node, [job])).length === 0) return;
+    }
+    if (!canRun && !job.isCancelled && others.some(node => isPossible(node) && absent.has(node)))
+      return absent.postpone(job);
+    scheduler.keep(job, { refusal: canRun ? "" : noNodeFor(job, this.#away.refusalOf(job)) });
+    this.onWaiting();
+  }
+
+  #inTurn(): string[] {
+    const { others } = this.#node;
+    const first = this.#turn++ % Math.max(1, others.length);
+    return [...others.slice(first), ...others.slice(0, first)];
+  }
+
+  onWaiting(): void {
+    this.#offers.onWaiting();
+  }
+
+  // Nobody knows where a result will be before its task has ended.
+  #isOpen(ref: ObjectRef): boolean {
+    return this.#store.originOf(ref)?.node === this.#node.number && this.#store.node.isPromised(wordsOf(ref));
+  }
+
+  #lineOf(owner: number): Sequencer {
+    const line = this.#lines.get(owner) ?? new Sequencer(() => this.#lines.delete(owner));
+    this.#lines.set(owner, line);
+    return line;
+  }
+}
+
+/** The error of a job that needs more than this node has. `refusals`: why other nodes do not run its module. */
+function noNodeFor({ call: { task, options } }: Job, refusals: string): string {
+  const { cpus = 1, resources = {} } = options;
+  const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);
+  const needs = [...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
+  if (refusals !== "") return `${refusals} Task "${task}" needs ${needs}, which no other living node has.`;
+  const advice = "Look at `plasmid nodes`: a node leaves that list when it ends or loses the directory.";
+  return `Task "${task}" needs ${needs}, which no living node has. ${advice}`;
+}

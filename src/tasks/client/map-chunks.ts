@@ -1,0 +1,93 @@
+import { isTypedArray } from "node:util/types";
+import { payloadBytes } from "../../object/item.ts";
+import { isImmutable, type Preserved, type Snapshot } from "../../object/snapshot.ts";
+import { isThenable } from "./returned.ts";
+
+/** Limits the snapshots of a collection's waiting items. Without a limit, a `map` over gigabytes would double the program's memory. */
+const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;
+/** The approximate memory of a snapshot beside its payload. */
+const SNAPSHOT_OVERHEAD_BYTES = 200;
+
+export type Items = Iterable<unknown> | AsyncIterable<unknown>;
+
+/** Takes the chunks of a `map`. */
+export interface ChunkSink {
+  /** Preserves an item until its chunk is complete. */
+  preserve(item: unknown): Preserved;
+  /** Preserves a chunk until it is sent. */
+  snapshot(chunk: readonly unknown[]): Snapshot;
+  /** Captures a chunk, or uses its snapshot. Returns a promise if the next chunk must wait. */
+  send(chunk: readonly unknown[], snapshot?: Snapshot): Promise<void> | undefined;
+}
+
+/** Sends items in chunks. The items of a collection are sent as they are at this call, and those of an iterator as it yields them. */
+export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise<void> {
+  // Unlike a Buffer's own `slice`, this one copies.
+  if (isTypedArray(items)) return sendYielded(Uint8Array.prototype.slice.call(items), size, sink);
+  if (!(Array.isArray(items) || items instanceof Set || items instanceof Map)) return sendYielded(items, size, sink);
+  const list = Array.from(items as Iterable<unknown>);
+  return list.some(isThenable) ? sendYielded(preserveAll(list, sink), size, sink) : sendCollected(list, size, sink);
+}
+
+/** Preserves the items that have to wait for promises among them. */
+function preserveAll(items: readonly unknown[], sink: ChunkSink): Iterable<unknown> {
+  let bytes = 0;
+  const preserved = items.map(item => {
+    if (bytes >= MAX_SNAPSHOT_BYTES || isImmutable(item) || isThenable(item)) return undefined;
+    const one = sink.preserve(item);
+    bytes += one.bytes + SNAPSHOT_OVERHEAD_BYTES;
+    return one;
+  });
+  return items.values().map((item, i) => preserved[i]?.restore() ?? item);
+}
+
+async function sendCollected(items: readonly unknown[], size: number, sink: ChunkSink): Promise<void> {
+  let snapshots: Map<number, Snapshot> | undefined;
+  for (let start = 0; start < items.length; start += size) {
+    const waiting = sink.send(items.slice(start, start + size), snapshots?.get(start));
+    snapshots?.delete(start);
+    if (waiting === undefined) continue;
+    // The program runs again during the first wait.
+    snapshots ??= snapshotsFrom(items, start + size, size, sink);
+    await waiting;
+  }
+}
+
+/** Returns snapshots of the chunks that can change, by the index of their first item. */
+function snapshotsFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Map<number, Snapshot> {
+  const snapshots = new Map<number, Snapshot>();
+  for (let start = first, bytes = 0; start < items.length && bytes < MAX_SNAPSHOT_BYTES; start += size) {
+    const chunk = items.slice(start, start + size);
+    if (chunk.every(isImmutable)) continue;
+    try {
+      const snapshot = sink.snapshot(chunk);
+      snapshots.set(start, snapshot);
+      bytes += payloadBytes(snapshot) + SNAPSHOT_OVERHEAD_BYTES;
+    } catch {
+      // It fails again when it is sent, after the errors of earlier items.
+      break;
+    }
+  }
+  return snapshots;
+}
+
+async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise<void> {
+  const chunk: Preserved[] = [];
+  const takeChunk = () => chunk.splice(0).map(one => one.restore());
+  const add = (item: unknown) => {
+    if (chunk.length + 1 >= size) return sink.send([...takeChunk(), item]);
+    // The iterator may reuse the item for the next one.
+    chunk.push(sink.preserve(item));
+    return undefined;
+  };
+  if (Symbol.asyncIterator in Object(items)) {
+    for await (const item of items) await add(item);
+  } else {
+    // `for await` would let other code run between the `yield` and the capture.
+    for (const item of items as Iterable<unknown>) {
+      const waiting = add(isThenable(item) ? await item : item);
+      if (waiting !== undefined) await waiting;
+    }
+  }
+  if (chunk.length > 0) await sink.send(takeChunk());
+}

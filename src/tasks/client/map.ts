@@ -1,0 +1,109 @@
+import { checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
+import { ResultReader } from "./result-reader.ts";
+import { isGenerator, type Task } from "./task.ts";
+
+/**
+ * How `map` divides its items.
+ *
+ * @example `const options: MapOptions = { chunk: 16 };`
+ */
+export interface MapOptions {
+  /** Items that one task gets. Default: 1. */
+  chunk?: number;
+}
+
+const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
+
+/** Chunks that are queued or running, per worker. Short ones may exceed the minimum, up to `AHEAD_MS` of work. */
+const MIN_AHEAD = 2;
+const MAX_AHEAD = 64;
+const AHEAD_MS = 10;
+/** More than a program can put in a millisecond, and a margin: the items that are sent ahead take a small part of the free space. */
+const BYTES_PER_MS = 2 ** 26;
+/** The weight of the last chunk in the mean time of a chunk. */
+const NEWEST = 0.1;
+
+/** What `map` needs of a pool. */
+export interface MapPool {
+  readonly store: Store;
+  /** The workers of all nodes. */
+  workers(): number;
+  /** The list that a worker gets for these items. */
+  listOf(items: readonly unknown[]): readonly unknown[];
+  /** Submits a chunk. `list` is the result of `listOf`, or its snapshot. Only a call that has to wait returns a promise. */
+  submit(items: readonly unknown[], list: unknown): ObjectRef | Promise<ObjectRef>;
+  cancel(result: ObjectRef): void;
+}
+
+/** See `PoolClient.map`. */
+export async function runMap(pool: MapPool, items: Items, chunkSize: number): Promise<unknown[]> {
+  const { store } = pool;
+  const results: unknown[] = [];
+  const running: ObjectRef[] = [];
+  const { capacity, used } = store.stats();
+  const aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
+  let last = performance.now();
+  let meanMs = AHEAD_MS;
+  const reader = new ResultReader(store, capacity - used);
+  const take = async () => {
+    for (const result of (await reader.read(running.shift()!)) as unknown[]) results.push(result);
+    const now = performance.now();
+    meanMs += (now - last - meanMs) * NEWEST;
+    last = now;
+  };
+  const isBusy = () => {
+    const workers = Math.max(1, pool.workers());
+    return running.length >= Math.min(workers * MAX_AHEAD, Math.max(workers * MIN_AHEAD, aheadMs / meanMs));
+  };
+  const catchUp = async () => {
+    while (isBusy()) await take();
+  };
+  const track = (result: ObjectRef) => {
+    running.push(result);
+    return isBusy() ? catchUp() : undefined;
+  };
+  const sink: ChunkSink = {
+    preserve: item => store.writer.codec.preserve(item),
+    snapshot: chunk => store.writer.codec.snapshot(pool.listOf(chunk)),
+    send(chunk, snapshot) {
+      const result = pool.submit(chunk, snapshot ?? pool.listOf(chunk));
+      return result instanceof Promise ? result.then(track) : track(result);
+    },
+  };
+  try {
+    await sendChunks(items, chunkSize, sink);
+    while (running.length > 0) await take();
+    return results;
+  } finally {
+    // The last one first, because the end of a task starts the next one.
+    while (running.length > 0 && !store.closed) pool.cancel(running.pop()!);
+  }
+}
+
+/** Checks the arguments of `map`, and returns the items for each task. @throws InvalidArgumentError */
+export function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
+  if (typeof (task as Task | undefined)?.run !== "function")
+    throw new InvalidArgumentError(
+      `map has no task, but ${shown(task)}`,
+      {},
+      'give the result of task(import.meta, "name", function)',
+    );
+  if (isGenerator((task as Task).run))
+    throw new InvalidArgumentError(
+      `map has the generator "${(task as Task).name}"`,
+      {},
+      "submit it for each item, or return a list",
+    );
+  const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
+  if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
+    throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "give an array, or another iterable");
+  checkOnlyOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
+  const chunk = options?.chunk ?? 1;
+  if (chunk >= 1 && (Number.isInteger(chunk) || chunk === Infinity)) return chunk;
+  throw new InvalidArgumentError(`chunk is ${shown(chunk)}`, {}, "give a whole number of items, at least 1");
+}

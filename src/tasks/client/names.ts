@@ -1,0 +1,8 @@
+/** The functions of this module that messages name. */
+import { registerModule } from "../../codec/index.ts";
+import { failedTask } from "../protocol/failure.ts";
+import { actorProxy, sentActor } from "./actor.ts";
+import { refStream } from "./stream.ts";
+import { sentTask } from "./task.ts";
+
+registerModule("plasmid-store/tasks", { actorProxy, failedTask, refStream, sentActor, sentTask });

@@ -1,0 +1,56 @@
+import type { HostReport } from "../host/task-host.ts";
+
+/**
+ * The numbers of a pool's tasks.
+ *
+ * @example `const { running, failed }: Progress = pool.progress();`
+ */
+export interface Progress {
+  /** Tasks that no worker has yet. */
+  readonly waiting: number;
+  /** Tasks that a worker has. */
+  readonly running: number;
+  /** Tasks that have ended, failed ones included. */
+  readonly done: number;
+  readonly failed: number;
+}
+
+export function progressOf({ waiting, running, done, failed }: Progress | HostReport): Progress {
+  return { waiting, running, done, failed };
+}
+
+const EVERY_MS = 100;
+const WIDTH = 30;
+
+/** One line of a terminal that shows how many tasks are done. */
+export class ProgressBar {
+  readonly #terminal: { write(text: string): unknown };
+  readonly #progress: () => Progress;
+  readonly #timer: Timer;
+  #last = "";
+
+  constructor(terminal: { write(text: string): unknown }, progress: () => Progress) {
+    this.#terminal = terminal;
+    this.#progress = progress;
+    this.#timer = setInterval(() => this.#draw(), EVERY_MS);
+    this.#timer.unref();
+  }
+
+  /** Shows the last numbers, and ends the line. */
+  end(): void {
+    clearInterval(this.#timer);
+    this.#draw();
+    if (this.#last !== "") this.#terminal.write("\n");
+  }
+
+  #draw(): void {
+    const { waiting, running, done, failed } = this.#progress();
+    const all = waiting + running + done;
+    if (all === 0) return;
+    const filled = Math.floor((done / all) * WIDTH);
+    const failures = failed > 0 ? `, ${failed} failed` : "";
+    const line = `[${"█".repeat(filled)}${" ".repeat(WIDTH - filled)}] ${done} of ${all} tasks${failures}`;
+    if (line !== this.#last) this.#terminal.write(`\r${line}\u001b[K`);
+    this.#last = line;
+  }
+}

@@ -1,0 +1,27 @@
+import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+
+/** The share of the free space that the views among the results may keep. */
+const VIEW_SHARE = 0.25;
+
+/** Reads results that the program keeps all at once. Views would fill the store, so later results are copies. */
+export class ResultReader {
+  readonly #store: Store;
+  #viewBytesLeft: number;
+
+  constructor(store: Store, freeBytes: number) {
+    this.#store = store;
+    this.#viewBytesLeft = freeBytes * VIEW_SHARE;
+  }
+
+  /** Ends the ref. @throws (rejects) as `Store.get` */
+  async read(ref: ObjectRef): Promise<unknown> {
+    using result = ref;
+    const store = this.#store;
+    if (!store.contains(result)) await store.wait([result]);
+    const bytes = store.server.objectInfo(result)?.bytes ?? 0;
+    if (bytes >= BUFFER_THRESHOLD) this.#viewBytesLeft -= bytes;
+    return bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0 ? store.copyOf(result) : await store.get(result);
+  }
+}

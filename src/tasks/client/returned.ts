@@ -1,0 +1,56 @@
+/**
+ * Captures what the program's functions return before other calls can change it. Calls that run at the same time in one process may all use
+ * one buffer for their results.
+ */
+import { inNextTurn } from "../../store/real-time.ts";
+
+/** The promises that functions returned in this turn of the event loop, until their values are captured. */
+const uncaptured = new Set<Promise<unknown>>();
+let isClearScheduled = false;
+let waitingCalls = 0;
+
+/** Calls `run`, and passes its result to `capture` as early as possible: at once, unless it is a pending promise. */
+export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (value: V) => T): T | Promise<T> {
+  let returned: V | PromiseLike<V>;
+  try {
+    returned = run();
+  } catch (error) {
+    // An error takes several microtasks to reach the store, so other calls must wait for it too.
+    returned = Promise.reject(error);
+  }
+  if (!isThenable(returned)) return capture(returned);
+  const promise = Promise.resolve(returned) as Promise<V>;
+  if (Bun.peek.status(promise) === "fulfilled") return capture(Bun.peek(promise) as V);
+  uncaptured.add(promise);
+  if (!isClearScheduled) void clearAfterTurn();
+  return promise.then(value => {
+    uncaptured.delete(promise);
+    return capture(value);
+  });
+}
+
+async function clearAfterTurn(): Promise<void> {
+  isClearScheduled = true;
+  await new Promise<void>(inNextTurn);
+  isClearScheduled = false;
+  uncaptured.clear();
+}
+
+/**
+ * Returns a promise to await before the next call, if a function has just thrown or an async one has just begun. Otherwise the two would advance in alternating
+ * microtasks, and this call could run between the other's `return` and the capture of its value.
+ */
+export function ownTurn(): Promise<void> | undefined {
+  return uncaptured.size === 0 && waitingCalls === 0 ? undefined : nextTurn();
+}
+
+// The engine runs all microtasks after each immediate, and immediates keep their order.
+async function nextTurn(): Promise<void> {
+  waitingCalls++;
+  await new Promise<void>(inNextTurn);
+  waitingCalls--;
+}
+
+export function isThenable<V>(value: V | PromiseLike<V>): value is PromiseLike<V> {
+  return typeof (value as PromiseLike<V> | undefined)?.then === "function";
+}

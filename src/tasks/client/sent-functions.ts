@@ -1,0 +1,72 @@
+import { decode, Encoder } from "../../codec/index.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { Task, TaskOptions } from "./task.ts";
+
+type Run = (...args: never[]) => unknown;
+
+/** A function, with the options of its task that a worker applies. */
+export interface TaskFunction {
+  readonly run: Run;
+  readonly options: Pick<TaskOptions, "retryOn" | "retries" | "returns">;
+}
+
+/** Functions that a process keeps, because making one takes longer than a short task. */
+const MOST = 1000;
+
+const functions = new Map<string, TaskFunction>();
+
+/** A larger function is encoded only once: its variables would make each call slow. */
+const MAX_CURRENT_BYTES = 256 * 1024;
+
+interface SentFunction {
+  readonly ref: ObjectRef<Uint8Array>;
+  /** The encoded function. Undefined if it is not encoded again. */
+  bytes: Uint8Array | undefined;
+}
+
+/** The functions of tasks with the option `code`, as objects of a store. */
+export class SentFunctions {
+  readonly #last = new WeakMap<Task, SentFunction>();
+  #encoder: Encoder | undefined;
+
+  /** Returns an object with the function and the current values of its variables. Calls with equal values share it. @throws EncodeError */
+  put(store: Store, task: Task): ObjectRef<Uint8Array> {
+    const last = this.#last.get(task);
+    if (last !== undefined && last.bytes === undefined) return last.ref;
+    if (last?.bytes !== undefined && last.bytes.length > MAX_CURRENT_BYTES)
+      return keep(task, last, `they take more than ${MAX_CURRENT_BYTES / 1024} KiB`);
+    const { retryOn, retries, returns } = task.options;
+    let bytes: Uint8Array;
+    try {
+      this.#encoder ??= new Encoder({ code: true, bufferThreshold: Number.POSITIVE_INFINITY });
+      bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, returns } });
+    } catch (error) {
+      if (last === undefined) throw error;
+      return keep(task, last, `they can no longer be encoded (${(error as Error).message})`);
+    }
+    if (last !== undefined && Buffer.compare(last.bytes!, bytes) === 0) return last.ref;
+    const ref = store.put(bytes);
+    this.#last.set(task, { ref, bytes });
+    return ref;
+  }
+}
+
+/** Uses this version of a function for all further calls. */
+function keep({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uint8Array> {
+  const text = `task "${name}" will not see changes of its captured variables, because ${reason}. Pass them as arguments or refs.`;
+  process.emitWarning(text, "PlasmidWarning");
+  sent.bytes = undefined;
+  return sent.ref;
+}
+
+/** The function that `SentFunctions.put` has put. */
+export async function functionOf(store: Store, ref: ObjectRef<Uint8Array>): Promise<TaskFunction> {
+  const key = String(ref);
+  const known = functions.get(key);
+  if (known !== undefined) return known;
+  const sent = decode(await store.get(ref), { code: true }) as TaskFunction;
+  if (functions.size === MOST) functions.clear();
+  functions.set(key, sent);
+  return sent;
+}

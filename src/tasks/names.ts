@@ -1,8 +1,0 @@
-/** The functions of this module that messages name. */
-import { registerModule } from "../codec/index.ts";
-import { actorProxy, sentActor } from "./actor.ts";
-import { failedTask } from "./failure.ts";
-import { refStream } from "./stream.ts";
-import { sentTask } from "./task.ts";
-
-registerModule("plasmid-store/tasks", { actorProxy, failedTask, refStream, sentActor, sentTask });

@@ -1,0 +1,49 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { VersionError } from "../../base/errors.ts";
+import { isInProcess } from "../../native/backend.ts";
+import { UNDECLARED_PROTOCOL } from "../protocol/messages.ts";
+import own from "../protocol.json" with { type: "json" };
+import { type WorkerProgram, workerProgramFile } from "./child.ts";
+
+/** What a host and its workers must agree on: the contents of protocol.json. */
+interface Protocol {
+  readonly version: number;
+  /** The segment layout, because the workers open the host's store. */
+  readonly layout: number;
+}
+
+/** The first release with tasks has no protocol.json. */
+const UNDECLARED: Protocol = { version: UNDECLARED_PROTOCOL, layout: 6 };
+
+/**
+ * Returns an error if the copy of the package that has the worker program is incompatible with this one. Call it before each start of a
+ * process, because an install can replace the copy while the host is running.
+ */
+export function workerVersionError(program: WorkerProgram | undefined): VersionError | undefined {
+  if (isInProcess()) return undefined;
+  const copy = join(workerProgramFile(program), "..", "..", "..", "..");
+  const theirs = readProtocol(copy);
+  if (theirs?.version === own.version && theirs.layout === own.layout) return undefined;
+  const found = theirs === undefined ? "has an unreadable src/tasks/protocol.json" : `uses ${describe(theirs)}`;
+  return new VersionError(
+    `cannot start workers: the copy of plasmid-store in ${copy} ${found}, but their host uses ${describe(own)}`,
+    {},
+    "Install the host's release there, or restart the server or pool with the release that is installed there.",
+  );
+}
+
+function readProtocol(copy: string): Protocol | undefined {
+  try {
+    const { version, layout } = JSON.parse(readFileSync(join(copy, "src", "tasks", "protocol.json"), "utf8"));
+    return Number.isInteger(version) && Number.isInteger(layout) ? { version, layout } : undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError || error instanceof TypeError) return undefined;
+    // Other I/O errors, such as a lack of descriptors, say nothing about the version. Starting the process reports them.
+    return (error as NodeJS.ErrnoException).code === "ENOENT" ? UNDECLARED : own;
+  }
+}
+
+function describe({ version, layout }: Protocol): string {
+  return `task protocol ${version} and store layout ${layout}`;
+}

@@ -1,0 +1,124 @@
+import { nameErrors } from "../../base/error-names.ts";
+import { PlasmidError } from "../../base/errors.ts";
+import { storedError } from "../../codec/wire/stored-error.ts";
+
+/**
+ * Where a failed task ran.
+ *
+ * @example `const { task, pid }: TaskPlace = { task: "double", pid: 4711 };`
+ */
+export interface TaskPlace {
+  /** The name of the task. */
+  readonly task: string;
+  /** The process; 0 if it never ran. */
+  readonly pid: number;
+}
+
+/**
+ * A task threw an error, which is the `cause`. Every get of its result throws this.
+ *
+ * @example
+ * ```ts
+ * await pool.get(divide.submit(1, 0)); // throws a TaskError
+ * ```
+ */
+export class TaskError extends PlasmidError implements TaskPlace {
+  declare readonly code: "ERR_PLASMID_TASK";
+  readonly task: string;
+  readonly pid: number;
+
+  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown) {
+    super("ERR_PLASMID_TASK", what, { cause });
+    this.task = task;
+    this.pid = pid;
+    storedError(this);
+  }
+}
+
+/**
+ * The worker of a task ended before the task did. A task runs again only if it is `idempotent`.
+ *
+ * @example `if (error instanceof WorkerDiedError) console.error(error.pid, error.message);`
+ */
+export class WorkerDiedError extends PlasmidError implements TaskPlace {
+  declare readonly code: "ERR_PLASMID_WORKER_DIED";
+  readonly task: string;
+  readonly pid: number;
+
+  constructor(what: string, { task, pid }: TaskPlace) {
+    super("ERR_PLASMID_WORKER_DIED", what);
+    this.task = task;
+    this.pid = pid;
+    storedError(this);
+  }
+}
+
+/**
+ * The process of an actor has ended, so the call has no result. The actor may have begun it.
+ *
+ * @example `if (error instanceof ActorDiedError) console.error("create the actor again:", error.message);`
+ */
+export class ActorDiedError extends PlasmidError implements TaskPlace {
+  declare readonly code: "ERR_PLASMID_ACTOR_DIED";
+  readonly task: string;
+  readonly pid: number;
+
+  constructor(what: string, { task, pid }: TaskPlace) {
+    super("ERR_PLASMID_ACTOR_DIED", what);
+    this.task = task;
+    this.pid = pid;
+    storedError(this);
+  }
+}
+
+/**
+ * The pool has as many tasks as its option `queue` permits. `submitAsync` waits for space.
+ *
+ * @example `if (error instanceof TaskQueueFullError) await double.submitAsync(1);`
+ */
+export class TaskQueueFullError extends PlasmidError {
+  declare readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
+
+  constructor(limit: number) {
+    const advice = "Use submitAsync, which waits, or open the pool with a larger queue.";
+    super("ERR_PLASMID_TASK_QUEUE_FULL", `The pool has ${limit} tasks that are not done. ${advice}`);
+  }
+}
+
+/**
+ * The task was cancelled, or took longer than its `timeoutMs`.
+ *
+ * @example `if (error instanceof TaskCancelledError) console.log("nobody wants it any more");`
+ */
+export class TaskCancelledError extends PlasmidError implements TaskPlace {
+  declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
+  readonly task: string;
+  readonly pid: number;
+
+  constructor(what: string, { task, pid }: TaskPlace) {
+    super("ERR_PLASMID_TASK_CANCELLED", what);
+    this.task = task;
+    this.pid = pid;
+    storedError(this);
+  }
+}
+
+/**
+ * A worker has imported the module of a task, and the module does not define the task.
+ *
+ * @example `if (error instanceof TaskUnknownError) console.error("Define tasks at the top of their module:", error.message);`
+ */
+export class TaskUnknownError extends PlasmidError implements TaskPlace {
+  declare readonly code: "ERR_PLASMID_TASK_UNKNOWN";
+  readonly task: string;
+  readonly pid: number;
+
+  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown) {
+    super("ERR_PLASMID_TASK_UNKNOWN", what, { cause });
+    this.task = task;
+    this.pid = pid;
+    storedError(this);
+  }
+}
+
+nameErrors({ ActorDiedError, TaskError, TaskQueueFullError, WorkerDiedError, TaskCancelledError, TaskUnknownError });

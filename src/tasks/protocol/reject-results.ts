@@ -1,0 +1,51 @@
+import { StoreFullError } from "../../base/errors.ts";
+import { Code } from "../../native/code.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Snapshot } from "../../object/snapshot.ts";
+import { now, sleep } from "../../store/real-time.ts";
+import type { Store } from "../../store/store.ts";
+import type { Failure } from "./failure.ts";
+import { wordsOf } from "./ref-words.ts";
+
+/** A failure waits so long for space in a full store. Then its readers get a short one, or an ObjectLostError. */
+const FULL_MS = 2000;
+const PAUSE_MS = 100;
+
+/**
+ * Makes the failure each result that is not there yet. It never throws, because it runs where nobody can handle an error: a result that nobody
+ * needs any more stays away, and a full store gets the failure later.
+ */
+export function rejectResults(store: Store, results: readonly ObjectRef[], failure: Failure): void {
+  // The first result tells that the task is done.
+  for (const result of [...results].reverse()) {
+    let stored = failure;
+    let outcome = attempt(store, result, stored);
+    if (outcome === "refused") {
+      // A property of the error may be a ref to a freed object, or to one of another store.
+      stored = failure.withoutRefs;
+      outcome = attempt(store, result, stored);
+    }
+    if (outcome === "full") void giveLater(store, result, stored);
+  }
+}
+
+function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
+  try {
+    if (!store.closed) store.writer.fulfil(result, failure);
+    return "done";
+  } catch (error) {
+    return error instanceof StoreFullError ? "full" : "refused";
+  }
+}
+
+async function giveLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
+  // The next task may reuse a buffer of the error.
+  const snapshot = store.writer.codec.snapshot(failure);
+  let outcome = "full";
+  for (const end = now() + FULL_MS; outcome === "full" && now() < end; ) {
+    await sleep(PAUSE_MS);
+    outcome = attempt(store, result, snapshot);
+  }
+  if (outcome !== "done" && attempt(store, result, failure.short) === "full")
+    store.node.fail(wordsOf(result), Code.LOST);
+}

@@ -1,0 +1,13 @@
+import { cancelledMessage, type FailureData } from "../protocol/failure.ts";
+import type { Job } from "./job.ts";
+
+/** Why a job has no result of its function. */
+export type End = Omit<FailureData, "task">;
+
+export function cancelled(message: string): End {
+  return { kind: "cancelled", message, pid: 0 };
+}
+
+export function cancelledJob({ call: { task, options }, isLate }: Job): End {
+  return cancelled(cancelledMessage(task, isLate ? options.timeoutMs : undefined));
+}

@@ -1,0 +1,171 @@
+import { BareRef } from "../../object/bare-ref.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Store } from "../../store/store.ts";
+import type { JobOptions } from "../protocol/job-options.ts";
+import type { NamedTask } from "../protocol/messages.ts";
+import type { TaskCall } from "../protocol/task-call.ts";
+
+/** The parts of a call that many calls share. */
+interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, Pick<TaskCall, "consumes"> {
+  readonly options: JobOptions;
+}
+
+/** A row has its target and owner, and for the parameters and the result the five words of a ref and the token of a handle. */
+const OWNER = 1;
+const ARGS = 2;
+const RESULT = 8;
+const ROW_WORDS = 14;
+
+const FIRST_ROWS = 1024;
+
+/** The target of a row whose call was taken before its turn. */
+const EMPTY = -1;
+
+/** A call of a program. */
+export interface OwnedCall {
+  readonly call: TaskCall;
+  readonly owner: number;
+}
+
+/**
+ * Calls as numbers, for those that wait behind many others. A row takes 56 bytes, and the objects of a call with its refs take some 700.
+ * Handles without a ref keep the parameters and the result.
+ */
+export class PackedCalls {
+  readonly #store: Store;
+  readonly #targets: Target[] = [];
+  #rows = new Int32Array(FIRST_ROWS * ROW_WORDS);
+  readonly #free: number[] = [];
+  /** The rows from here on have never been used. */
+  #end = 0;
+  #count = 0;
+  /** The rows that are not free. */
+  #used = 0;
+  /** Where the last search has ended. Programs mostly cancel calls in their order. */
+  #found = 0;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /** The calls that nobody has taken. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Returns the number of the call's row; undefined if it has parts for which a row has no place. */
+  add(call: TaskCall, owner: number): number | undefined {
+    const { args, results, options, file, needs, near } = call;
+    const isPlain = options.cpus === undefined && options.resources === undefined && options.timeoutMs === undefined;
+    if (!isPlain || results.length > 1 || file !== undefined || needs !== undefined || near !== undefined)
+      return undefined;
+    const [result] = results as [ObjectRef];
+    const argsToken = args instanceof BareRef ? args.token : this.#store.node.retain(args);
+    const resultToken = argsToken < 0 ? argsToken : this.#store.node.retain(result);
+    if (resultToken < 0) {
+      if (argsToken >= 0 && !(args instanceof BareRef)) this.#store.node.release(argsToken);
+      return undefined;
+    }
+    const row = this.#free.pop() ?? this.#end++;
+    if (this.#end * ROW_WORDS > this.#rows.length) this.#grow();
+    const rows = this.#rows;
+    const at = row * ROW_WORDS;
+    rows[at] = this.#targetOf(call);
+    rows[at + OWNER] = owner;
+    writeRef(rows, at + ARGS, args, argsToken);
+    writeRef(rows, at + RESULT, result, resultToken);
+    this.#count++;
+    this.#used++;
+    return row;
+  }
+
+  /** Frees a row, and returns its call; undefined if `takeBy` has taken it. */
+  take(row: number): OwnedCall | undefined {
+    const call = this.#callAt(row);
+    if (--this.#used > 0) this.#free.push(row);
+    else this.#clear();
+    return call;
+  }
+
+  /** Returns the call with this result. Its row stays empty until `take`. */
+  takeBy(result: ObjectRef): OwnedCall | undefined {
+    return this.has(result) ? this.#callAt(this.#found) : undefined;
+  }
+
+  /** See `TaskCall.consumes`. */
+  consumes(row: number): boolean {
+    return this.#targets[this.#rows[row * ROW_WORDS]!]?.consumes === true;
+  }
+
+  has(result: ObjectRef): boolean {
+    for (let i = 0; i < this.#end; i++) {
+      const row = (this.#found + i) % this.#end;
+      if (!this.#hasResult(row * ROW_WORDS, result)) continue;
+      this.#found = row;
+      return true;
+    }
+    return false;
+  }
+
+  #hasResult(at: number, { a, b, c, d }: ObjectRef): boolean {
+    const rows = this.#rows;
+    const id = at + RESULT + 1;
+    return rows[id] === a && rows[id + 1] === b && rows[id + 2] === c && rows[id + 3] === d && rows[at] !== EMPTY;
+  }
+
+  #callAt(row: number): OwnedCall | undefined {
+    const rows = this.#rows;
+    const at = row * ROW_WORDS;
+    const target = this.#targets[rows[at]!];
+    if (target === undefined) return undefined;
+    rows[at] = EMPTY;
+    this.#count--;
+    const call = { ...target, args: this.#refAt(at + ARGS), results: [this.#refAt(at + RESULT)] };
+    return { call, owner: rows[at + OWNER]! };
+  }
+
+  #refAt(at: number): ObjectRef {
+    return this.#store.node.adopt(this.#rows[at + 5]!, this.#rows, at);
+  }
+
+  #targetOf({ module, task, code, each, consumes, options }: TaskCall): number {
+    const isSame = (target: Target | undefined) =>
+      target !== undefined &&
+      target.task === task &&
+      target.module === module &&
+      target.code === code &&
+      target.each === each &&
+      target.consumes === consumes &&
+      target.options.idempotent === options.idempotent &&
+      target.options.retries === options.retries;
+    // Most calls have the target of the last one.
+    const last = this.#targets.length - 1;
+    const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
+    if (found >= 0) return found;
+    const flags = { ...(code && { code }), ...(each && { each }), ...(consumes && { consumes }) };
+    return this.#targets.push({ module, task, ...flags, options }) - 1;
+  }
+
+  #grow(): void {
+    const rows = new Int32Array(this.#rows.length * 2);
+    rows.set(this.#rows);
+    this.#rows = rows;
+  }
+
+  #clear(): void {
+    this.#end = 0;
+    this.#found = 0;
+    this.#free.length = 0;
+    this.#targets.length = 0;
+    if (this.#rows.length > FIRST_ROWS * ROW_WORDS) this.#rows = new Int32Array(FIRST_ROWS * ROW_WORDS);
+  }
+}
+
+function writeRef(rows: Int32Array, at: number, { slot, a, b, c, d }: ObjectRef, token: number): void {
+  rows[at] = slot;
+  rows[at + 1] = a;
+  rows[at + 2] = b;
+  rows[at + 3] = c;
+  rows[at + 4] = d;
+  rows[at + 5] = token;
+}

@@ -1,0 +1,54 @@
+import type { PackedReports } from "../protocol/messages.ts";
+
+/** The finished tasks that a host remembers. */
+const MOST = 10_000;
+
+/** A task that has run. */
+export interface FinishedTask {
+  readonly task: string;
+  readonly pid: number;
+  /** Microseconds since the host began. */
+  readonly start: number;
+  /** Microseconds. */
+  readonly duration: number;
+  readonly hasFailed: boolean;
+}
+
+/** Counts finished tasks, and remembers the last ones. */
+export class TaskHistory {
+  readonly #last: FinishedTask[] = [];
+  #next = 0;
+  #doneCount = 0;
+  #failedCount = 0;
+
+  /** All tasks that ended, failed ones included. */
+  get doneCount(): number {
+    return this.#doneCount;
+  }
+
+  get failedCount(): number {
+    return this.#failedCount;
+  }
+
+  /** The last tasks that ran, oldest first. */
+  get tasks(): FinishedTask[] {
+    return [...this.#last.slice(this.#next), ...this.#last.slice(0, this.#next)];
+  }
+
+  /** Notes the task whose report begins at `at`. */
+  add(task: string, pid: number, reports: PackedReports, at: number): FinishedTask {
+    const hasFailed = reports[at + 3] !== 0;
+    this.#doneCount++;
+    if (hasFailed) this.#failedCount++;
+    const finished = { task, pid, start: reports[at + 1]!, duration: reports[at + 2]!, hasFailed };
+    this.#last[this.#next] = finished;
+    this.#next = (this.#next + 1) % MOST;
+    return finished;
+  }
+
+  /** Counts a task that ended without a report. */
+  failed(): void {
+    this.#doneCount++;
+    this.#failedCount++;
+  }
+}
