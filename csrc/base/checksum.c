@@ -6,12 +6,13 @@
 #include "platform/processor.h"
 
 #define LOW 0xffffffffull
-#define WIDE_STEPS 16u /* fewer are not worth the longer registers */
+#define WIDE_STEPS 16u /* minimum number of steps for which AVX2 pays off */
 #define FACTOR 0x9fb21c651e98df25ull
 
 typedef uint64_t pair __attribute__((vector_size(16)));
 
-/* Adds whole steps. The sums stay in registers: one for the low halves of 8 bytes, one for the high halves. */
+/* Adds whole steps, keeping the sums in vector registers. The low and high half of each 64-bit word are summed
+ * separately. */
 PM_RACY static void add_steps(pm_checksum *sum, const uint8_t *from, uint64_t steps) {
 	pair first[4], second[4], a, b;
 	memcpy(first, sum->first, sizeof first);
@@ -31,7 +32,7 @@ PM_RACY static void add_steps(pm_checksum *sum, const uint8_t *from, uint64_t st
 #ifdef __x86_64__
 typedef uint64_t quad __attribute__((vector_size(32)));
 
-/* Like add_steps, with one register for the low halves of a step, and one for the high halves. */
+/* AVX2 version of add_steps: one register holds a step's low halves and another its high halves. */
 PM_RACY __attribute__((target("avx2"))) static void add_steps_wide(pm_checksum *sum, const uint8_t *from,
                                                                    uint64_t steps) {
 	const uint64_t *f = sum->first, *s = sum->second;
@@ -66,14 +67,14 @@ void pm_checksum_add(pm_checksum *sum, const uint8_t *from, uint64_t count) {
 	sum->bytes += count;
 }
 
-static uint64_t mix(uint64_t all, uint64_t word) {
-	all = (all ^ word) * FACTOR;
-	return all ^ all >> 29;
+static uint64_t mix(uint64_t hash, uint64_t word) {
+	hash = (hash ^ word) * FACTOR;
+	return hash ^ hash >> 29;
 }
 
 uint64_t pm_checksum_end(const pm_checksum *sum) {
-	uint64_t all = mix(0, sum->bytes + 1);
+	uint64_t hash = mix(0, sum->bytes + 1);
 	for (int i = 0; i < 8; i++)
-		all = mix(mix(all, sum->first[i]), sum->second[i]);
-	return all ^ all >> 32;
+		hash = mix(mix(hash, sum->first[i]), sum->second[i]);
+	return hash ^ hash >> 32;
 }

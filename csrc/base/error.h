@@ -1,4 +1,4 @@
-/* error.h - the text that explains a thread's last error. */
+/* error.h - the detail message of each thread's last error. */
 #ifndef PM_BASE_ERROR_H
 #define PM_BASE_ERROR_H
 
@@ -10,8 +10,8 @@
  * "...")`. */
 int32_t pm_fail(int32_t code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Like pm_fail, for a failed system call. `what` names the action, and errno the cause. ENOSPC, EDQUOT and ENOMEM have
- * codes of their own. */
+/* Like pm_fail, for a failed system call: `what` names the operation and errno gives the cause. ENOSPC and EDQUOT map
+ * to NO_SPACE, ENOMEM to NO_MEMORY, and everything else to SYSTEM. */
 int32_t pm_fail_errno(const char *what);
 
 #endif

@@ -1,6 +1,6 @@
-/* failpoint.h - assertions, and failpoints: named positions at which a test may kill or stop the process.
+/* failpoint.h - assertions and failpoints (named points at which a test can kill or stop the process).
  *
- * Release builds compile both away. A failpoint has the name "operation:completed-step". */
+ * Both are compiled out of release builds. Failpoints are named "operation:completed-step". */
 #ifndef PM_BASE_FAILPOINT_H
 #define PM_BASE_FAILPOINT_H
 
@@ -16,7 +16,7 @@ void pm_failpoint(const char *name);
 #define PM_ASSERT(condition) ((void)0)
 #endif
 
-/* Runs `first` before `second`. A special build swaps them, and the tests must detect it. */
+/* Runs `first`, then `second`. PLASMID_PLANTED_BUG swaps them, to prove that the tests catch the wrong order. */
 #ifdef PLASMID_PLANTED_BUG
 #define PM_ORDERED(first, second) \
 	do {                            \
@@ -31,8 +31,8 @@ void pm_failpoint(const char *name);
 	} while (0)
 #endif
 
-/* Kills the process when it passes the failpoint `name` for the nth time. With "stop:" before the name, stops it
- * instead. */
+/* Arms a failpoint: the process is killed the nth time it reaches `name`, or stopped if `name` has the prefix
+ * "stop:". */
 int32_t pm_failpoint_set(const char *name, uint32_t nth);
 
 #endif

@@ -1,4 +1,4 @@
-/* heap_records.h - the records of the heap that are part of a segment: see heap/heap.h. */
+/* heap_records.h - the allocator's data structures that are stored in a segment. See heap/heap.h for the terms. */
 #ifndef PM_BASE_HEAP_RECORDS_H
 #define PM_BASE_HEAP_RECORDS_H
 
@@ -10,24 +10,25 @@ enum {
 	PM_HEAP_PAGE = 64,          /* granules */
 	PM_HEAP_SMALL_BINS = 127,   /* an extent of 127 granules always contains a whole page */
 	PM_HEAP_TREE_BINS = 52,     /* two per octave, from key 2^7 to key 2^33 */
-	PM_HEAP_NODES_AT_LEAST = 2, /* slot 0 is null and anchors the list; slot 1 is the top */
+	PM_HEAP_MIN_NODES = 2, /* slot 0 is the null node and list head; slot 1 is the top */
 };
 
-/* The tag of an extent. In the address list, from nodes[0].next to the top:
+/* Describes one extent. Extents form a list in address order, from nodes[0].next to the top, in which
  *
  *   first.start == 0,  node.start + node.size == nodes[node.next].start,  top.start + top.size == limit
  *
- * and two neighbours are never both free. The top is always last, and may be empty. The links contain:
+ * and no two adjacent extents are both free. The top is always last and may be empty. The meaning of the links depends
+ * on the node's state:
  *
- *              link[0]      link[1]       link[2]            link[3]
- *   used       a mark       the owner     -                  -
- *   in a bin   a mark       -             previous in bin    next in bin
- *   in a tree  left child   right child   parent             first of its ring
- *   in a ring  a mark       -             previous in ring   next in ring
- *   dv, top    a mark       -             -                  -
- *   no extent  a mark       -             -                  next free slot
+ *                link[0]      link[1]       link[2]            link[3]
+ *   used         state tag    owner         -                  -
+ *   in a bin     state tag    -             previous in bin    next in bin
+ *   in a tree    left child   right child   parent             head of its ring
+ *   in a ring    state tag    -             previous in ring   next in ring
+ *   dv, top      state tag    -             -                  -
+ *   free slot    state tag    -             -                  next free slot
  *
- * A ring is a list of extents with the same key as a node of the tree. */
+ * A ring is the list of extents that have the same key as a tree node. */
 typedef struct pm_extent {
 	uint32_t start;      /* granules from the heap's base */
 	uint32_t size;       /* granules */
@@ -37,7 +38,7 @@ typedef struct pm_extent {
 
 _Static_assert(sizeof(pm_extent) == 32, "a node is half a cache line");
 
-/* A word of a used extent for the caller. It is 0 after allocation, and stays until the extent is freed. */
+/* A word of user data in a used extent. It is 0 after allocation and is preserved until the extent is freed. */
 #define PM_EXTENT_OWNER(node) ((node).link[1])
 
 /* The fixed part of the heap, in the superblock.
@@ -53,10 +54,10 @@ typedef struct pm_heap {
 	uint32_t limit, maximum;         /* granules */
 	uint32_t used, free;             /* granules, including the top */
 	uint32_t used_count, free_count; /* extents, not including the top */
-	uint32_t dv;                     /* node, 0 = none */
-	uint32_t node_reserved;          /* slots that may be used, including slot 0 */
-	uint32_t node_high;              /* slots from here on were never used */
-	uint32_t node_free;              /* the slot freed last, 0 = none */
+	uint32_t dv;                     /* node of the designated victim, 0 = none */
+	uint32_t node_reserved;          /* number of usable slots, including slot 0 */
+	uint32_t node_high;              /* high-water mark: slots from this index on have never been used */
+	uint32_t node_free;              /* head of the list of free slots, 0 = none */
 	uint32_t spare;                  /* slots available for new nodes */
 	uint32_t tree[PM_HEAP_TREE_BINS];
 	uint32_t small[PM_HEAP_SMALL_BINS + 1]; /* small[k]: extents of k granules; small[0] is unused */

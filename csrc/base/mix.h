@@ -1,4 +1,4 @@
-/* mix.h - mixes two words into one: it folds the halves of their product. After wyhash, by Wang Yi. */
+/* mix.h - hashes two words into one by XORing the halves of their 128-bit product. Based on Wang Yi's wyhash. */
 #ifndef PM_BASE_MIX_H
 #define PM_BASE_MIX_H
 

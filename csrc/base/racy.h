@@ -1,7 +1,7 @@
-/* racy.h - reads of bytes that another process may be writing. The reader detects such a write afterwards.
+/* racy.h - deliberately racy reads of memory that another process may be writing.
  *
- * A reader without the lock compares the entry's word before and after it reads the payload. The thread sanitizer
- * cannot know that, so under it these functions read byte by byte, without instrumentation. */
+ * A lock-free reader detects a concurrent write by comparing the entry's word before and after reading the payload.
+ * ThreadSanitizer cannot see that, so in TSan builds these functions read byte by byte without instrumentation. */
 #ifndef PM_BASE_RACY_H
 #define PM_BASE_RACY_H
 
@@ -10,7 +10,7 @@
 #include <string.h>
 
 #ifdef __SANITIZE_THREAD__
-#define PM_RACY __attribute__((no_sanitize("thread"), noinline)) /* for functions that read bytes which may change */
+#define PM_RACY __attribute__((no_sanitize("thread"), noinline)) /* marks a function that does racy reads */
 __attribute__((no_sanitize("thread"), noinline, unused)) static void pm_racy_copy(uint8_t *to, const uint8_t *from,
                                                                                   uint64_t bytes) {
 	for (uint64_t i = 0; i < bytes; i++)

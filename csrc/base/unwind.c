@@ -10,31 +10,31 @@ __thread pm_unwind pm_unwind_here;
 
 static pm_once once = PM_ONCE_INIT;
 static pm_thread_key key;
-static uint32_t ready; /* `key` exists */
+static uint32_t ready; /* nonzero once `key` has been created */
 
-/* Runs when the thread ends. Other destructors may still take locks: the next one announces the unwind point again. */
-static void forget(void *unwind) {
+/* Runs at thread exit. A later destructor that acquires a lock registers the unwind point again. */
+static void unregister(void *unwind) {
 	((pm_unwind *)unwind)->known = false;
 }
 
-static void make_key(void) {
-	pm_store(&ready, pm_thread_key_create(&key, forget) == 0);
+static void create_key(void) {
+	pm_store(&ready, pm_thread_key_create(&key, unregister) == 0);
 }
 
 void pm_unwind_announce(void) {
-	pm_call_once(&once, make_key);
-	/* If this fails, a fault under the lock ends the process. */
+	pm_call_once(&once, create_key);
+	/* If registration fails, a fault while holding the lock terminates the process. */
 	pm_unwind_here.known = pm_load(&ready) != 0 && pm_thread_set(key, &pm_unwind_here) == 0;
 }
 
-static bool has_lock(const pm_unwind *unwind) {
+static bool holds_lock(const pm_unwind *unwind) {
 	pm_thread holder = unwind->holder != NULL ? pm_load(unwind->holder) : 0;
 	return holder != 0 && pm_thread_equal(holder, pm_thread_self());
 }
 
 pm_unwind *pm_unwind_find(void) {
 	pm_unwind *unwind = pm_load(&ready) != 0 ? pm_thread_get(key) : NULL;
-	return unwind != NULL && has_lock(unwind) ? unwind : NULL;
+	return unwind != NULL && holds_lock(unwind) ? unwind : NULL;
 }
 
 void pm_unwind_from_signal(pm_unwind *unwind, bool damaged, const void *context) {
@@ -44,10 +44,10 @@ void pm_unwind_from_signal(pm_unwind *unwind, bool damaged, const void *context)
 }
 
 void pm_unwind_damaged(void) {
-	static const char sentence[] =
-			"plasmid: a private table of this process is damaged, so the process cannot continue.\n";
-	if (!has_lock(&pm_unwind_here)) {
-		pm_stderr_write(sentence, sizeof sentence - 1);
+	static const char message[] =
+			"plasmid: a process-local table is corrupt; aborting.\n";
+	if (!holds_lock(&pm_unwind_here)) {
+		pm_stderr_write(message, sizeof message - 1);
 		abort();
 	}
 	pm_unwind_here.damaged = true;

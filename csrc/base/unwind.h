@@ -1,10 +1,11 @@
-/* unwind.h - unwinding. A thread that cannot continue while it holds the segment lock unwinds (siglongjmp) to the call
- * that took the lock, which then returns an error. There is one unwind point per thread.
+/* unwind.h - non-local exit from code that holds the segment lock. A thread that cannot continue jumps (siglongjmp)
+ * back to the call that acquired the lock, which then returns an error. Each thread has one unwind point. There are two
+ * causes:
  *
- *   truncated   The file became shorter (recovery/truncation.h). The lock stays taken, because nobody may continue with
- *               tables that are half changed. Waiters notice the truncation.
- *   damaged     A table has an impossible value: a bit flipped, or another program wrote to the file. The lock's word
- *               then makes its next owner rebuild the derived tables, as after a death (segment/lock.c). */
+ *   truncated   The file was truncated (recovery/truncation.h). The lock is never released, so that no client sees
+ *               half-updated tables. Threads waiting for it detect the truncation themselves.
+ *   damaged     A table holds an impossible value, from a bit flip or a stray write to the file. The lock word is
+ *               marked so that the next owner rebuilds the derived tables, as after a crash (segment/lock.c). */
 #ifndef PM_BASE_UNWIND_H
 #define PM_BASE_UNWIND_H
 
@@ -13,25 +14,25 @@
 
 typedef struct pm_unwind {
 	pm_jump step;
-	const pm_thread *holder; /* the thread that has the lock which this call took */
+	const pm_thread *holder; /* points to the owner field of the lock that this call acquired */
 	bool damaged;
-	bool known; /* pm_unwind_find can find it */
+	bool known; /* registered for pm_unwind_find */
 } pm_unwind;
 
 extern __thread pm_unwind pm_unwind_here;
 
-/* Makes this thread's unwind point available to signal handlers. A handler must not access pm_unwind_here: in a library
- * that was loaded at run time, a thread's first access to its thread-local variables allocates them. So each thread
- * that takes a lock stores their address for pm_thread_get, which reads memory of the thread itself. */
+/* Registers this thread's unwind point for signal handlers. A handler must not access pm_unwind_here directly: in a
+ * dynamically loaded library, a thread's first access to a thread-local variable allocates memory. So every thread that
+ * acquires a lock publishes the address through pm_thread_set; reading it with pm_thread_get never allocates. */
 void pm_unwind_announce(void);
 
-/* Returns the unwind point of this thread if it has a lock, else NULL. Signal handlers may call it. */
+/* Returns this thread's unwind point if it holds a segment lock, otherwise NULL. Async-signal-safe. */
 pm_unwind *pm_unwind_find(void);
 
-/* Unwinds from a signal handler that interrupted `context` under the lock. */
+/* Unwinds from a signal handler. `context` is that of the interrupted code, which holds the lock. */
 _Noreturn void pm_unwind_from_signal(pm_unwind *unwind, bool damaged, const void *context);
 
-/* Unwinds from any other code under the lock. */
+/* Reports damaged tables and unwinds. For use outside signal handlers, with the lock held. */
 _Noreturn void pm_unwind_damaged(void);
 
 /* Asserts an invariant of the locked tables; on failure, unwinds with CORRUPT. */

@@ -1,8 +1,8 @@
 /* allocate.c - allocating and freeing extents. */
 #include "heap/bins.h"
 
-/* Does a small request destroy fewer whole pages if it is split from the end of the extent? This is so if the lead is
- * too short for it, and the tail is longer. */
+/* Returns whether a small request breaks up fewer whole pages when split from the end of the extent, which is the case
+ * if it does not fit in the lead and the tail is longer. */
 static inline bool saves_pages_from_back(const pm_extent *extent, uint32_t size) {
 	uint32_t lead = -extent->start & (PM_HEAP_PAGE - 1);
 	uint32_t tail = (extent->start + extent->size) & (PM_HEAP_PAGE - 1);
@@ -52,19 +52,21 @@ static uint32_t take_from_top(pm_heap *heap, pm_extent *nodes, uint32_t size, ui
 	return mark_used(heap, nodes, split_front(heap, nodes, TOP, size));
 }
 
-/* Should the request be split from the end of the extent? Pages go next to the larger neighbour, so the rest is next to
- * the smaller one. Over 1,000 traces of perf/heap.c, this raised the mean occupancy from 0.925 to 0.928 at p = 0.45,
- * and from 0.888 to 0.898 at 0.48. Next to the smaller neighbour it fell to 0.921 and 0.878. */
+/* Returns whether to split the request from the end of the extent. Page-aligned requests are placed next to the larger
+ * neighbour, leaving the remainder next to the smaller one. Over 1,000 traces of perf/heap.c this raised mean occupancy
+ * from 0.925 to 0.928 at p = 0.45, and from 0.888 to 0.898 at p = 0.48; the opposite rule lowered it to 0.921 and
+ * 0.878. */
 static inline bool splits_from_back(const pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	if (align == 1)
 		return saves_pages_from_back(&nodes[node], size);
 	return nodes[nodes[node].next].size > nodes[nodes[node].prev].size;
 }
 
-/* After a small request, the rest becomes the designated victim. After any other, it goes to a bin. */
+/* Allocates from a binned extent. The remainder becomes the designated victim if the request is small, and otherwise
+ * goes back to a bin. */
 static uint32_t take_from_bin(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	uint32_t rest = node;
-	verify_neighbours(heap, nodes, node); /* before reading its neighbours */
+	verify_neighbours(heap, nodes, node); /* splits_from_back reads the neighbours */
 	bool back = splits_from_back(nodes, node, size, align);
 	PM_VERIFY(fits(&nodes[node], size, align));
 	free_remove(heap, nodes, node);
@@ -75,7 +77,7 @@ static uint32_t take_from_bin(pm_heap *heap, pm_extent *nodes, uint32_t node, ui
 	if (nodes[node].size == size)
 		return mark_used(heap, nodes, node);
 	node = back ? split_back(heap, nodes, rest, size) : split_front(heap, nodes, rest, size);
-	if (align == 1 && size <= SMALL_MOST)
+	if (align == 1 && size <= MAX_SMALL)
 		set_dv(heap, nodes, rest);
 	else
 		free_insert(heap, nodes, rest);
@@ -89,7 +91,7 @@ uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32
 	PM_VERIFY(heap->node_high <= heap->node_reserved);
 	if (heap->spare < 3)
 		return PM_HEAP_NEEDS_NODES;
-	if (align == 1 && size <= SMALL_MOST) {
+	if (align == 1 && size <= MAX_SMALL) {
 		node = valid_node(heap, heap->small[size]);
 		if (node) {
 			PM_VERIFY(nodes[node].size == size);
@@ -114,7 +116,8 @@ void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	heap->used -= size;
 	heap->free += size;
 	heap->used_count--;
-	/* The top and the victim keep their slots and grow. In all other cases the freed extent keeps its slot. */
+	/* When merging, the top and the designated victim keep their node and grow. Otherwise the freed extent's node
+	 * survives. */
 	if (next == TOP || (next == heap->dv && next)) {
 		merge_previous(heap, nodes, next);
 		if (!is_free(nodes, previous))

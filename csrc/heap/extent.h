@@ -1,5 +1,4 @@
-/* extent.h - the tags of extents: their links, the order of their sizes, splitting and merging. Internal to the
- * heap. */
+/* extent.h - operations on extent nodes: links, size keys, splitting and merging. Internal to the heap. */
 #ifndef PM_HEAP_EXTENT_H
 #define PM_HEAP_EXTENT_H
 
@@ -18,21 +17,21 @@ enum {
 	NEXT = 3
 };
 
-/* Marks in link[KIND]. A node index there instead means that the node is in a tree, and the index is its left child. */
-#define FIRST_MARK 0xfffffff0u
-#define IS_SLOT 0xfffffff0u /* no extent */
+/* State tags, stored in link[KIND]. A smaller value means that the node is in a tree, and is its left child's index. */
+#define FIRST_TAG 0xfffffff0u
+#define IS_SLOT 0xfffffff0u /* unused slot */
 #define IS_USED 0xfffffff1u
 #define IS_TOP 0xfffffff2u
 #define IS_DV 0xfffffff3u
 #define IN_BIN 0xfffffff4u
 #define IN_RING 0xfffffff5u
 
-#define ANCHOR 0u /* its next is the first extent; it counts as used; its UP and NEXT are scratch */
+#define ANCHOR 0u /* head of the address list; tagged as used; its UP and NEXT links may hold garbage */
 #define TOP 1u
 
-#define SMALL_MOST (PM_HEAP_SMALL_BINS - 1u) /* granules that need not contain a whole page */
-#define KEY_LEAST 128u                       /* the least key of an extent that contains a whole page */
-#define KEY_MOST 0x1ffffffffull
+#define MAX_SMALL (PM_HEAP_SMALL_BINS - 1u) /* largest size, in granules, that may contain no whole page */
+#define MIN_KEY 128u                       /* smallest key of an extent that contains a whole page */
+#define MAX_KEY 0x1ffffffffull
 
 static inline uint32_t pages_in(const pm_extent *extent) {
 	uint64_t first = ((uint64_t)extent->start + PM_HEAP_PAGE - 1) / PM_HEAP_PAGE;
@@ -40,8 +39,8 @@ static inline uint32_t pages_in(const pm_extent *extent) {
 	return end > first ? (uint32_t)(end - first) : 0;
 }
 
-/* key = size + 64 * pages = 128 * pages + (size - 64 * pages). The bracket is at most 126. So keys order extents by
- * pages, then by granules. The least key >= 128 * p belongs to the best extent for p pages. */
+/* key = size + 64 * pages = 128 * pages + (size - 64 * pages). The last term is at most 126, so keys order extents by
+ * whole pages, then by granules. The smallest key >= 128 * p is the best fit for p pages. */
 static inline uint64_t key_of(const pm_extent *extent) {
 	return extent->size + (uint64_t)PM_HEAP_PAGE * pages_in(extent);
 }
@@ -50,7 +49,7 @@ static inline uint32_t octave_of(uint64_t key) {
 	return 63u - (uint32_t)__builtin_clzll(key);
 }
 
-/* The whole pages that an extent must contain so that the request fits wherever the extent starts. */
+/* Returns how many whole pages an extent needs in order to fit the request regardless of its start offset. */
 static inline uint32_t pages_for(uint32_t size) {
 	return (uint32_t)(((uint64_t)size + PM_HEAP_PAGE - 1) / PM_HEAP_PAGE);
 }
@@ -67,15 +66,15 @@ static inline bool is_free(const pm_extent *nodes, uint32_t node) {
 	return nodes[node].link[KIND] != IS_USED;
 }
 
-/* ---- checks against flipped bits ------------------------------------------------------------------ */
+/* ---- corruption checks ---------------------------------------------------------------------------- */
 
-/* Verifies that a link refers to a node, and returns it. */
+/* Verifies that a node index is in range, and returns it. */
 static inline uint32_t valid_node(const pm_heap *heap, uint32_t node) {
 	PM_VERIFY(node < heap->node_high);
 	return node;
 }
 
-/* Verifies that the neighbours of an extent refer to it, and that its bounds match theirs. */
+/* Verifies that an extent's neighbours link back to it and are contiguous with it. */
 static inline void verify_neighbours(const pm_heap *heap, const pm_extent *nodes, uint32_t node) {
 	const pm_extent *extent = &nodes[node], *previous = &nodes[valid_node(heap, extent->prev)];
 	uint32_t end = extent->prev == ANCHOR ? 0 : previous->start + previous->size;
@@ -90,7 +89,7 @@ static inline void verify_neighbours(const pm_heap *heap, const pm_extent *nodes
 
 /* ---- slots of the side table -------------------------------------------------------------------- */
 
-static inline uint32_t slot_take(pm_heap *heap, pm_extent *nodes) {
+static inline uint32_t slot_acquire(pm_heap *heap, pm_extent *nodes) {
 	uint32_t slot = heap->node_free;
 	PM_ASSERT(heap->spare > 0);
 	heap->spare--;
@@ -117,7 +116,7 @@ static inline void slot_release(pm_heap *heap, pm_extent *nodes, uint32_t slot) 
 static inline uint32_t split_front(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size) {
 	verify_neighbours(heap, nodes, node);
 	PM_VERIFY(size > 0 && size <= nodes[node].size);
-	uint32_t slot = slot_take(heap, nodes), previous = nodes[node].prev;
+	uint32_t slot = slot_acquire(heap, nodes), previous = nodes[node].prev;
 	nodes[slot].start = nodes[node].start;
 	nodes[slot].size = size;
 	nodes[slot].prev = previous;
@@ -133,7 +132,7 @@ static inline uint32_t split_front(pm_heap *heap, pm_extent *nodes, uint32_t nod
 static inline uint32_t split_back(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size) {
 	verify_neighbours(heap, nodes, node);
 	PM_VERIFY(size > 0 && size < nodes[node].size && nodes[node].next != 0);
-	uint32_t slot = slot_take(heap, nodes), next = nodes[node].next;
+	uint32_t slot = slot_acquire(heap, nodes), next = nodes[node].next;
 	nodes[node].size -= size;
 	nodes[slot].start = nodes[node].start + nodes[node].size;
 	nodes[slot].size = size;

@@ -1,12 +1,12 @@
-/* limit.c - the sizes of the heap: committed memory, the side table, the largest free extent. */
+/* limit.c - growing and trimming the heap and its side table, and size queries. */
 #include "heap/bins.h"
 
 void pm_heap_grow(pm_heap *heap, pm_extent *nodes, uint32_t new_limit) {
-	uint32_t more = new_limit - heap->limit;
+	uint32_t added = new_limit - heap->limit;
 	PM_VERIFY(new_limit >= heap->limit && new_limit <= heap->maximum);
 	verify_neighbours(heap, nodes, TOP);
-	nodes[TOP].size += more;
-	heap->free += more;
+	nodes[TOP].size += added;
+	heap->free += added;
 	heap->limit = new_limit;
 	PM_ASSERT(nodes[TOP].start + nodes[TOP].size == heap->limit);
 }
@@ -23,16 +23,16 @@ uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep) {
 	wanted = (wanted + PM_HEAP_PAGE - 1) / PM_HEAP_PAGE * PM_HEAP_PAGE;
 	if (wanted >= heap->limit)
 		return 0;
-	uint32_t less = heap->limit - (uint32_t)wanted;
-	PM_VERIFY(less <= nodes[TOP].size);
-	nodes[TOP].size -= less;
-	heap->free -= less;
-	heap->limit -= less;
-	return less;
+	uint32_t released = heap->limit - (uint32_t)wanted;
+	PM_VERIFY(released <= nodes[TOP].size);
+	nodes[TOP].size -= released;
+	heap->free -= released;
+	heap->limit -= released;
+	return released;
 }
 
 void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved) {
-	PM_ASSERT(node_reserved >= heap->node_reserved && node_reserved <= FIRST_MARK);
+	PM_ASSERT(node_reserved >= heap->node_reserved && node_reserved <= FIRST_TAG);
 	heap->spare += node_reserved - heap->node_reserved;
 	heap->node_reserved = node_reserved;
 }
@@ -46,25 +46,25 @@ uint32_t pm_heap_top(const pm_extent *nodes) {
 }
 
 uint32_t pm_heap_largest(const pm_heap *heap, const pm_extent *nodes) {
-	uint32_t most = nodes[TOP].size, node;
-	if (heap->dv && nodes[valid_node(heap, heap->dv)].size > most)
-		most = nodes[heap->dv].size;
-	node = pm_trie_at_most(heap, nodes, KEY_MOST);
+	uint32_t largest = nodes[TOP].size, node;
+	if (heap->dv && nodes[valid_node(heap, heap->dv)].size > largest)
+		largest = nodes[heap->dv].size;
+	node = pm_trie_at_most(heap, nodes, MAX_KEY);
 	if (node) {
-		if (nodes[node].size > most)
-			most = nodes[node].size;
-		/* An extent with one page less may be longer, because of its partial pages. With two pages less it cannot be. */
+		if (nodes[node].size > largest)
+			largest = nodes[node].size;
+		/* An extent with one page fewer can still be longer, thanks to its partial pages; one with two fewer cannot. */
 		node = pm_trie_at_most(heap, nodes, 2 * PM_HEAP_PAGE * (uint64_t)pages_in(&nodes[node]) - 1);
-		if (node && nodes[node].size > most)
-			most = nodes[node].size;
+		if (node && nodes[node].size > largest)
+			largest = nodes[node].size;
 	}
 	for (uint32_t word = 2; word-- > 0;) {
 		if (!heap->small_map[word])
 			continue;
 		uint32_t size = 64 * word + octave_of(heap->small_map[word]);
-		if (size > most)
-			most = size;
+		if (size > largest)
+			largest = size;
 		break;
 	}
-	return most;
+	return largest;
 }

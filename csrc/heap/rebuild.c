@@ -1,10 +1,10 @@
-/* rebuild.c - creates an empty heap, or one from a list of used extents. */
+/* rebuild.c - initializes an empty heap, or rebuilds one from a list of used extents. */
 #include <string.h>
 
 #include "heap/bins.h"
 
 void pm_heap_init(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved, uint32_t limit, uint32_t maximum) {
-	PM_ASSERT(node_reserved >= PM_HEAP_NODES_AT_LEAST && node_reserved <= FIRST_MARK);
+	PM_ASSERT(node_reserved >= PM_HEAP_MIN_NODES && node_reserved <= FIRST_TAG);
 	PM_ASSERT(limit <= maximum);
 	memset(heap, 0, sizeof *heap);
 	heap->limit = heap->free = limit;
@@ -35,15 +35,14 @@ static uint32_t find_invalid(const pm_used *used, uint32_t count, uint32_t limit
 
 uint32_t pm_heap_rebuild(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved, uint32_t limit, uint32_t maximum,
                          pm_used *used, uint32_t count) {
-	uint32_t gaps, wrong = find_invalid(used, count, limit, &gaps), node;
-	if (wrong < count)
-		return wrong;
-	if ((uint64_t)count + gaps + PM_HEAP_NODES_AT_LEAST > node_reserved)
+	uint32_t gaps, invalid = find_invalid(used, count, limit, &gaps), node;
+	if (invalid < count)
+		return invalid;
+	if ((uint64_t)count + gaps + PM_HEAP_MIN_NODES > node_reserved)
 		return PM_HEAP_NEEDS_NODES;
 	pm_heap_init(heap, nodes, node_reserved, limit, maximum);
 	for (uint32_t i = 0; i < count; i++) {
-		/* The heap is complete up to the top. The gap before this extent, and then the extent itself, are split off the
-		 * top. */
+		/* Everything below the top is already built. Split off the gap before this extent, then the extent itself. */
 		uint32_t gap = used[i].start - nodes[TOP].start;
 		if (gap)
 			free_insert(heap, nodes, split_front(heap, nodes, TOP, gap));
@@ -51,6 +50,6 @@ uint32_t pm_heap_rebuild(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved
 		PM_EXTENT_OWNER(nodes[node]) = used[i].owner;
 		used[i].node = node;
 	}
-	PM_ASSERT(heap->node_high == count + gaps + PM_HEAP_NODES_AT_LEAST);
+	PM_ASSERT(heap->node_high == count + gaps + PM_HEAP_MIN_NODES);
 	return count;
 }

@@ -12,18 +12,18 @@ static inline void ring_insert(const pm_heap *heap, pm_extent *nodes, uint32_t h
 /* Returns the root of a bin's trie, or 0. */
 static inline uint32_t root_of(const pm_heap *heap, const pm_extent *nodes, uint32_t bin) {
 	uint32_t root = valid_node(heap, heap->tree[bin]);
-	PM_VERIFY(root == 0 || (nodes[root].link[KIND] < FIRST_MARK && nodes[root].link[UP] == 0));
+	PM_VERIFY(root == 0 || (nodes[root].link[KIND] < FIRST_TAG && nodes[root].link[UP] == 0));
 	return root;
 }
 
-/* Returns the root of a bin that is not empty according to the map. */
+/* Returns the root of a tree bin whose bit is set in tree_map. */
 static inline uint32_t tree_bin_root(const pm_heap *heap, const pm_extent *nodes, uint32_t bin) {
 	PM_VERIFY(bin < PM_HEAP_TREE_BINS && heap->tree[bin] != 0);
 	return root_of(heap, nodes, bin);
 }
 
 void pm_trie_insert(pm_heap *heap, pm_extent *nodes, uint32_t node) {
-	uint64_t key = key_of(&nodes[node]), steer = steer_of(key);
+	uint64_t key = key_of(&nodes[node]), path = path_bits_of(key);
 	uint32_t bin = tree_bin_of(key), at = root_of(heap, nodes, bin), side, depth = 0;
 	nodes[node].link[LEFT] = nodes[node].link[RIGHT] = nodes[node].link[UP] = nodes[node].link[NEXT] = 0;
 	if (!at) {
@@ -33,8 +33,8 @@ void pm_trie_insert(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	}
 	while (key_of(&nodes[at]) != key) {
 		PM_VERIFY(depth++ < MAX_DEPTH);
-		side = (uint32_t)(steer >> 63);
-		steer <<= 1;
+		side = (uint32_t)(path >> 63);
+		path <<= 1;
 		if (!nodes[at].link[side]) {
 			nodes[at].link[side] = node;
 			nodes[node].link[UP] = at;
@@ -64,11 +64,11 @@ static uint32_t leaf_remove(const pm_heap *heap, pm_extent *nodes, uint32_t node
 void pm_trie_remove(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	uint32_t *link = nodes[node].link, replacement = valid_node(heap, link[NEXT]),
 					 bin = tree_bin_of(key_of(&nodes[node]));
-	PM_VERIFY(link[KIND] < FIRST_MARK);
+	PM_VERIFY(link[KIND] < FIRST_TAG);
 	PM_VERIFY(link[UP] != 0 || heap->tree[bin] == node);
 	PM_VERIFY(replacement == 0 || (nodes[replacement].link[KIND] == IN_RING && nodes[replacement].link[UP] == node));
-	/* The replacement is an extent with the same key, or else any leaf below, because it shares the prefix of this
-	 * position. */
+	/* Replace the node with an extent of the same key or, failing that, any descendant leaf: all of them share this
+	 * position's prefix. */
 	if (!replacement)
 		replacement = leaf_remove(heap, nodes, node);
 	if (replacement) {
@@ -91,8 +91,8 @@ void pm_trie_remove(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 		heap->tree_map &= ~(1ull << bin);
 }
 
-/* Returns the node with the least key in a trie. */
-static uint32_t trie_least(const pm_heap *heap, const pm_extent *nodes, uint32_t at) {
+/* Returns the node with the smallest key in a subtree. */
+static uint32_t trie_min(const pm_heap *heap, const pm_extent *nodes, uint32_t at) {
 	uint32_t best = at;
 	uint64_t best_key = key_of(&nodes[at]), key;
 	for (uint32_t depth = 0;; depth++) {
@@ -106,8 +106,8 @@ static uint32_t trie_least(const pm_heap *heap, const pm_extent *nodes, uint32_t
 	}
 }
 
-/* Returns the node with the greatest key in a trie. */
-static uint32_t trie_most(const pm_heap *heap, const pm_extent *nodes, uint32_t at) {
+/* Returns the node with the largest key in a subtree. */
+static uint32_t trie_max(const pm_heap *heap, const pm_extent *nodes, uint32_t at) {
 	uint32_t best = at;
 	uint64_t best_key = key_of(&nodes[at]), key;
 	for (uint32_t depth = 0;; depth++) {
@@ -121,67 +121,67 @@ static uint32_t trie_most(const pm_heap *heap, const pm_extent *nodes, uint32_t 
 	}
 }
 
-/* On the path that the wanted key steers, each right subtree not taken has only greater keys. The deepest one of them
- * has the least key. */
+/* Follows the path of `wanted`. Every right subtree that the path skips holds only larger keys, and the deepest of
+ * those subtrees holds the smallest. */
 uint32_t pm_trie_at_least(const pm_heap *heap, const pm_extent *nodes, uint64_t wanted) {
-	if (wanted > KEY_MOST)
+	if (wanted > MAX_KEY)
 		return 0;
-	uint32_t bin = tree_bin_of(wanted), at = root_of(heap, nodes, bin), best = 0, beside = 0, depth = 0;
-	uint64_t steer = steer_of(wanted), best_key = UINT64_MAX, key;
-	for (; at; steer <<= 1) {
+	uint32_t bin = tree_bin_of(wanted), at = root_of(heap, nodes, bin), best = 0, skipped = 0, depth = 0;
+	uint64_t path = path_bits_of(wanted), best_key = UINT64_MAX, key;
+	for (; at; path <<= 1) {
 		PM_VERIFY(depth++ <= MAX_DEPTH);
 		key = key_of(&nodes[at]);
 		if (key == wanted)
 			return at;
 		if (key > wanted && key < best_key)
 			best = at, best_key = key;
-		if (steer >> 63) {
+		if (path >> 63) {
 			at = child_of(heap, nodes, at, RIGHT);
 		} else {
 			if (nodes[at].link[RIGHT])
-				beside = child_of(heap, nodes, at, RIGHT);
+				skipped = child_of(heap, nodes, at, RIGHT);
 			at = child_of(heap, nodes, at, LEFT);
 		}
 	}
-	if (beside) {
-		beside = trie_least(heap, nodes, beside);
-		if (key_of(&nodes[beside]) < best_key)
-			best = beside;
+	if (skipped) {
+		skipped = trie_min(heap, nodes, skipped);
+		if (key_of(&nodes[skipped]) < best_key)
+			best = skipped;
 	}
 	if (best)
 		return best;
 	uint64_t above = heap->tree_map & (~1ull << bin);
-	return above ? trie_least(heap, nodes, tree_bin_root(heap, nodes, (uint32_t)__builtin_ctzll(above))) : 0;
+	return above ? trie_min(heap, nodes, tree_bin_root(heap, nodes, (uint32_t)__builtin_ctzll(above))) : 0;
 }
 
 /* Mirrors pm_trie_at_least. */
-uint32_t pm_trie_at_most(const pm_heap *heap, const pm_extent *nodes, uint64_t given) {
-	if (given < KEY_LEAST)
+uint32_t pm_trie_at_most(const pm_heap *heap, const pm_extent *nodes, uint64_t bound) {
+	if (bound < MIN_KEY)
 		return 0;
-	uint32_t bin = tree_bin_of(given), at = root_of(heap, nodes, bin), best = 0, beside = 0, depth = 0;
-	uint64_t steer = steer_of(given), best_key = 0, key;
-	for (; at; steer <<= 1) {
+	uint32_t bin = tree_bin_of(bound), at = root_of(heap, nodes, bin), best = 0, skipped = 0, depth = 0;
+	uint64_t path = path_bits_of(bound), best_key = 0, key;
+	for (; at; path <<= 1) {
 		PM_VERIFY(depth++ <= MAX_DEPTH);
 		key = key_of(&nodes[at]);
-		if (key == given)
+		if (key == bound)
 			return at;
-		if (key < given && key > best_key)
+		if (key < bound && key > best_key)
 			best = at, best_key = key;
-		if (!(steer >> 63)) {
+		if (!(path >> 63)) {
 			at = child_of(heap, nodes, at, LEFT);
 		} else {
 			if (nodes[at].link[LEFT])
-				beside = child_of(heap, nodes, at, LEFT);
+				skipped = child_of(heap, nodes, at, LEFT);
 			at = child_of(heap, nodes, at, RIGHT);
 		}
 	}
-	if (beside) {
-		beside = trie_most(heap, nodes, beside);
-		if (key_of(&nodes[beside]) > best_key)
-			best = beside;
+	if (skipped) {
+		skipped = trie_max(heap, nodes, skipped);
+		if (key_of(&nodes[skipped]) > best_key)
+			best = skipped;
 	}
 	if (best)
 		return best;
 	uint64_t below = heap->tree_map & ((1ull << bin) - 1);
-	return below ? trie_most(heap, nodes, tree_bin_root(heap, nodes, octave_of(below))) : 0;
+	return below ? trie_max(heap, nodes, tree_bin_root(heap, nodes, octave_of(below))) : 0;
 }

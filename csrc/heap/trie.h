@@ -1,31 +1,31 @@
-/* trie.h - bitwise tries of the free extents that contain a whole page, by key; two tries per octave.
+/* trie.h - bitwise tries of the free extents that contain a whole page, two per power of two of the key.
  *
- * The bits of a key below its two highest steer through a trie. A node at depth d shares its first d steering bits with
- * all nodes below it. Its next steering bit does not matter, so its key may be less or greater than theirs. */
+ * The bits of a key below its two highest set its path through a trie. A node at depth d shares its first d path bits
+ * with all its descendants. Its remaining bits are unconstrained, so its key may be less or greater than theirs. */
 #ifndef PM_HEAP_TRIE_H
 #define PM_HEAP_TRIE_H
 
 #include "heap/extent.h"
 
-/* The two highest bits of the key choose the bin. The bits below steer in its trie. */
+/* The key's two highest bits select the bin; the remaining bits are its path in that bin's trie. */
 static inline uint32_t tree_bin_of(uint64_t key) {
-	PM_VERIFY(key >= KEY_LEAST && key <= KEY_MOST);
+	PM_VERIFY(key >= MIN_KEY && key <= MAX_KEY);
 	uint32_t octave = octave_of(key);
 	return (octave - 7) * 2 + (uint32_t)(key >> (octave - 1) & 1);
 }
 
-/* limit for the depth of a trie, because at most 33 bits steer */
+/* Upper bound on trie depth: a key has at most 33 path bits. */
 #define MAX_DEPTH 34u
 
 /* Returns a child of the node, or 0. */
 static inline uint32_t child_of(const pm_heap *heap, const pm_extent *nodes, uint32_t node, uint32_t side) {
 	uint32_t child = valid_node(heap, nodes[node].link[side]);
-	PM_VERIFY(child == 0 || (nodes[child].link[KIND] < FIRST_MARK && nodes[child].link[UP] == node));
+	PM_VERIFY(child == 0 || (nodes[child].link[KIND] < FIRST_TAG && nodes[child].link[UP] == node));
 	return child;
 }
 
-/* Returns the steering bits, with the first in bit 63. */
-static inline uint64_t steer_of(uint64_t key) {
+/* Returns the key's path bits, left-aligned so that the first is bit 63. */
+static inline uint64_t path_bits_of(uint64_t key) {
 	return key << (65 - octave_of(key));
 }
 
@@ -38,13 +38,13 @@ static inline void ring_remove(const pm_heap *heap, pm_extent *nodes, uint32_t n
 
 void pm_trie_insert(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
-/* Removes a node that is in no ring. The first node of its own ring replaces it. */
+/* Removes a tree node (not a ring member). If the node has a ring, the ring's head replaces it. */
 void pm_trie_remove(pm_heap *heap, pm_extent *nodes, uint32_t node);
 
-/* Returns the node with the least key >= wanted, or 0. */
+/* Returns the node with the smallest key >= wanted, or 0. */
 uint32_t pm_trie_at_least(const pm_heap *heap, const pm_extent *nodes, uint64_t wanted);
 
-/* Returns the node with the greatest key <= given, or 0. */
-uint32_t pm_trie_at_most(const pm_heap *heap, const pm_extent *nodes, uint64_t given);
+/* Returns the node with the largest key <= bound, or 0. */
+uint32_t pm_trie_at_most(const pm_heap *heap, const pm_extent *nodes, uint64_t bound);
 
 #endif

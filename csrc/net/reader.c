@@ -6,25 +6,25 @@
 #include "base/error.h"
 #include "platform/socket.h"
 
-#define LINE_BYTES 64u /* received at a time before and behind the parts of a chunked body */
-#define BATCH_MS 50u   /* for a batch; slower ones would delay the notice of a silent sender */
-#define TRAILERS 64u   /* greatest number of headers behind a chunked body */
+#define LINE_BYTES 64u /* read size for the framing lines of a chunked body */
+#define BATCH_MS 50u   /* timeout for one batch; a longer one would delay detecting a stalled sender */
+#define MAX_TRAILERS 64u   /* maximum number of trailer fields after a chunked body */
 
 static int32_t malformed(const char *what) {
 	return pm_fail(PLASMID_E_TRANSFER, "the response has %s", what);
 }
 
-/* Returns the error for a receive without bytes. */
-static int32_t ended_early(int64_t received) {
+/* Maps a receive that returned no data to an error. */
+static int32_t receive_error(int64_t received) {
 	if (received == 0)
-		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "the connection ended before the response was complete");
+		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "connection closed before the response was complete");
 	if (errno == EAGAIN)
-		return pm_fail(PLASMID_E_TIMED_OUT, "nothing has arrived for too long");
+		return pm_fail(PLASMID_E_TIMED_OUT, "timed out waiting for data");
 	return pm_fail_errno("receiving a response");
 }
 
-/* Receives up to `most` more bytes to the buffer. */
-static int32_t fill(pm_reader *reader, uint32_t most) {
+/* Receives up to `max` more bytes into the buffer. */
+static int32_t fill(pm_reader *reader, uint32_t max) {
 	if (reader->from > 0) {
 		reader->to -= reader->from;
 		memmove(reader->buffer, reader->buffer + reader->from, reader->to);
@@ -32,17 +32,18 @@ static int32_t fill(pm_reader *reader, uint32_t most) {
 	}
 	uint32_t space = PM_HEAD_BYTES - reader->to;
 	if (space == 0)
-		return malformed("too long a header");
-	int64_t got = pm_socket_receive(reader->socket, reader->buffer + reader->to, most < space ? most : space, NULL, 0);
+		return malformed("a header that is too long");
+	int64_t got = pm_socket_receive(reader->socket, reader->buffer + reader->to, max < space ? max : space, NULL, 0);
 	if (got <= 0)
-		return ended_early(got);
+		return receive_error(got);
 	reader->to += (uint32_t)got;
 	reader->begun = true;
 	return 0;
 }
 
-/* Reads a text that ends with `end`. Returns its length with this end, or an error. The text stays valid until the next read. */
-static int32_t read_to(pm_reader *reader, const char *end, uint32_t most, const char **text) {
+/* Reads up to and including the delimiter `end`. Returns the length including the delimiter, or an error. *text is
+ * valid until the next read. */
+static int32_t read_to(pm_reader *reader, const char *end, uint32_t max, const char **text) {
 	for (;;) {
 		const char *from = reader->buffer + reader->from;
 		const char *at = memmem(from, reader->to - reader->from, end, strlen(end));
@@ -52,7 +53,7 @@ static int32_t read_to(pm_reader *reader, const char *end, uint32_t most, const 
 			*text = from;
 			return (int32_t)bytes;
 		}
-		int32_t r = fill(reader, most);
+		int32_t r = fill(reader, max);
 		if (r != 0)
 			return r;
 	}
@@ -61,17 +62,17 @@ static int32_t read_to(pm_reader *reader, const char *end, uint32_t most, const 
 int32_t pm_reader_begin(pm_reader *reader, int socket) {
 	reader->socket = socket;
 	reader->left = 0;
-	reader->from = reader->to = reader->parts = 0;
+	reader->from = reader->to = reader->chunks = 0;
 	reader->begun = reader->ended = reader->batches = false;
 	do {
 		const char *head;
 		int32_t bytes = read_to(reader, "\r\n\r\n", PM_HEAD_BYTES, &head);
 		if (bytes < 0)
 			return bytes;
-		const char *wrong = pm_response_read(head, (uint32_t)bytes, &reader->response);
-		if (wrong != NULL)
-			return malformed(wrong);
-	} while (reader->response.status < 200); /* the response itself follows */
+		const char *problem = pm_response_parse(head, (uint32_t)bytes, &reader->response);
+		if (problem != NULL)
+			return malformed(problem);
+	} while (reader->response.status < 200); /* skip 1xx interim responses */
 	const pm_response *response = &reader->response;
 	if (!response->chunked)
 		reader->left = response->has_length ? response->length : UINT64_MAX;
@@ -79,12 +80,12 @@ int32_t pm_reader_begin(pm_reader *reader, int socket) {
 	return 0;
 }
 
-/* Reads the lines between two parts of a chunked body, and those behind the last one. */
-static int32_t begin_part(pm_reader *reader) {
+/* Reads the framing before the next HTTP chunk, and the trailers after the last one. */
+static int32_t begin_chunk(pm_reader *reader) {
 	const char *line;
-	int32_t bytes = reader->parts++ > 0 ? read_to(reader, "\r\n", LINE_BYTES, &line) : 2;
+	int32_t bytes = reader->chunks++ > 0 ? read_to(reader, "\r\n", LINE_BYTES, &line) : 2;
 	if (bytes >= 0 && bytes != 2)
-		return malformed("a part with a wrong length");
+		return malformed("an HTTP chunk of the wrong length");
 	if (bytes >= 0)
 		bytes = read_to(reader, "\r\n", LINE_BYTES, &line);
 	if (bytes < 0)
@@ -93,11 +94,11 @@ static int32_t begin_part(pm_reader *reader) {
 	end = extension != NULL ? extension : end;
 	while (end > line && (end[-1] == ' ' || end[-1] == '\t'))
 		end--;
-	if (!pm_number_read(line, end, 16, &reader->left))
-		return malformed("a part without a length");
+	if (!pm_number_parse(line, end, 16, &reader->left))
+		return malformed("an invalid HTTP chunk size");
 	if (reader->left > 0)
 		return 0;
-	for (uint32_t i = 0; i <= TRAILERS; i++) {
+	for (uint32_t i = 0; i <= MAX_TRAILERS; i++) {
 		bytes = read_to(reader, "\r\n", LINE_BYTES, &line);
 		if (bytes < 0)
 			return bytes;
@@ -108,13 +109,13 @@ static int32_t begin_part(pm_reader *reader) {
 	return malformed("too many trailers");
 }
 
-/* Returns how many bytes behind a read to receive as well. */
-static uint64_t bytes_behind(const pm_reader *reader, uint64_t bytes, uint64_t separate) {
-	uint64_t behind = reader->left - bytes;
-	if (behind == 0 && reader->response.chunked)
+/* Returns how many bytes to read ahead into the buffer after a read of `bytes`. */
+static uint64_t read_ahead_bytes(const pm_reader *reader, uint64_t bytes, uint64_t read_ahead) {
+	uint64_t extra = reader->left - bytes;
+	if (extra == 0 && reader->response.chunked)
 		return LINE_BYTES;
-	behind = behind < separate ? behind : separate;
-	return behind < LINE_BYTES ? behind : LINE_BYTES;
+	extra = extra < read_ahead ? extra : read_ahead;
+	return extra < LINE_BYTES ? extra : LINE_BYTES;
 }
 
 void pm_reader_begin_batches(pm_reader *reader, uint32_t idle_ms) {
@@ -123,28 +124,28 @@ void pm_reader_begin_batches(pm_reader *reader, uint32_t idle_ms) {
 	reader->batches = true;
 	reader->idle_ms = idle_ms;
 	pm_socket_set_timeout(reader->socket, BATCH_MS);
-	pm_socket_wake_at(reader->socket, PM_BATCH_BYTES);
+	pm_socket_set_low_water(reader->socket, PM_BATCH_BYTES);
 }
 
 void pm_reader_end_batches(pm_reader *reader) {
 	if (!reader->batches)
 		return;
 	reader->batches = false;
-	pm_socket_wake_at(reader->socket, 1);
+	pm_socket_set_low_water(reader->socket, 1);
 	pm_socket_set_timeout(reader->socket, reader->idle_ms);
 }
 
-/* Like pm_socket_receive. */
-static int64_t receive(pm_reader *reader, void *to, uint64_t bytes, uint64_t behind) {
-	int64_t got = pm_socket_receive(reader->socket, to, bytes, reader->buffer, behind);
+/* Wraps pm_socket_receive, and stops batching after a short read or a timeout. */
+static int64_t receive(pm_reader *reader, void *to, uint64_t bytes, uint64_t extra) {
+	int64_t got = pm_socket_receive(reader->socket, to, bytes, reader->buffer, extra);
 	if (!reader->batches || got == 0 || got >= (int64_t)bytes || (got < 0 && errno != EAGAIN))
 		return got;
 	pm_reader_end_batches(reader);
-	return got > 0 ? got : pm_socket_receive(reader->socket, to, bytes, reader->buffer, behind);
+	return got > 0 ? got : pm_socket_receive(reader->socket, to, bytes, reader->buffer, extra);
 }
 
-int64_t pm_reader_read(pm_reader *reader, void *to, uint64_t bytes, uint64_t separate) {
-	int32_t r = reader->left == 0 && !reader->ended ? begin_part(reader) : 0;
+int64_t pm_reader_read(pm_reader *reader, void *to, uint64_t bytes, uint64_t read_ahead) {
+	int32_t r = reader->left == 0 && !reader->ended ? begin_chunk(reader) : 0;
 	if (r != 0 || reader->ended)
 		return r;
 	bytes = bytes < reader->left ? bytes : reader->left;
@@ -154,11 +155,11 @@ int64_t pm_reader_read(pm_reader *reader, void *to, uint64_t bytes, uint64_t sep
 		memcpy(to, reader->buffer + reader->from, bytes);
 		reader->from += (uint32_t)bytes;
 	} else {
-		int64_t got = receive(reader, to, bytes, bytes_behind(reader, bytes, separate));
-		/* Without a length, the body ends with the connection. */
+		int64_t got = receive(reader, to, bytes, read_ahead_bytes(reader, bytes, read_ahead));
+		/* Without a Content-Length or chunking, the body ends when the connection closes. */
 		reader->ended = got == 0 && !reader->response.chunked && !reader->response.has_length;
 		if (got <= 0)
-			return reader->ended ? 0 : ended_early(got);
+			return reader->ended ? 0 : receive_error(got);
 		reader->from = 0;
 		reader->to = (uint64_t)got > bytes ? (uint32_t)((uint64_t)got - bytes) : 0;
 		bytes = (uint64_t)got - reader->to;

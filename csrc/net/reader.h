@@ -1,38 +1,38 @@
-/* reader.h - reads an HTTP response from a socket: first its head, and then the bytes of its body, whatever their encoding.
+/* reader.h - reads an HTTP response from a socket: the head, then the body, decoding chunked encoding if needed.
  *
- * Large reads go from the socket to the caller's memory, without a copy in between. Errors of all functions: TRANSFER:
- * the response is not valid; NODE_UNAVAILABLE: the connection ended early; TIMED_OUT; SYSTEM. */
+ * Large reads go directly from the socket into the caller's memory. All functions can fail with TRANSFER (malformed
+ * response), NODE_UNAVAILABLE (connection closed early), TIMED_OUT or SYSTEM. */
 #ifndef PM_NET_READER_H
 #define PM_NET_READER_H
 
 #include "net/response.h"
 
-#define PM_HEAD_BYTES 16384u /* the longest head of a response */
+#define PM_HEAD_BYTES 16384u /* maximum size of a response head */
 #define PM_BATCH_BYTES (256u << 10)
 
 typedef struct pm_reader {
 	int socket;
 	pm_response response;
-	uint64_t left;     /* bytes of the body that have not been read; if it is chunked, of its current part */
-	uint32_t parts;    /* of a chunked body */
-	bool begun;        /* something has arrived */
+	uint64_t left;     /* unread bytes of the body or, if it is chunked, of the current HTTP chunk */
+	uint32_t chunks;    /* number of HTTP chunks started */
+	bool begun;        /* at least one byte has been received */
 	bool ended;        /* the whole body was read */
 	bool batches;      /* see pm_reader_begin_batches */
-	uint32_t idle_ms;  /* the socket's timeout without batches */
-	uint32_t from, to; /* buffer[from, to) has arrived, but was not read yet */
+	uint32_t idle_ms;  /* socket timeout to restore when batching ends */
+	uint32_t from, to; /* buffer[from, to) is received but not yet consumed */
 	char buffer[PM_HEAD_BYTES];
 } pm_reader;
 
 /* Reads the head of the next response on the socket. Returns 0 or an error. */
 int32_t pm_reader_begin(pm_reader *reader, int socket);
 
-/* Reads up to `bytes` bytes of the body (at least 1). Returns their number, 0 at the end of the body, or an error. The
- * caller reads the next `separate` bytes with another call: the reader then receives them at the same time. */
-int64_t pm_reader_read(pm_reader *reader, void *to, uint64_t bytes, uint64_t separate);
+/* Reads up to `bytes` (>= 1) bytes of the body. Returns the number read, 0 at the end of the body, or an error.
+ * `read_ahead` is the size of the caller's next small read; those bytes are buffered by the same system call. */
+int64_t pm_reader_read(pm_reader *reader, void *to, uint64_t bytes, uint64_t read_ahead);
 
-/* Lets the thread sleep until PM_BATCH_BYTES have arrived, because a wake-up costs as much as a copy of 64 KiB. At least so
- * many bytes of a body with a length must follow the next reads. If they arrive slowly, this ends by itself. `idle_ms`: the
- * timeout of the socket, which applies again afterwards. */
+/* Starts batching: the thread is only woken once PM_BATCH_BYTES have arrived, since a wake-up costs as much as copying
+ * 64 KiB. The body must have a Content-Length, with at least PM_BATCH_BYTES remaining after each batched read. Batching
+ * stops automatically if data arrives slowly. `idle_ms` is the socket timeout to restore afterwards. */
 void pm_reader_begin_batches(pm_reader *reader, uint32_t idle_ms);
 void pm_reader_end_batches(pm_reader *reader);
 

@@ -11,17 +11,17 @@
 #include "platform/process.h"
 #include "platform/thread.h"
 
-#define REQUEST_BYTES 65536u    /* the longest request */
-#define DESTINATIONS (1u << 20) /* the most destinations of an order */
-#define CONNECT_MS 3000u        /* defaults */
+#define MAX_REQUEST_BYTES 65536u
+#define MAX_DESTINATIONS (1u << 20) /* per order */
+#define CONNECT_MS 3000u        /* default timeouts */
 #define IDLE_MS 5000u
-#define MOST_MS 3600000u
-#define THREADS_PER_HOST 6u /* so a host that does not answer cannot delay all others */
+#define MAX_TIMEOUT_MS 3600000u
+#define MAX_THREADS_PER_HOST 6u /* so that one unresponsive host cannot block all others */
 
 enum order_state {
 	FREE,
 	WAITING,
-	LOOKING_UP, /* the thread asks for the addresses of a name, which nothing can interrupt */
+	RESOLVING, /* in a DNS lookup, which cannot be interrupted */
 	RECEIVING,
 	ENDED,
 	ABANDONED
@@ -31,9 +31,9 @@ typedef struct order {
 	uint32_t state;
 	int32_t code;
 	pm_receive_user *user;
-	uint64_t number; /* orders are processed by number, the oldest first */
-	void *memory;    /* the destinations, and then the request */
-	bool wakes;      /* after each chunk */
+	uint64_t number; /* sequence number; the oldest order runs first */
+	void *memory;    /* one allocation: the destinations, followed by the request */
+	bool wake_on_progress;      /* wake the user after each chunk */
 	uint16_t port;
 	char host[PM_HOST_BYTES];
 	char detail[512];
@@ -42,26 +42,27 @@ typedef struct order {
 
 typedef struct worker {
 	pm_thread thread;
-	bool runs;
-	bool looks_up;
-	bool left; /* nobody waits for its end */
+	bool active;
+	bool resolving;
+	bool detached; /* will never be joined */
 } worker;
 
-/* The mutex protects all of this. A thread has it while it notifies a user of an end, so that the user cannot leave meanwhile. */
+/* The mutex protects the whole pool. It is held while notifying a user of a finished order, so that the user cannot
+ * leave during the call. */
 static struct {
 	pm_mutex mutex;
 	pm_condition work, ended;
 	pm_receive_user *users;
 	uint64_t count;
-	uint32_t idle; /* threads without an order */
+	uint32_t idle; /* number of threads waiting for work */
 	bool stopping;
 	worker workers[PM_RECEIVE_THREADS];
 	order orders[PM_RECEIVE_ORDERS];
 	pm_connections connections;
 } pool = {.mutex = PM_MUTEX_INIT};
 
-#define EACH_ORDER(it) for (order *it = pool.orders; it < pool.orders + PM_RECEIVE_ORDERS; it++)
-#define EACH_WORKER(it) for (worker *it = pool.workers; it < pool.workers + PM_RECEIVE_THREADS; it++)
+#define EACH_ORDER(entry) for (order *entry = pool.orders; entry < pool.orders + PM_RECEIVE_ORDERS; entry++)
+#define EACH_WORKER(entry) for (worker *entry = pool.workers; entry < pool.workers + PM_RECEIVE_THREADS; entry++)
 
 static pm_once once = PM_ONCE_INIT;
 
@@ -75,12 +76,12 @@ static void after_fork(void) {
 	pm_mutex_unlock(&pool.mutex);
 }
 
-/* The child has none of the threads. It closes its copies of the sockets, because a connection ends with its last copy. */
-static void in_child(void) {
-	EACH_ORDER(it) {
-		if (it->state != FREE && it->transfer.socket >= 0)
-			pm_fd_close(it->transfer.socket);
-		it->state = FREE;
+/* The threads do not survive a fork. Close the inherited sockets, or they would keep the parent's connections open. */
+static void after_fork_in_child(void) {
+	EACH_ORDER(entry) {
+		if (entry->state != FREE && entry->transfer.socket >= 0)
+			pm_fd_close(entry->transfer.socket);
+		entry->state = FREE;
 	}
 	pm_connections_close_all(&pool.connections);
 	memset(pool.workers, 0, sizeof pool.workers);
@@ -95,15 +96,15 @@ static void in_child(void) {
 static void initialize(void) {
 	pm_condition_init(&pool.work);
 	pm_condition_init(&pool.ended);
-	pm_process_at_fork(before_fork, after_fork, in_child);
+	pm_process_at_fork(before_fork, after_fork, after_fork_in_child);
 }
 
 /* ---- the threads ----------------------------------------------------------------------------------- */
 
-static void clear(order *it) {
-	free(it->memory);
-	it->memory = NULL;
-	it->state = FREE;
+static void clear(order *entry) {
+	free(entry->memory);
+	entry->memory = NULL;
+	entry->state = FREE;
 	for (pm_receive_user *user = pool.users; user != NULL; user = user->next) {
 		bool refused = user->refused;
 		user->refused = false;
@@ -112,73 +113,74 @@ static void clear(order *it) {
 	}
 }
 
-/* Returns whether a thread may process the order now. */
-static bool is_due(const order *it) {
+/* Returns whether the order is waiting and its host is below the concurrency limit. */
+static bool is_runnable(const order *entry) {
 	uint32_t busy = 0;
-	if (it->state != WAITING)
+	if (entry->state != WAITING)
 		return false;
 	EACH_ORDER(other) {
-		bool runs = other->state == LOOKING_UP || other->state == RECEIVING || other->state == ABANDONED;
-		busy += runs && other->port == it->port && strcmp(other->host, it->host) == 0;
+		bool active = other->state == RESOLVING || other->state == RECEIVING || other->state == ABANDONED;
+		busy += active && other->port == entry->port && strcmp(other->host, entry->host) == 0;
 	}
-	return busy < THREADS_PER_HOST;
+	return busy < MAX_THREADS_PER_HOST;
 }
 
 static order *oldest(uint32_t *waiting) {
 	order *first = NULL;
 	*waiting = 0;
-	EACH_ORDER(it) {
-		if (!is_due(it))
+	EACH_ORDER(entry) {
+		if (!is_runnable(entry))
 			continue;
 		++*waiting;
-		if (first == NULL || it->number < first->number)
-			first = it;
+		if (first == NULL || entry->number < first->number)
+			first = entry;
 	}
 	return first;
 }
 
 static bool proceed(void *context) {
-	const order *it = context;
-	return it->user->notify(it->user, it->wakes);
+	const order *entry = context;
+	return entry->user->notify(entry->user, entry->wake_on_progress);
 }
 
-/* Finds the addresses of the host. Returns false if the order was abandoned meanwhile. With the mutex, which it may release in between. */
-static bool look_up(worker *self, order *it) {
-	pm_transfer *transfer = &it->transfer;
-	transfer->address_count = pm_address_parse(it->host, it->port, transfer->addresses);
+/* Resolves the order's host. Returns false if the order was abandoned meanwhile. Called with the mutex held; releases
+ * it during a DNS lookup. */
+static bool resolve(worker *self, order *entry) {
+	pm_transfer *transfer = &entry->transfer;
+	transfer->address_count = pm_address_parse(entry->host, entry->port, transfer->addresses);
 	if (transfer->address_count > 0)
 		return true;
-	it->state = LOOKING_UP;
-	self->looks_up = true;
+	entry->state = RESOLVING;
+	self->resolving = true;
 	pm_mutex_unlock(&pool.mutex);
-	uint32_t count = pm_address_look_up(it->host, it->port, transfer->addresses, PM_ADDRESSES);
+	uint32_t count = pm_address_resolve(entry->host, entry->port, transfer->addresses, PM_MAX_ADDRESSES);
 	pm_mutex_lock(&pool.mutex);
-	self->looks_up = false;
+	self->resolving = false;
 	transfer->address_count = count;
-	return it->state != ABANDONED;
+	return entry->state != ABANDONED;
 }
 
-/* Processes an order. With the mutex, which it releases in between. */
-static void process(worker *self, order *it) {
-	pm_transfer *transfer = &it->transfer;
-	if (!look_up(self, it)) {
-		clear(it);
+/* Runs an order. Called with the mutex held; releases it during the transfer. */
+static void process(worker *self, order *entry) {
+	pm_transfer *transfer = &entry->transfer;
+	if (!resolve(self, entry)) {
+		clear(entry);
 		return;
 	}
-	it->state = RECEIVING;
-	transfer->socket = pm_connections_take(&pool.connections, it->host, it->port);
+	entry->state = RECEIVING;
+	transfer->socket = pm_connections_acquire(&pool.connections, entry->host, entry->port);
 	pm_mutex_unlock(&pool.mutex);
 	int32_t code = pm_transfer_run(transfer);
 	pm_mutex_lock(&pool.mutex);
 	if (transfer->socket >= 0 && transfer->interrupted)
 		pm_fd_close(transfer->socket);
 	else if (transfer->socket >= 0)
-		pm_connections_keep(&pool.connections, it->host, it->port, transfer->socket);
+		pm_connections_release(&pool.connections, entry->host, entry->port, transfer->socket);
 	transfer->socket = -1;
-	it->code = code;
-	snprintf(it->detail, sizeof it->detail, "%s, port %u: %s", it->host, it->port, code < 0 ? plasmid_detail() : "");
-	it->state = ENDED;
-	it->user->notify(it->user, true);
+	entry->code = code;
+	snprintf(entry->detail, sizeof entry->detail, "%s, port %u: %s", entry->host, entry->port, code < 0 ? plasmid_detail() : "");
+	entry->state = ENDED;
+	entry->user->notify(entry->user, true);
 	pm_condition_broadcast(&pool.ended);
 }
 
@@ -196,54 +198,54 @@ static void *run(void *argument) {
 	worker *self = argument;
 	uint32_t waiting;
 	pm_mutex_lock(&pool.mutex);
-	while (!pool.stopping && !self->left) {
-		order *it = oldest(&waiting);
-		if (it != NULL)
-			process(self, it);
+	while (!pool.stopping && !self->detached) {
+		order *entry = oldest(&waiting);
+		if (entry != NULL)
+			process(self, entry);
 		else
 			wait_for_work();
 	}
-	self->runs = false;
+	self->active = false;
 	pm_mutex_unlock(&pool.mutex);
 	return NULL;
 }
 
-/* Starts a thread if all others have work. It fails only if there is none. */
+/* Starts a thread if there are more runnable orders than idle threads. Fails only if the pool has no thread at all. */
 static int32_t start(void) {
 	worker *unused = NULL;
 	uint32_t waiting, running = 0;
 	oldest(&waiting);
-	EACH_WORKER(it) {
-		running += it->runs && !it->left;
-		unused = it->runs ? unused : it;
+	EACH_WORKER(entry) {
+		running += entry->active && !entry->detached;
+		unused = entry->active ? unused : entry;
 	}
 	if (waiting <= pool.idle || unused == NULL)
 		return 0;
-	*unused = (worker){.runs = true};
+	*unused = (worker){.active = true};
 	if (pm_thread_start(&unused->thread, "plasmid net", run, unused) == 0)
 		return 0;
-	unused->runs = false;
-	return running > 0 ? 0 : pm_fail_errno("starting a thread that receives");
+	unused->active = false;
+	return running > 0 ? 0 : pm_fail_errno("starting a receiver thread");
 }
 
-/* Ends the threads. With the mutex, which it releases in between. */
+/* Stops all threads. Called with the mutex held; releases it while joining them. */
 static void stop(void) {
-	pm_thread ending[PM_RECEIVE_THREADS];
+	pm_thread joinable[PM_RECEIVE_THREADS];
 	uint32_t count = 0;
 	pool.stopping = true;
 	pm_condition_broadcast(&pool.work);
-	EACH_WORKER(it) {
-		if (!it->runs || it->left)
+	EACH_WORKER(entry) {
+		if (!entry->active || entry->detached)
 			continue;
-		it->left = it->looks_up;
-		if (it->left)
-			pm_thread_detach(it->thread);
+		entry->detached = entry->resolving;
+		if (entry->detached)
+			pm_thread_detach(entry->thread);
 		else
-			ending[count++] = it->thread;
+			joinable[count++] = entry->thread;
 	}
 	pm_mutex_unlock(&pool.mutex);
 	for (uint32_t i = 0; i < count; i++)
-		pm_thread_join(ending[i]);
+		pm_thread_join(joinable[i]);
 	pm_mutex_lock(&pool.mutex);
 	pm_connections_close_all(&pool.connections);
 	pool.stopping = false;
@@ -252,65 +254,65 @@ static void stop(void) {
 
 /* ---- orders ---------------------------------------------------------------------------------------- */
 
-/* Returns the size of all destinations in *bytes, or INVALID. */
-static int32_t check(const plasmid_receive *what, uint64_t *bytes) {
+/* Validates an order and stores the total size of its destinations in *bytes. Returns 0 or INVALID. */
+static int32_t check(const plasmid_receive *spec, uint64_t *bytes) {
 	static const char end[] = "\r\n\r\n";
-	const char *host = (const char *)(uintptr_t)what->host, *request = (const char *)(uintptr_t)what->request;
-	const plasmid_span *destinations = (const plasmid_span *)(uintptr_t)what->destinations;
+	const char *host = (const char *)(uintptr_t)spec->host, *request = (const char *)(uintptr_t)spec->request;
+	const plasmid_span *destinations = (const plasmid_span *)(uintptr_t)spec->destinations;
 	const uint32_t end_bytes = sizeof end - 1;
-	if (host == NULL || host[0] == 0 || memchr(host, 0, PM_HOST_BYTES) == NULL || what->port - 1 >= UINT16_MAX)
-		return pm_fail(PLASMID_E_INVALID, "the host or its port is missing or too long");
-	if (request == NULL || what->request_bytes < end_bytes || what->request_bytes > REQUEST_BYTES ||
-	    memcmp(request + what->request_bytes - end_bytes, end, end_bytes) != 0)
+	if (host == NULL || host[0] == 0 || memchr(host, 0, PM_HOST_BYTES) == NULL || spec->port - 1 >= UINT16_MAX)
+		return pm_fail(PLASMID_E_INVALID, "the host or port is missing or invalid");
+	if (request == NULL || spec->request_bytes < end_bytes || spec->request_bytes > MAX_REQUEST_BYTES ||
+	    memcmp(request + spec->request_bytes - end_bytes, end, end_bytes) != 0)
 		return pm_fail(PLASMID_E_INVALID, "the request does not end with a blank line, or is longer than %u bytes",
-		               REQUEST_BYTES);
-	if (what->destination_count > DESTINATIONS || (what->destination_count > 0 && destinations == NULL))
-		return pm_fail(PLASMID_E_INVALID, "there are no destinations, or more than %u", DESTINATIONS);
+		               MAX_REQUEST_BYTES);
+	if (spec->destination_count > MAX_DESTINATIONS || (spec->destination_count > 0 && destinations == NULL))
+		return pm_fail(PLASMID_E_INVALID, "the destination list is missing or has more than %u entries", MAX_DESTINATIONS);
 	*bytes = 0;
-	for (uint32_t i = 0; i < what->destination_count; i++) {
+	for (uint32_t i = 0; i < spec->destination_count; i++) {
 		if (destinations[i].bytes > INT64_MAX - *bytes || (destinations[i].bytes > 0 && destinations[i].address == 0))
-			return pm_fail(PLASMID_E_INVALID, "destination %u has no memory", i);
+			return pm_fail(PLASMID_E_INVALID, "destination %u has a null address or is too large", i);
 		*bytes += destinations[i].bytes;
 	}
-	if (what->offset > *bytes || what->offset % PLASMID_CHUNK_BYTES != 0)
-		return pm_fail(PLASMID_E_INVALID, "a transfer cannot begin at byte %llu", (unsigned long long)what->offset);
+	if (spec->offset > *bytes || spec->offset % PLASMID_CHUNK_BYTES != 0)
+		return pm_fail(PLASMID_E_INVALID, "invalid transfer offset %llu", (unsigned long long)spec->offset);
 	return 0;
 }
 
-static uint32_t limit_ms(uint32_t ms, uint32_t usual) {
-	ms = ms != 0 ? ms : usual;
-	return ms < MOST_MS ? ms : MOST_MS;
+static uint32_t limit_ms(uint32_t ms, uint32_t default_ms) {
+	ms = ms != 0 ? ms : default_ms;
+	return ms < MAX_TIMEOUT_MS ? ms : MAX_TIMEOUT_MS;
 }
 
 /* Copies the order, because the caller's memory may change after the call. */
-static int32_t fill(order *it, const plasmid_receive *what, uint64_t bytes) {
-	size_t span_bytes = what->destination_count * sizeof(plasmid_span);
-	char *memory = malloc(span_bytes + what->request_bytes);
+static int32_t fill(order *entry, const plasmid_receive *spec, uint64_t bytes) {
+	size_t span_bytes = spec->destination_count * sizeof(plasmid_span);
+	char *memory = malloc(span_bytes + spec->request_bytes);
 	if (memory == NULL)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for an order");
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while queuing a download");
 	if (span_bytes > 0)
-		memcpy(memory, (const void *)(uintptr_t)what->destinations, span_bytes);
-	memcpy(memory + span_bytes, (const void *)(uintptr_t)what->request, what->request_bytes);
-	*it = (order){.state = WAITING, .number = pool.count++, .memory = memory, .port = (uint16_t)what->port};
-	it->wakes = (what->flags & PLASMID_RECEIVE_PROGRESS) != 0;
-	snprintf(it->host, sizeof it->host, "%s", (const char *)(uintptr_t)what->host);
-	it->transfer = (pm_transfer){
+		memcpy(memory, (const void *)(uintptr_t)spec->destinations, span_bytes);
+	memcpy(memory + span_bytes, (const void *)(uintptr_t)spec->request, spec->request_bytes);
+	*entry = (order){.state = WAITING, .number = pool.count++, .memory = memory, .port = (uint16_t)spec->port};
+	entry->wake_on_progress = (spec->flags & PLASMID_RECEIVE_PROGRESS) != 0;
+	snprintf(entry->host, sizeof entry->host, "%s", (const char *)(uintptr_t)spec->host);
+	entry->transfer = (pm_transfer){
 			.request = memory + span_bytes,
-			.request_bytes = what->request_bytes,
+			.request_bytes = spec->request_bytes,
 			.destinations = (const plasmid_span *)(const void *)memory,
 			.bytes = bytes,
-			.received = what->offset,
-			.connect_ms = limit_ms(what->connect_ms, CONNECT_MS),
-			.idle_ms = limit_ms(what->idle_ms, IDLE_MS),
+			.received = spec->offset,
+			.connect_ms = limit_ms(spec->connect_ms, CONNECT_MS),
+			.idle_ms = limit_ms(spec->idle_ms, IDLE_MS),
 			.proceed = proceed,
-			.context = it,
+			.context = entry,
 			.mutex = &pool.mutex,
 			.socket = -1,
 	};
 	return 0;
 }
 
-/* With the mutex. */
+/* Registers the user. The caller holds the mutex. */
 static void join(pm_receive_user *user) {
 	while (pool.stopping)
 		pm_condition_wait(&pool.ended, &pool.mutex);
@@ -321,20 +323,20 @@ static void join(pm_receive_user *user) {
 	pool.users = user;
 }
 
-int32_t pm_receiver_order(pm_receive_user *user, const plasmid_receive *what) {
+int32_t pm_receiver_order(pm_receive_user *user, const plasmid_receive *spec) {
 	uint64_t bytes = 0;
-	int32_t r = check(what, &bytes);
+	int32_t r = check(spec, &bytes);
 	if (r != 0)
 		return r;
 	pm_call_once(&once, initialize);
 	pm_mutex_lock(&pool.mutex);
 	join(user);
 	order *unused = NULL;
-	EACH_ORDER(it)
-	unused = unused == NULL && it->state == FREE ? it : unused;
+	EACH_ORDER(entry)
+	unused = unused == NULL && entry->state == FREE ? entry : unused;
 	user->refused = unused == NULL;
 	if (unused != NULL) {
-		r = fill(unused, what, bytes);
+		r = fill(unused, spec, bytes);
 		unused->user = user;
 		if (r == 0 && (r = start()) != 0)
 			clear(unused);
@@ -344,49 +346,49 @@ int32_t pm_receiver_order(pm_receive_user *user, const plasmid_receive *what) {
 	return r != 0 || unused == NULL ? r : (int32_t)(unused - pool.orders) + 1;
 }
 
-/* With the mutex. */
+/* The caller holds the mutex. */
 static order *find(const pm_receive_user *user, uint32_t number) {
-	order *it = number - 1 < PM_RECEIVE_ORDERS ? &pool.orders[number - 1] : NULL;
-	return it != NULL && it->state != FREE && it->state != ABANDONED && it->user == user ? it : NULL;
+	order *entry = number - 1 < PM_RECEIVE_ORDERS ? &pool.orders[number - 1] : NULL;
+	return entry != NULL && entry->state != FREE && entry->state != ABANDONED && entry->user == user ? entry : NULL;
 }
 
 int32_t pm_receiver_poll(const pm_receive_user *user, uint32_t number, plasmid_received *state) {
 	int32_t code = 1;
 	pm_mutex_lock(&pool.mutex);
-	const order *it = find(user, number);
-	if (it == NULL) {
-		code = pm_fail(PLASMID_E_INVALID, "there is no order %u", number);
+	const order *entry = find(user, number);
+	if (entry == NULL) {
+		code = pm_fail(PLASMID_E_INVALID, "no download with number %u", number);
 	} else {
-		const pm_transfer *transfer = &it->transfer;
+		const pm_transfer *transfer = &entry->transfer;
 		*state = (plasmid_received){.bytes = pm_load(&transfer->received), .status = pm_load(&transfer->status)};
-		if (it->state == ENDED) {
+		if (entry->state == ENDED) {
 			state->body_bytes = transfer->body_bytes;
 			memcpy(state->body, transfer->body, transfer->body_bytes);
-			code = it->code < 0 ? pm_fail(it->code, "%s", it->detail) : 0;
+			code = entry->code < 0 ? pm_fail(entry->code, "%s", entry->detail) : 0;
 		}
 	}
 	pm_mutex_unlock(&pool.mutex);
 	return code;
 }
 
-/* With the mutex, which it may release in between. */
-static void end(order *it) {
-	if (it->state == LOOKING_UP) {
-		it->state = ABANDONED;
+/* Cancels and frees an order. Called with the mutex held; releases it while waiting for the order's thread. */
+static void end(order *entry) {
+	if (entry->state == RESOLVING) {
+		entry->state = ABANDONED;
 		return;
 	}
-	if (it->state == RECEIVING)
-		pm_transfer_interrupt(&it->transfer);
-	while (it->state == RECEIVING)
+	if (entry->state == RECEIVING)
+		pm_transfer_interrupt(&entry->transfer);
+	while (entry->state == RECEIVING)
 		pm_condition_wait(&pool.ended, &pool.mutex);
-	clear(it);
+	clear(entry);
 }
 
 void pm_receiver_end_order(const pm_receive_user *user, uint32_t number) {
 	pm_mutex_lock(&pool.mutex);
-	order *it = find(user, number);
-	if (it != NULL)
-		end(it);
+	order *entry = find(user, number);
+	if (entry != NULL)
+		end(entry);
 	pm_mutex_unlock(&pool.mutex);
 }
 
@@ -395,9 +397,9 @@ void pm_receiver_leave(pm_receive_user *user) {
 		return;
 	pm_mutex_lock(&pool.mutex);
 	for (uint32_t number = 1; number <= PM_RECEIVE_ORDERS; number++) {
-		order *it = find(user, number);
-		if (it != NULL)
-			end(it);
+		order *entry = find(user, number);
+		if (entry != NULL)
+			end(entry);
 	}
 	pm_receive_user **at = &pool.users;
 	while (*at != user)

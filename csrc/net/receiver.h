@@ -1,10 +1,12 @@
-/* receiver.h - the threads that receive payloads from other machines, so that no event loop has to.
+/* receiver.h - a thread pool that downloads payloads from other machines, off the event loop. An order is one download.
+ * Its states:
  *
- *   FREE --order--> WAITING --its turn--> [LOOKING_UP -->] RECEIVING --all arrived, or failed--> ENDED --end--> FREE
- *                      \-----end-----> FREE       \--end--> ABANDONED --> FREE  \--end: waits for its thread--> FREE
+ *   FREE --order--> WAITING --> [RESOLVING -->] RECEIVING --done or failed--> ENDED --end_order--> FREE
  *
- * A process has one pool of threads for all its stores. The first order starts a thread, and the last user of the pool ends
- * all of them. */
+ * pm_receiver_end_order frees a WAITING order at once, interrupts and waits for a RECEIVING one, and marks a RESOLVING
+ * one as ABANDONED, to be freed by its thread.
+ *
+ * All stores in a process share the pool. Threads start on demand and stop when the last user leaves. */
 #ifndef PM_NET_RECEIVER_H
 #define PM_NET_RECEIVER_H
 
@@ -16,26 +18,26 @@
 #define PM_RECEIVE_ORDERS 16u
 #define PM_RECEIVE_THREADS 8u
 
-/* Somebody who orders: a store. The fields belong to receiver.c, except for the first. */
+/* A user of the pool, i.e. a store. All fields except `notify` are private to receiver.c. */
 typedef struct pm_receive_user {
-	/* Called by the threads: after each chunk, and with `wake` when the user has to poll its orders. Returns false if the
-	 * payload cannot be stored any more. It must not call a function of this file. */
+	/* Called from pool threads after each chunk, and with `wake` set when the user should poll its orders. Returns false
+	 * if the destination memory is no longer valid. Must not call back into the receiver. */
 	bool (*notify)(struct pm_receive_user *user, bool wake);
 	struct pm_receive_user *next;
 	bool joined, refused;
 } pm_receive_user;
 
-/* Orders a payload. Returns the order's number, from 1 on; 0: there are too many orders, and the user is notified when one
- * has ended. INVALID, NO_MEMORY, SYSTEM. */
+/* Queues a download. Returns the order's number (>= 1), or 0 if all slots are in use, in which case the user is
+ * notified when one is freed. Errors: INVALID, NO_MEMORY, SYSTEM. */
 int32_t pm_receiver_order(pm_receive_user *user, const plasmid_receive *what);
 
-/* Returns 1 while the order has not ended, and 0 when the payload has arrived. Otherwise an error of pm_transfer_run. */
+/* Returns 1 while the order is in progress, 0 once the payload has arrived, or an error from pm_transfer_run. */
 int32_t pm_receiver_poll(const pm_receive_user *user, uint32_t number, plasmid_received *state);
 
-/* Ends an order, whether it is finished or not. Afterwards, no thread writes to its destinations. */
+/* Frees an order, cancelling it if it is still running. On return, no thread writes to its destinations any more. */
 void pm_receiver_end_order(const pm_receive_user *user, uint32_t number);
 
-/* Ends all orders of a user. If it is the last one, ends the threads, and waits for their end. */
+/* Frees all of a user's orders. If this was the last user, also stops and joins the threads. */
 void pm_receiver_leave(pm_receive_user *user);
 
 #endif

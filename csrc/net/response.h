@@ -1,4 +1,4 @@
-/* response.h - the head of an HTTP/1.1 response: its status, and how long its body is. */
+/* response.h - parses the head of an HTTP/1.1 response for its status and body framing. */
 #ifndef PM_NET_RESPONSE_H
 #define PM_NET_RESPONSE_H
 
@@ -6,18 +6,19 @@
 #include <stdint.h>
 
 typedef struct pm_response {
-	uint64_t length; /* of the body, if has_length */
+	uint64_t length; /* Content-Length, if has_length */
 	uint32_t status;
 	bool has_length;
-	bool chunked; /* the body consists of parts with a length each */
-	bool closes;  /* the sender closes the connection behind the body */
+	bool chunked; /* Transfer-Encoding: chunked */
+	bool closes;  /* the server closes the connection after the body */
 } pm_response;
 
-/* Reads a head, which ends with its blank line. Returns NULL, or a text that says what is wrong. A head that two readers
- * could understand in different ways is wrong: with two lengths, for example. */
-const char *pm_response_read(const char *head, uint64_t bytes, pm_response *response);
+/* Parses a response head, including its final blank line. Returns NULL, or a description of the problem. Ambiguous
+ * heads, such as one with two lengths, are rejected. */
+const char *pm_response_parse(const char *head, uint64_t bytes, pm_response *response);
 
-/* Reads a number of at least one digit, which ends at `end`. `base`: 10 or 16. Returns false if it is not one, or does not fit. */
-bool pm_number_read(const char *from, const char *end, uint32_t base, uint64_t *number);
+/* Parses [from, end) as a number in `base` (10 or 16). Returns false if it is empty, has an invalid digit or
+ * overflows. */
+bool pm_number_parse(const char *from, const char *end, uint32_t base, uint64_t *number);
 
 #endif

@@ -12,11 +12,11 @@
 #include "platform/socket.h"
 #include "platform/thread.h"
 
-#define PARTS (1u << 20)      /* the most parts of a payload */
+#define MAX_PARTS (1u << 20)      /* per payload */
 #define IDLE_MS 10000u        /* default */
-#define LENT_RUN_BYTES 65536u /* shorter runs are copied */
+#define MIN_SPLICE_BYTES 65536u /* shorter runs are copied rather than spliced */
 #define SUM_BYTES sizeof(uint64_t)
-#define BEING_SUMMED 1u /* in place of a checksum: a thread computes it */
+#define SUM_PENDING 1u /* placeholder for a checksum that a thread is computing */
 
 enum order_state {
 	FREE,
@@ -29,15 +29,16 @@ typedef struct order {
 	int32_t code;
 	pm_send_user *user;
 	pm_thread thread;
-	int socket; /* a descriptor of its own for the caller's connection */
+	int socket; /* a duplicate of the caller's descriptor */
 	uint32_t idle_ms;
-	plasmid_span *parts; /* a copy */
-	uint64_t *sums;      /* of all chunks of the payload; 0: not known */
+	plasmid_span *parts; /* a copy of the caller's array */
+	uint64_t *sums;      /* one checksum per chunk; 0 = not computed yet */
 	uint64_t bytes, sent;
 	char detail[256];
 } order;
 
-/* The mutex protects the states. A thread has it while it notifies a user of an end, so that the user cannot leave meanwhile. */
+/* The mutex protects the order states. It is held while notifying a user of a finished order, so that the user cannot
+ * leave during the call. */
 static struct {
 	pm_mutex mutex;
 	order orders[PM_SEND_ORDERS];
@@ -57,8 +58,8 @@ static void after_fork(void) {
 	pm_mutex_unlock(&pool.mutex);
 }
 
-/* The child has none of the threads. It closes its copies of the sockets, because a connection ends with its last copy. */
-static void in_child(void) {
+/* The threads do not survive a fork. Close the inherited sockets, or they would keep the parent's connections open. */
+static void after_fork_in_child(void) {
 	EACH_ORDER(it) {
 		if (it->state != FREE)
 			pm_fd_close(it->socket);
@@ -68,7 +69,7 @@ static void in_child(void) {
 }
 
 static void initialize(void) {
-	pm_process_at_fork(before_fork, after_fork, in_child);
+	pm_process_at_fork(before_fork, after_fork, after_fork_in_child);
 }
 
 /* ---- the payload ----------------------------------------------------------------------------------- */
@@ -79,14 +80,14 @@ typedef struct cursor {
 	uint64_t at;
 } cursor;
 
-/* Returns the next bytes of the payload, at most `most`, and moves the cursor behind them. There must be some. */
-static plasmid_span next_run(cursor *it, uint64_t most) {
+/* Returns the next contiguous run of at most `max` bytes and advances the cursor. The cursor must not be at the end. */
+static plasmid_span next_run(cursor *it, uint64_t max) {
 	while (it->at == it->part->bytes) {
 		it->part++;
 		it->at = 0;
 	}
 	uint64_t rest = it->part->bytes - it->at;
-	plasmid_span run = {.address = it->part->address + it->at, .bytes = rest < most ? rest : most};
+	plasmid_span run = {.address = it->part->address + it->at, .bytes = rest < max ? rest : max};
 	it->at += run.bytes;
 	return run;
 }
@@ -98,7 +99,7 @@ static const uint8_t *address_of(plasmid_span run) {
 static uint64_t sum_of(cursor from, uint64_t bytes) {
 	pm_checksum sum;
 	uint8_t step[PM_CHECKSUM_STEP];
-	uint32_t filled = 0; /* of a step that continues in the next part */
+	uint32_t filled = 0; /* bytes buffered in `step`, which spans two parts */
 	pm_checksum_begin(&sum);
 	while (bytes > 0) {
 		plasmid_span run =
@@ -119,49 +120,50 @@ static uint64_t sum_of(cursor from, uint64_t bytes) {
 
 static int32_t send_failed(void) {
 	if (errno == EPIPE)
-		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "the connection ended before the payload was sent");
+		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "connection closed before the payload was sent");
 	if (errno == EAGAIN)
-		return pm_fail(PLASMID_E_TIMED_OUT, "the other node takes nothing for too long");
+		return pm_fail(PLASMID_E_TIMED_OUT, "timed out waiting for the peer to accept data");
 	return pm_fail_errno("sending a payload");
 }
 
-/* Returns the checksum of the next chunk, which it computes once for all orders. Returns 0 if another thread does that now. */
-static uint64_t early_sum(uint64_t *kept, cursor at, uint64_t bytes) {
+/* Returns a chunk's checksum, computing it once and caching it for all orders. Returns 0 if another thread is computing
+ * it. */
+static uint64_t cached_sum(uint64_t *cached, cursor at, uint64_t bytes) {
 	uint64_t sum = 0;
-	if (!pm_cas(kept, &sum, BEING_SUMMED))
-		return sum == BEING_SUMMED ? 0 : sum;
+	if (!pm_cas(cached, &sum, SUM_PENDING))
+		return sum == SUM_PENDING ? 0 : sum;
 	sum = sum_of(at, bytes);
-	pm_store_relaxed(kept, sum);
+	pm_store_relaxed(cached, sum);
 	return sum;
 }
 
 static int32_t send_chunk(order *it, pm_page_pipe *pipe, cursor *at, uint64_t bytes, bool is_last) {
 	const cursor begin = *at;
-	uint64_t *kept = &it->sums[it->sent / PLASMID_CHUNK_BYTES], sum = early_sum(kept, begin, bytes);
+	uint64_t *cached = &it->sums[it->sent / PLASMID_CHUNK_BYTES], sum = cached_sum(cached, begin, bytes);
 	for (uint64_t rest = bytes; rest > 0;) {
 		plasmid_span run = next_run(at, rest);
 		rest -= run.bytes;
 		bool more = rest > 0 || !is_last;
-		int r = more && run.bytes >= LENT_RUN_BYTES
-		            ? pm_socket_lend(it->socket, pipe, address_of(run), run.bytes, it->idle_ms)
+		int r = more && run.bytes >= MIN_SPLICE_BYTES
+		            ? pm_socket_splice(it->socket, pipe, address_of(run), run.bytes, it->idle_ms)
 		            : pm_socket_send_more(it->socket, address_of(run), run.bytes, more, it->idle_ms);
 		if (r != 0)
 			return send_failed();
 	}
-	sum = sum != 0 ? sum : pm_load_relaxed(kept);
-	if (sum == 0 || sum == BEING_SUMMED) {
+	sum = sum != 0 ? sum : pm_load_relaxed(cached);
+	if (sum == 0 || sum == SUM_PENDING) {
 		sum = sum_of(begin, bytes);
-		pm_store_relaxed(kept, sum);
+		pm_store_relaxed(cached, sum);
 	}
-	/* After a truncation of the store's file, the payload reads as zeros, whose checksum must not confirm them. */
+	/* If the store's file was truncated, the payload reads as zeros. Don't send a checksum that would validate them. */
 	if (!it->user->notify(it->user, false)) {
-		pm_store_relaxed(kept, 0);
-		return pm_fail(PLASMID_E_ABORTED, "the memory of the payload is gone");
+		pm_store_relaxed(cached, 0);
+		return pm_fail(PLASMID_E_ABORTED, "the payload's memory is no longer valid");
 	}
-	uint8_t text[SUM_BYTES];
+	uint8_t encoded[SUM_BYTES];
 	for (uint32_t i = 0; i < SUM_BYTES; i++)
-		text[i] = (uint8_t)(sum >> 8 * i);
-	return is_last || pm_socket_send_more(it->socket, text, SUM_BYTES, false, it->idle_ms) == 0 ? 0 : send_failed();
+		encoded[i] = (uint8_t)(sum >> 8 * i);
+	return is_last || pm_socket_send_more(it->socket, encoded, SUM_BYTES, false, it->idle_ms) == 0 ? 0 : send_failed();
 }
 
 static int32_t send_payload(order *it, pm_page_pipe *pipe) {
@@ -194,47 +196,47 @@ static void *run(void *argument) {
 
 /* ---- orders ---------------------------------------------------------------------------------------- */
 
-/* Returns the size of all parts in *bytes, or INVALID. */
-static int32_t check(const plasmid_send *what, uint64_t *bytes) {
-	const plasmid_span *parts = (const plasmid_span *)(uintptr_t)what->parts;
-	if (what->part_count > PARTS || (what->part_count > 0 && parts == NULL) || what->sums == 0)
-		return pm_fail(PLASMID_E_INVALID, "there are no parts or checksums, or more than %u parts", PARTS);
+/* Validates an order and stores the total size of its parts in *bytes. Returns 0 or INVALID. */
+static int32_t check(const plasmid_send *spec, uint64_t *bytes) {
+	const plasmid_span *parts = (const plasmid_span *)(uintptr_t)spec->parts;
+	if (spec->part_count > MAX_PARTS || (spec->part_count > 0 && parts == NULL) || spec->sums == 0)
+		return pm_fail(PLASMID_E_INVALID, "the parts or checksums are missing, or there are more than %u parts", MAX_PARTS);
 	*bytes = 0;
-	for (uint32_t i = 0; i < what->part_count; i++) {
+	for (uint32_t i = 0; i < spec->part_count; i++) {
 		if (parts[i].bytes > INT64_MAX - *bytes || (parts[i].bytes > 0 && parts[i].address == 0))
-			return pm_fail(PLASMID_E_INVALID, "part %u has no memory", i);
+			return pm_fail(PLASMID_E_INVALID, "part %u has a null address or is too large", i);
 		*bytes += parts[i].bytes;
 	}
-	if (what->offset >= *bytes || what->offset % PLASMID_CHUNK_BYTES != 0)
-		return pm_fail(PLASMID_E_INVALID, "a payload cannot be sent from byte %llu on", (unsigned long long)what->offset);
+	if (spec->offset >= *bytes || spec->offset % PLASMID_CHUNK_BYTES != 0)
+		return pm_fail(PLASMID_E_INVALID, "invalid payload offset %llu", (unsigned long long)spec->offset);
 	return 0;
 }
 
-static int find_socket(const plasmid_send *what) {
-	const char *host = (const char *)(uintptr_t)what->host;
-	pm_address other;
-	bool valid = host != NULL && what->port - 1 < UINT16_MAX && what->own_port - 1 < UINT16_MAX;
-	if (!valid || !pm_address_parse(host, (uint16_t)what->port, &other))
+static int find_socket(const plasmid_send *spec) {
+	const char *host = (const char *)(uintptr_t)spec->host;
+	pm_address peer;
+	bool valid = host != NULL && spec->port - 1 < UINT16_MAX && spec->own_port - 1 < UINT16_MAX;
+	if (!valid || !pm_address_parse(host, (uint16_t)spec->port, &peer))
 		return -1;
-	return pm_socket_find(&other, (uint16_t)what->own_port);
+	return pm_socket_find(&peer, (uint16_t)spec->own_port);
 }
 
-/* With the mutex. */
-static int32_t begin(order *it, pm_send_user *user, const plasmid_send *what, uint64_t bytes) {
-	size_t part_bytes = what->part_count * sizeof(plasmid_span);
-	*it = (order){.user = user, .socket = find_socket(what), .bytes = bytes, .sent = what->offset};
+/* The caller holds the mutex. */
+static int32_t begin(order *it, pm_send_user *user, const plasmid_send *spec, uint64_t bytes) {
+	size_t part_bytes = spec->part_count * sizeof(plasmid_span);
+	*it = (order){.user = user, .socket = find_socket(spec), .bytes = bytes, .sent = spec->offset};
 	if (it->socket < 0)
 		return 0;
-	it->idle_ms = what->idle_ms != 0 ? what->idle_ms : IDLE_MS;
-	it->sums = (uint64_t *)(uintptr_t)what->sums;
+	it->idle_ms = spec->idle_ms != 0 ? spec->idle_ms : IDLE_MS;
+	it->sums = (uint64_t *)(uintptr_t)spec->sums;
 	it->parts = malloc(part_bytes);
-	int32_t r = it->parts != NULL ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for an order");
+	int32_t r = it->parts != NULL ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "out of memory while starting to send a payload");
 	if (r == 0) {
-		memcpy(it->parts, (const void *)(uintptr_t)what->parts, part_bytes);
+		memcpy(it->parts, (const void *)(uintptr_t)spec->parts, part_bytes);
 		it->state = SENDING;
 		if (pm_thread_start(&it->thread, "plasmid send", run, it) == 0)
 			return (int32_t)(it - pool.orders) + 1;
-		r = pm_fail_errno("starting a thread that sends");
+		r = pm_fail_errno("starting a sender thread");
 	}
 	it->state = FREE;
 	free(it->parts);
@@ -242,9 +244,9 @@ static int32_t begin(order *it, pm_send_user *user, const plasmid_send *what, ui
 	return r;
 }
 
-int32_t pm_sender_order(pm_send_user *user, const plasmid_send *what) {
+int32_t pm_sender_order(pm_send_user *user, const plasmid_send *spec) {
 	uint64_t bytes = 0;
-	int32_t r = check(what, &bytes);
+	int32_t r = check(spec, &bytes);
 	if (r != 0)
 		return r;
 	pm_call_once(&once, initialize);
@@ -253,12 +255,12 @@ int32_t pm_sender_order(pm_send_user *user, const plasmid_send *what) {
 	EACH_ORDER(it)
 	unused = unused == NULL && it->state == FREE ? it : unused;
 	if (unused != NULL)
-		r = begin(unused, user, what, bytes);
+		r = begin(unused, user, spec, bytes);
 	pm_mutex_unlock(&pool.mutex);
 	return r;
 }
 
-/* With the mutex. */
+/* The caller holds the mutex. */
 static order *find(const pm_send_user *user, uint32_t number) {
 	order *it = number - 1 < PM_SEND_ORDERS ? &pool.orders[number - 1] : NULL;
 	return it != NULL && it->state != FREE && it->user == user ? it : NULL;
@@ -269,7 +271,7 @@ int32_t pm_sender_poll(const pm_send_user *user, uint32_t number, uint64_t *sent
 	pm_mutex_lock(&pool.mutex);
 	order *it = find(user, number);
 	if (it == NULL) {
-		code = pm_fail(PLASMID_E_INVALID, "there is no order %u", number);
+		code = pm_fail(PLASMID_E_INVALID, "no send operation with number %u", number);
 	} else {
 		*sent = pm_load(&it->sent);
 		if (it->state == ENDED)

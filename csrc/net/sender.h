@@ -1,9 +1,10 @@
-/* sender.h - threads that send payloads to other machines, so that the event loop neither copies nor sums them.
+/* sender.h - threads that send payloads to other machines, so that the event loop does no copying or checksumming. An
+ * order is one payload to send. Its states:
  *
- *   FREE --order--> SENDING --all sent, or failed--> ENDED --end--> FREE
- *                      \-----end: waits for its thread-----> FREE
+ *   FREE --order--> SENDING --done or failed--> ENDED --end_order--> FREE
  *
- * Each order has a thread, because its start takes less time than 1 MiB. */
+ * pm_sender_end_order interrupts a SENDING order and waits for its thread. Each order gets its own thread, because
+ * starting one is faster than sending 1 MiB. */
 #ifndef PM_NET_SENDER_H
 #define PM_NET_SENDER_H
 
@@ -14,25 +15,26 @@
 
 #define PM_SEND_ORDERS 16u
 
-/* Somebody who orders: a store. */
+/* A user of the sender, i.e. a store. */
 typedef struct pm_send_user {
-	/* Called by the threads: before the checksum of each chunk, and with `wake` when an order has ended. Returns false if the
-	 * payload may be gone. It must not call a function of this file. */
+	/* Called from sender threads before each chunk's checksum is sent, and with `wake` set when an order has finished.
+	 * Returns false if the payload memory may no longer be valid. Must not call back into the sender. */
 	bool (*notify)(struct pm_send_user *user, bool wake);
 } pm_send_user;
 
-/* Orders a payload. Returns the order's number, from 1 on; 0: there are too many orders, or there is no such connection.
- * INVALID, NO_MEMORY, SYSTEM. */
+/* Starts sending a payload. Returns the order's number (>= 1), or 0 if all slots are in use or the connection was not
+ * found. Errors: INVALID, NO_MEMORY, SYSTEM. */
 int32_t pm_sender_order(pm_send_user *user, const plasmid_send *what);
 
-/* Returns 1 while the order has not ended, and 0 when everything was sent. *sent: bytes of the payload so far.
- * NODE_UNAVAILABLE, TIMED_OUT, ABORTED, SYSTEM. */
+/* Returns 1 while the order is in progress and 0 once everything is sent. Stores the payload bytes sent so far in
+ * *sent. Errors: NODE_UNAVAILABLE, TIMED_OUT, ABORTED, SYSTEM. */
 int32_t pm_sender_poll(const pm_send_user *user, uint32_t number, uint64_t *sent);
 
-/* Ends an order. If it is not finished, this also ends the connection. Afterwards, no thread reads the payload. */
+/* Frees an order. If it is still running, this shuts down the connection. On return, no thread reads the payload any
+ * more. */
 void pm_sender_end_order(const pm_send_user *user, uint32_t number);
 
-/* Ends all orders of a user. */
+/* Frees all of a user's orders. */
 void pm_sender_leave(const pm_send_user *user);
 
 #endif

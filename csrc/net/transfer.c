@@ -8,13 +8,13 @@
 #include "platform/atomic.h"
 #include "platform/file.h"
 
-#define PIECE_BYTES \
-	(128u << 10) /* received at a time: it and its source are still in the second cache when it is summed */
+/* Bytes per read. Small enough that the data and its source are still in the L2 cache when it is checksummed. */
+#define PIECE_BYTES (128u << 10)
 #define SUM_BYTES sizeof(uint64_t)
 
 /* ---- the connection -------------------------------------------------------------------------------- */
 
-static void hang_up(pm_transfer *transfer) {
+static void disconnect(pm_transfer *transfer) {
 	pm_mutex_lock(transfer->mutex);
 	int socket = transfer->socket;
 	transfer->socket = -1;
@@ -29,7 +29,8 @@ void pm_transfer_interrupt(pm_transfer *transfer) {
 		pm_socket_interrupt(transfer->socket);
 }
 
-/* Begins to connect, unless the transfer was interrupted. Afterwards, an interruption finds the socket. */
+/* Starts connecting unless the transfer was interrupted. The socket is published under the mutex, so that a later
+ * interrupt finds it. */
 static int32_t begin_connect(pm_transfer *transfer, const pm_address *address) {
 	pm_mutex_lock(transfer->mutex);
 	bool interrupted = transfer->interrupted;
@@ -53,7 +54,7 @@ static int32_t connect_to_host(pm_transfer *transfer) {
 		if (transfer->socket >= 0 && pm_socket_finish_connect(transfer->socket, transfer->connect_ms) == 0)
 			return 0;
 		error = errno;
-		hang_up(transfer);
+		disconnect(transfer);
 	}
 	return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "connecting failed: %s", error == 0 ? "no address" : strerror(error));
 }
@@ -63,9 +64,9 @@ static int32_t send_request(const pm_transfer *transfer) {
 	    pm_socket_send(transfer->socket, transfer->request, transfer->request_bytes) == 0)
 		return 0;
 	if (errno == EPIPE)
-		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "the connection ended before the request was sent");
+		return pm_fail(PLASMID_E_NODE_UNAVAILABLE, "connection closed before the request was sent");
 	if (errno == EAGAIN)
-		return pm_fail(PLASMID_E_TIMED_OUT, "the request could not be sent for too long");
+		return pm_fail(PLASMID_E_TIMED_OUT, "timed out sending the request");
 	return pm_fail_errno("sending a request");
 }
 
@@ -77,7 +78,7 @@ typedef struct cursor {
 	uint64_t at;
 } cursor;
 
-/* Returns the number of bytes that follow without a gap. There must be some. */
+/* Returns the number of contiguous bytes at the cursor, which must not be at the end. */
 static uint64_t contiguous(cursor *it) {
 	while (it->at == it->span->bytes) {
 		it->span++;
@@ -96,7 +97,7 @@ static cursor cursor_at(const plasmid_span *span, uint64_t offset) {
 	return (cursor){.span = span, .at = offset};
 }
 
-/* Adds `bytes` bytes to the sum, and moves the cursor behind them. */
+/* Adds `bytes` bytes to the checksum and advances the cursor. */
 static void add(pm_checksum *sum, cursor *from, uint64_t bytes) {
 	while (bytes > 0) {
 		uint64_t run = contiguous(from);
@@ -107,7 +108,7 @@ static void add(pm_checksum *sum, cursor *from, uint64_t bytes) {
 			bytes -= run;
 			continue;
 		}
-		/* A step that continues in the next destination. */
+		/* This checksum step spans two destinations, so gather it first. */
 		uint8_t step[PM_CHECKSUM_STEP];
 		uint32_t count = 0;
 		for (; count < PM_CHECKSUM_STEP && bytes > 0; count++, bytes--, from->at++) {
@@ -139,12 +140,12 @@ static int32_t receive_chunk(pm_reader *reader, cursor *at, uint64_t bytes) {
 	uint64_t sent = 0, added = 0, got = 0;
 	pm_checksum_begin(&sum);
 	while (got < bytes) {
-		uint64_t space = contiguous(at), most = bytes - got;
-		most = most < space ? most : space;
-		most = most < PIECE_BYTES ? most : PIECE_BYTES;
-		int64_t r = pm_reader_read(reader, address_of(at), most, got + most == bytes ? SUM_BYTES : 0);
+		uint64_t space = contiguous(at), max = bytes - got;
+		max = max < space ? max : space;
+		max = max < PIECE_BYTES ? max : PIECE_BYTES;
+		int64_t r = pm_reader_read(reader, address_of(at), max, got + max == bytes ? SUM_BYTES : 0);
 		if (r <= 0)
-			return r < 0 ? (int32_t)r : pm_fail(PLASMID_E_TRANSFER, "the response ends before the payload does");
+			return r < 0 ? (int32_t)r : pm_fail(PLASMID_E_TRANSFER, "the response ends before the end of the payload");
 		got += (uint64_t)r;
 		at->at += (uint64_t)r;
 		uint64_t whole = got == bytes ? got : got - got % PM_CHECKSUM_STEP;
@@ -154,10 +155,10 @@ static int32_t receive_chunk(pm_reader *reader, cursor *at, uint64_t bytes) {
 	int32_t r = read_sum(reader, &sent);
 	if (r != 0)
 		return r;
-	return sent == pm_checksum_end(&sum) ? 0 : pm_fail(PLASMID_E_TRANSFER, "a chunk has a wrong checksum");
+	return sent == pm_checksum_end(&sum) ? 0 : pm_fail(PLASMID_E_TRANSFER, "checksum mismatch in a chunk");
 }
 
-/* Returns an error if the response continues behind the payload. A lost connection does not matter any more. */
+/* Fails if the response has data after the payload. Losing the connection at this point is harmless. */
 static int32_t check_end(pm_reader *reader) {
 	uint8_t more;
 	int64_t r = pm_reader_read(reader, &more, 1, 0);
@@ -176,33 +177,33 @@ static int32_t receive_payload(pm_transfer *transfer, pm_reader *reader) {
 	cursor at = cursor_at(transfer->destinations, from);
 	while (rest > 0) {
 		uint64_t bytes = rest < PLASMID_CHUNK_BYTES ? rest : PLASMID_CHUNK_BYTES;
-		/* More than a batch follows until the end of this chunk. */
+		/* Batch only while more than a full batch follows this chunk. */
 		if (response->has_length && rest > 2 * PLASMID_CHUNK_BYTES)
 			pm_reader_begin_batches(reader, transfer->idle_ms);
 		else
 			pm_reader_end_batches(reader);
 		int32_t r = receive_chunk(reader, &at, bytes);
 		rest -= bytes;
-		/* The last chunk counts when it is certain that no other one follows. */
+		/* Count the last chunk as received only after checking that nothing follows it. */
 		if (r == 0 && rest == 0)
 			r = check_end(reader);
 		if (r != 0)
 			return r;
 		pm_store(&transfer->received, transfer->bytes - rest);
 		if (!transfer->proceed(transfer->context))
-			return pm_fail(PLASMID_E_ABORTED, "the memory for the payload is gone");
+			return pm_fail(PLASMID_E_ABORTED, "the destination memory is no longer valid");
 	}
 	return transfer->bytes == from ? check_end(reader) : 0;
 }
 
-/* Keeps the first bytes of an error's body, which may say more. */
+/* Saves the start of an error response's body for the error message. */
 static int32_t read_error(pm_transfer *transfer, pm_reader *reader) {
 	int64_t r = 1;
 	while (r > 0 && transfer->body_bytes < sizeof transfer->body) {
 		r = pm_reader_read(reader, transfer->body + transfer->body_bytes, sizeof transfer->body - transfer->body_bytes, 0);
 		transfer->body_bytes += r > 0 ? (uint32_t)r : 0;
 	}
-	return pm_fail(PLASMID_E_TRANSFER, "the response has the status %u", reader->response.status);
+	return pm_fail(PLASMID_E_TRANSFER, "the response has status %u", reader->response.status);
 }
 
 static int32_t exchange(pm_transfer *transfer, pm_reader *reader) {
@@ -219,19 +220,19 @@ static int32_t exchange(pm_transfer *transfer, pm_reader *reader) {
 int32_t pm_transfer_run(pm_transfer *transfer) {
 	pm_reader reader;
 	reader.begun = reader.ended = false;
-	/* The sender keeps its object until the connection ends. */
-	bool is_lent = transfer->bytes - transfer->received >= PLASMID_LENT_BYTES;
+	/* The sender of a zero-copy transfer holds the object until the connection closes, so don't reuse the connection. */
+	bool is_zero_copy = transfer->bytes - transfer->received >= PLASMID_LENT_BYTES;
 	int32_t r = PLASMID_E_NODE_UNAVAILABLE;
 	if (transfer->socket >= 0)
 		r = exchange(transfer, &reader);
-	/* There was no kept connection, or the other side has closed it meanwhile. */
+	/* There was no pooled connection, or the peer had closed it. */
 	if (r == PLASMID_E_NODE_UNAVAILABLE && !reader.begun) {
-		hang_up(transfer);
+		disconnect(transfer);
 		r = connect_to_host(transfer);
 		if (r == 0)
 			r = exchange(transfer, &reader);
 	}
-	if (is_lent || !reader.ended || !pm_reader_may_reuse(&reader))
-		hang_up(transfer);
+	if (is_zero_copy || !reader.ended || !pm_reader_may_reuse(&reader))
+		disconnect(transfer);
 	return r;
 }

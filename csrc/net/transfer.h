@@ -1,8 +1,8 @@
-/* transfer.h - sends one request, and receives the payload of an object into memory of this process.
+/* transfer.h - sends one HTTP request and receives an object's payload into this process's memory.
  *
- * The body of the response consists of chunks of PLASMID_CHUNK_BYTES, the last one shorter, each followed by its checksum
- * (base/checksum.h). A chunk is verified while it is in the processor's cache. Only whole and right chunks count as
- * received, so another machine can continue behind them. */
+ * The response body is a sequence of chunks of PLASMID_CHUNK_BYTES (the last may be shorter), each followed by its
+ * checksum (base/checksum.h). A chunk is verified while it is still in the CPU cache. Only complete, verified chunks
+ * count as received, so a failed transfer can resume from another machine. */
 #ifndef PM_NET_TRANSFER_H
 #define PM_NET_TRANSFER_H
 
@@ -10,37 +10,37 @@
 #include "platform/socket.h"
 #include "platform/thread.h"
 
-#define PM_ADDRESSES 4u /* of one host, which are tried in turn */
+#define PM_MAX_ADDRESSES 4u /* maximum addresses per host; they are tried in order */
 
 typedef struct pm_transfer {
 	/* set by the caller */
 	const char *request;
 	const plasmid_span *destinations;
-	uint64_t bytes; /* of all destinations */
+	uint64_t bytes; /* total size of the destinations */
 	uint32_t request_bytes, address_count;
 	uint32_t connect_ms, idle_ms;
-	pm_address addresses[PM_ADDRESSES];
-	bool (*proceed)(void *context); /* called after each chunk; false ends the transfer */
+	pm_address addresses[PM_MAX_ADDRESSES];
+	bool (*proceed)(void *context); /* called after each chunk; returning false aborts the transfer */
 	void *context;
 
-	/* The connection. Another thread may interrupt it, so these change under the caller's mutex. */
+	/* Another thread may interrupt the connection, so these fields are protected by the caller's mutex. */
 	pm_mutex *mutex;
-	int socket; /* a kept connection to the host, or -1; afterwards one to keep, or -1 */
+	int socket; /* in: a pooled connection, or -1; out: a reusable connection, or -1 */
 	bool interrupted;
 
-	/* the result; any thread may read the first two with pm_load */
-	uint64_t received; /* the payload is right up to here; at first, where to begin */
-	uint32_t status;   /* of HTTP; 0: no response yet */
+	/* Results. Any thread may read `received` and `status` with pm_load. */
+	uint64_t received; /* in: offset to resume from; out: end of the verified payload */
+	uint32_t status;   /* HTTP status; 0 = no response yet */
 	uint32_t body_bytes;
-	uint8_t body[PLASMID_BODY_BYTES]; /* the first bytes of the body, if the status is an error */
+	uint8_t body[PLASMID_BODY_BYTES]; /* the start of the body of an error response */
 } pm_transfer;
 
-/* Returns 0 when the whole payload has arrived. Errors: NODE_UNAVAILABLE: no connection, or it ended early; TIMED_OUT:
- * nothing arrived for `idle_ms`; TRANSFER: the response is an error, malformed, or has a wrong checksum; ABORTED: it was
- * interrupted; SYSTEM. */
+/* Returns 0 once the whole payload has arrived. Errors: NODE_UNAVAILABLE (could not connect, or the connection closed
+ * early), TIMED_OUT (no data for `idle_ms`), TRANSFER (error status, malformed response or checksum mismatch), ABORTED
+ * (interrupted), SYSTEM. */
 int32_t pm_transfer_run(pm_transfer *transfer);
 
-/* Lets a running transfer end soon. Under the mutex. */
+/* Asks a running transfer to stop. The caller holds the mutex. */
 void pm_transfer_interrupt(pm_transfer *transfer);
 
 #endif

@@ -1,7 +1,7 @@
-/* atomic.h - atomic operations on plain fields of mapped memory.
+/* atomic.h - atomic operations on plain fields in mapped memory.
  *
- * C11 does not define _Atomic for memory that processes share. On every supported target, lock-free operations on a
- * word do not depend on its address, and the compiler's builtins accept the plain integers of segment/layout.h. */
+ * C11 does not define _Atomic for memory shared between processes. On every supported target, lock-free operations are
+ * address-free, and the compiler builtins accept the plain integers in segment/layout.h. */
 #ifndef PM_PLATFORM_ATOMIC_H
 #define PM_PLATFORM_ATOMIC_H
 
@@ -16,7 +16,7 @@
 #define pm_and(p, v) __atomic_fetch_and((p), (v), __ATOMIC_SEQ_CST)
 #define pm_add(p, v) __atomic_fetch_add((p), (v), __ATOMIC_SEQ_CST)
 #define pm_fence() __atomic_thread_fence(__ATOMIC_SEQ_CST)
-/* A full fence directly after pm_exchange, pm_add, pm_or or pm_and. On x64 these are one already. */
+/* A full fence for use right after pm_exchange, pm_add, pm_or or pm_and. On x64 those are already full fences. */
 #ifdef __x86_64__
 #define pm_fence_after_update() __atomic_signal_fence(__ATOMIC_SEQ_CST)
 #else

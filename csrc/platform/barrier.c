@@ -10,8 +10,8 @@ void pm_barrier_prepare(void) {
 }
 
 void pm_barrier_everywhere(void) {
-	const struct timespec while_all_run = {.tv_nsec = 50000000};
-	/* Without membarrier, a wait suffices: no processor buffers a store for that long. */
+	const struct timespec delay = {.tv_nsec = 50000000};
+	/* If membarrier is unavailable, sleep instead: no CPU buffers a store for 50 ms. */
 	if (syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0)
-		nanosleep(&while_all_run, NULL);
+		nanosleep(&delay, NULL);
 }

@@ -1,5 +1,4 @@
-/* barrier.h - a memory barrier in all threads of the process. The caller pays for it, so frequent code needs no
- * fence. */
+/* barrier.h - a process-wide memory barrier. The caller bears the whole cost, so hot paths need no fence. */
 #ifndef PM_PLATFORM_BARRIER_H
 #define PM_PLATFORM_BARRIER_H
 
@@ -8,7 +7,7 @@
 /* Must run once before the first pm_barrier_everywhere. */
 void pm_barrier_prepare(void);
 
-/* Runs a full barrier in every thread of the process before it returns. Signal handlers may call it. */
+/* Executes a full barrier on every thread of the process. Async-signal-safe. */
 void pm_barrier_everywhere(void);
 
 #endif

@@ -4,7 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define KEPT_BYTES 4096u
+#define MAPPING_BYTES 4096u
 
 static int set(int fd, short type, uint64_t byte, uint32_t count) {
 	struct flock lock = {.l_type = type, .l_whence = SEEK_SET, .l_start = (off_t)byte, .l_len = count, .l_pid = 0};
@@ -38,19 +38,19 @@ int pm_bytelock_held(int fd, uint64_t byte, uint32_t count) {
 	return lock.l_type != F_UNLCK;
 }
 
-/* The mapping needs no access. It only refers to the open file description, which owns the locks. */
+/* The mapping is never accessed. It only holds a reference to the open file description, which owns the locks. */
 void *pm_bytelock_keep(int fd) {
-	void *kept = mmap(NULL, KEPT_BYTES, PROT_NONE, MAP_SHARED, fd, 0);
-	if (kept == MAP_FAILED)
+	void *mapping = mmap(NULL, MAPPING_BYTES, PROT_NONE, MAP_SHARED, fd, 0);
+	if (mapping == MAP_FAILED)
 		return NULL;
-	if (madvise(kept, KEPT_BYTES, MADV_DONTFORK) == 0)
-		return kept;
+	if (madvise(mapping, MAPPING_BYTES, MADV_DONTFORK) == 0)
+		return mapping;
 	int error = errno;
-	munmap(kept, KEPT_BYTES);
+	munmap(mapping, MAPPING_BYTES);
 	errno = error;
 	return NULL;
 }
 
-void pm_bytelock_release(void *kept) {
-	munmap(kept, KEPT_BYTES);
+void pm_bytelock_release(void *mapping) {
+	munmap(mapping, MAPPING_BYTES);
 }

@@ -1,30 +1,30 @@
-/* bytelock.h - a lock on one byte of a file. The kernel releases it when its owner dies.
+/* bytelock.h - byte-range file locks, which the kernel releases when their owner dies.
  *
- * These are open-file-description locks. They belong to the description, not to the process, so they survive a close of
- * other descriptors of the file. Two descriptions in one process exclude each other. The lock ends with the last
- * descriptor of its description. */
+ * These are open file description (OFD) locks. They belong to the description rather than the process, so closing
+ * another descriptor for the file does not release them, and two descriptions in one process exclude each other. A lock
+ * is released when the last reference to its description is closed. */
 #ifndef PM_PLATFORM_BYTELOCK_H
 #define PM_PLATFORM_BYTELOCK_H
 
 #include "platform/platform.h"
 
-/* Returns 0, or -1 with errno: EAGAIN if another description has the lock. */
+/* Acquires an exclusive lock. Returns 0, or -1 with errno: EAGAIN if another description holds the lock. */
 int pm_bytelock_take(int fd, uint64_t byte);
 void pm_bytelock_drop(int fd, uint64_t byte);
 
-/* Takes a shared lock, which other descriptions may share. */
+/* Acquires a shared lock. */
 int pm_bytelock_share(int fd, uint64_t byte);
 
-/* Take and drop the locks on `count` bytes: all of them or none. */
+/* Acquires or releases the locks on `count` bytes atomically. */
 int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count);
 void pm_bytelock_drop_all(int fd, uint64_t byte, uint32_t count);
 
-/* Returns 1 if another description has a lock on one of `count` bytes, 0 if none has, or -1 with errno. */
+/* Returns 1 if another description holds a lock on any of the `count` bytes, 0 if not, or -1 with errno. */
 int pm_bytelock_held(int fd, uint64_t byte, uint32_t count);
 
-/* Returns a mapping that keeps the locks of `fd` until pm_bytelock_release or the end of the process, even if other
- * code closes the descriptor. A forked child does not inherit it. */
+/* Returns a mapping that keeps the locks of `fd` alive until pm_bytelock_release or process exit, even if other code
+ * closes the descriptor. A forked child does not inherit it. */
 void *pm_bytelock_keep(int fd);
-void pm_bytelock_release(void *kept);
+void pm_bytelock_release(void *mapping);
 
 #endif

@@ -1,4 +1,4 @@
-/* directory.h - the entries of a directory. These functions allocate, and are not async-signal-safe. */
+/* directory.h - directory listing. These functions allocate and are not async-signal-safe. */
 #ifndef PM_PLATFORM_DIRECTORY_H
 #define PM_PLATFORM_DIRECTORY_H
 
@@ -6,18 +6,17 @@
 
 typedef struct pm_directory pm_directory;
 
-/* `follow`: the path may be a symbolic link. */
+/* With `follow`, the path may be a symbolic link. */
 pm_directory *pm_directory_open(const char *path, bool follow);
 void pm_directory_close(pm_directory *directory);
 
-/* Returns the name of the next entry, or NULL after the last. It skips "." and "..". The next call overwrites the
- * name. */
+/* Returns the next entry's name, skipping "." and "..", or NULL at the end. The name is valid until the next call. */
 const char *pm_directory_next(pm_directory *directory);
 
-/* Removes a file from this directory, even if the directory's path has another meaning now. */
+/* Removes a file from the open directory, even if the directory has been renamed or replaced since. */
 int pm_directory_remove_file(pm_directory *directory, const char *name);
 
-/* Removes an empty directory. ENOTEMPTY. */
+/* Removes a directory. Fails with ENOTEMPTY unless it is empty. */
 int pm_directory_remove(const char *path);
 
 #endif

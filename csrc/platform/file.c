@@ -20,7 +20,7 @@
 #define MADV_POPULATE_WRITE 23 /* Linux 5.14 */
 #endif
 
-_Static_assert(PM_WORKING_DIRECTORY == AT_FDCWD, "as the system has it");
+_Static_assert(PM_WORKING_DIRECTORY == AT_FDCWD, "PM_WORKING_DIRECTORY must equal AT_FDCWD");
 
 #define PAGE 4096u
 #define LOCK_NAME ".lock"
@@ -44,9 +44,9 @@ int pm_file_stat(int fd, pm_file_info *info) {
 	return 0;
 }
 
-int pm_file_stat_at(int folder, const char *path, pm_file_info *info) {
+int pm_file_stat_at(int dir_fd, const char *path, pm_file_info *info) {
 	struct stat from;
-	if (fstatat(folder, path, &from, AT_SYMLINK_NOFOLLOW) != 0)
+	if (fstatat(dir_fd, path, &from, AT_SYMLINK_NOFOLLOW) != 0)
 		return -1;
 	fill_info(&from, info);
 	return 0;
@@ -73,7 +73,7 @@ int pm_file_identify(int fd, pm_file_id *id) {
 bool pm_file_is(int fd, pm_file_id id) {
 	struct stat now;
 	if (fstat(fd, &now) != 0)
-		return errno != EBADF; /* fstat may fail for a moment: that does not make it another file */
+		return errno != EBADF; /* a transient fstat failure does not mean that the file changed */
 	return now.st_dev == id.device && now.st_ino == id.inode;
 }
 
@@ -99,23 +99,23 @@ static int system_flags(int flags) {
 	       ((flags & PM_OPEN_NOFOLLOW) != 0 ? O_NOFOLLOW : 0) | ((flags & PM_OPEN_NONBLOCK) != 0 ? O_NONBLOCK : 0);
 }
 
-int pm_file_open(int folder, const char *path, int flags) {
+int pm_file_open(int dir_fd, const char *path, int flags) {
 	int fd;
 	do
-		fd = openat(folder, path, system_flags(flags), 0600);
+		fd = openat(dir_fd, path, system_flags(flags), 0600);
 	while (fd < 0 && errno == EINTR);
 	fd = pm_file_above_standard(fd);
 	if (fd >= 0 && (flags & PM_OPEN_CREATE) != 0)
-		(void)pm_file_make_private(fd); /* only an unusual umask makes the mode differ */
+		(void)pm_file_make_private(fd); /* only needed with an unusual umask */
 	return fd;
 }
 
-/* Writes the path of an open file under /proc. Signal handlers may call this, so it does not use snprintf. */
-static void name_descriptor(int fd, char path[32]) {
-	static const char folder[] = "/proc/self/fd/";
+/* Formats the /proc/self/fd path of a descriptor. Avoids snprintf in order to be async-signal-safe. */
+static void descriptor_path(int fd, char path[32]) {
+	static const char prefix[] = "/proc/self/fd/";
 	char digits[12];
-	size_t end = sizeof folder - 1, count = 0;
-	memcpy(path, folder, end);
+	size_t end = sizeof prefix - 1, count = 0;
+	memcpy(path, prefix, end);
 	do
 		digits[count++] = (char)('0' + fd % 10);
 	while ((fd /= 10) > 0);
@@ -126,7 +126,7 @@ static void name_descriptor(int fd, char path[32]) {
 
 int pm_file_reopen(int fd) {
 	char path[32];
-	name_descriptor(fd, path);
+	descriptor_path(fd, path);
 	return pm_file_open(AT_FDCWD, path, PM_OPEN_WRITE);
 }
 
@@ -142,7 +142,7 @@ int pm_file_resize(int fd, uint64_t bytes) {
 	return r;
 }
 
-uint64_t pm_file_most_bytes(void) {
+uint64_t pm_file_max_bytes(void) {
 	struct rlimit limit;
 	return getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
 }
@@ -155,21 +155,21 @@ int pm_file_rename(const char *from, const char *to) {
 	return rename(from, to);
 }
 
-int pm_file_link(int folder, const char *from, const char *to) {
-	return linkat(folder, from, folder, to, 0);
+int pm_file_link(int dir_fd, const char *from, const char *to) {
+	return linkat(dir_fd, from, dir_fd, to, 0);
 }
 
-int pm_file_link_open(int fd, int folder, const char *to) {
+int pm_file_link_open(int fd, int dir_fd, const char *to) {
 	char path[32];
-	name_descriptor(fd, path);
-	return linkat(AT_FDCWD, path, folder, to, AT_SYMLINK_FOLLOW);
+	descriptor_path(fd, path);
+	return linkat(AT_FDCWD, path, dir_fd, to, AT_SYMLINK_FOLLOW);
 }
 
-int pm_file_remove(int folder, const char *path) {
-	return unlinkat(folder, path, 0);
+int pm_file_remove(int dir_fd, const char *path) {
+	return unlinkat(dir_fd, path, 0);
 }
 
-/* Corrects the mode, because a umask like 0177 locks the user out of a new directory. */
+/* Restores the owner's permissions: a umask such as 0177 would lock the user out of a new directory. */
 static int correct_mode(const char *directory) {
 	struct stat info;
 	if (lstat(directory, &info) != 0)
@@ -183,8 +183,8 @@ int pm_file_make_directory(const char *directory) {
 	return mkdir(directory, 0700) != 0 && errno != EEXIST ? -1 : correct_mode(directory);
 }
 
-int pm_file_directory(const char *directory, bool make) {
-	if ((make ? pm_file_make_directory(directory) : correct_mode(directory)) != 0)
+int pm_file_directory(const char *directory, bool create) {
+	if ((create ? pm_file_make_directory(directory) : correct_mode(directory)) != 0)
 		return -1;
 	int fd = pm_file_open(AT_FDCWD, directory, PM_OPEN_DIRECTORY | PM_OPEN_NOFOLLOW);
 	if (fd < 0)
@@ -198,19 +198,19 @@ int pm_file_directory(const char *directory, bool make) {
 	return fd;
 }
 
-/* Any user who can read a folder can lock it, and so block every open. A readable folder therefore has a lock file that
- * only this user can open. */
-static int lock_file_of(int folder) {
+/* Any user who can read a directory can flock it, and so block every open. If others can read the directory, lock a
+ * private file inside it instead. */
+static int lock_file_of(int dir_fd) {
 	struct stat info;
-	if (fstat(folder, &info) != 0)
+	if (fstat(dir_fd, &info) != 0)
 		return -1;
-	return (info.st_mode & 044) == 0 ? folder
-	                                 : pm_file_open(folder, LOCK_NAME, PM_OPEN_WRITE | PM_OPEN_CREATE | PM_OPEN_NOFOLLOW);
+	return (info.st_mode & 044) == 0 ? dir_fd
+	                                 : pm_file_open(dir_fd, LOCK_NAME, PM_OPEN_WRITE | PM_OPEN_CREATE | PM_OPEN_NOFOLLOW);
 }
 
-int pm_file_lock(int folder, uint64_t timeout_ns) {
+int pm_file_lock(int dir_fd, uint64_t timeout_ns) {
 	const struct timespec pause = {.tv_nsec = 1000000};
-	int fd = lock_file_of(folder);
+	int fd = lock_file_of(dir_fd);
 	if (fd < 0)
 		return -1;
 	/* flock has no timeout, and the lock's owner may be a stopped process. */
@@ -218,26 +218,26 @@ int pm_file_lock(int folder, uint64_t timeout_ns) {
 		if (errno == EWOULDBLOCK && pm_monotonic_ns() < deadline) {
 			nanosleep(&pause, NULL);
 		} else if (errno != EINTR) {
-			int why = errno == EWOULDBLOCK ? ETIMEDOUT : errno;
-			if (fd != folder)
+			int error = errno == EWOULDBLOCK ? ETIMEDOUT : errno;
+			if (fd != dir_fd)
 				close(fd);
-			errno = why;
+			errno = error;
 			return -1;
 		}
 	}
 	return fd;
 }
 
-void pm_file_unlock(int folder, int lock) {
-	/* An explicit unlock, because a forked child may have inherited the lock. */
+void pm_file_unlock(int dir_fd, int lock) {
+	/* Unlock explicitly: closing is not enough if a forked child inherited the descriptor. */
 	flock(lock, LOCK_UN);
-	if (lock != folder)
+	if (lock != dir_fd)
 		close(lock);
 }
 
-int pm_file_is_at(pm_file_id id, int folder, const char *path) {
+int pm_file_is_at(pm_file_id id, int dir_fd, const char *path) {
 	struct stat named;
-	if (fstatat(folder, path, &named, 0) != 0)
+	if (fstatat(dir_fd, path, &named, 0) != 0)
 		return errno == ENOENT || errno == ENOTDIR ? 0 : -1;
 	return id.inode == named.st_ino && id.device == named.st_dev;
 }
@@ -259,8 +259,8 @@ static int punch_once(int fd, uint64_t from, uint64_t bytes) {
 	return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes);
 }
 
-/* Before Linux 6.11, a signal makes tmpfs undo the whole call. So the steps shrink until one completes between two
- * signals. */
+/* Before Linux 6.11, tmpfs rolls back the whole call when a signal arrives. Halve the step after each interruption
+ * until one completes between two signals. */
 static int in_steps(int (*once)(int fd, uint64_t from, uint64_t bytes), int fd, uint64_t from, uint64_t to) {
 	for (uint64_t step = PM_RESERVE_STEP; from < to;) {
 		uint64_t bytes = to - from < step ? to - from : step;
@@ -298,8 +298,8 @@ static int populate(int fd, uint64_t from, uint64_t to) {
 }
 
 int pm_file_claim(int fd) {
-	/* The kernel signals the owner of the lease when another process waits. The default is SIGIO, which ends a
-	 * process. */
+	/* When another process opens the file, the kernel signals the lease holder. The default signal, SIGIO, would
+	 * terminate the process; SIGURG is ignored. */
 	if (fcntl(fd, F_SETSIG, SIGURG) != 0)
 		return -1;
 	return fcntl(fd, F_SETLEASE, F_WRLCK);
@@ -346,31 +346,31 @@ int pm_file_read(int fd, void *bytes, uint64_t count, uint64_t at) {
 int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at) {
 	const unsigned char *from = bytes;
 	while (count > 0) {
-		ssize_t put = pwrite(fd, from, count, (off_t)at);
-		if (put < 0 && errno == EINTR)
+		ssize_t written = pwrite(fd, from, count, (off_t)at);
+		if (written < 0 && errno == EINTR)
 			continue;
-		if (put <= 0)
+		if (written <= 0)
 			return -1;
-		from += put;
-		at += (uint64_t)put;
-		count -= (uint64_t)put;
+		from += written;
+		at += (uint64_t)written;
+		count -= (uint64_t)written;
 	}
 	return 0;
 }
 
-int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *behind, uint64_t more, uint64_t at) {
-	struct iovec both[2] = {{(void *)(uintptr_t)bytes, count}, {(void *)(uintptr_t)behind, more}};
-	ssize_t put;
+int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes, uint64_t at) {
+	struct iovec both[2] = {{(void *)(uintptr_t)bytes, count}, {(void *)(uintptr_t)suffix, suffix_bytes}};
+	ssize_t written;
 	do
-		put = pwritev(fd, both, 2, (off_t)at);
-	while (put < 0 && errno == EINTR);
-	if (put <= 0)
+		written = pwritev(fd, both, 2, (off_t)at);
+	while (written < 0 && errno == EINTR);
+	if (written <= 0)
 		return -1;
-	uint64_t done = (uint64_t)put;
+	uint64_t done = (uint64_t)written;
 	if (done < count) {
 		if (pm_file_write(fd, (const unsigned char *)bytes + done, count - done, at + done) != 0)
 			return -1;
 		done = count;
 	}
-	return pm_file_write(fd, (const unsigned char *)behind + (done - count), count + more - done, at + done);
+	return pm_file_write(fd, (const unsigned char *)suffix + (done - count), count + suffix_bytes - done, at + done);
 }

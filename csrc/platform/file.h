@@ -4,19 +4,19 @@
 
 #include "platform/platform.h"
 
-#define PM_RESERVE_STEP (16u << 20) /* bytes that one system call reserves: limits how long it blocks */
+#define PM_RESERVE_STEP (16u << 20) /* maximum per system call, to bound how long the call blocks */
 
-#define PM_WORKING_DIRECTORY (-100) /* the working directory, in place of a directory's descriptor */
+#define PM_WORKING_DIRECTORY (-100) /* pass as `dir_fd` for the working directory */
 
 /* Flags of pm_file_open. Without flags, it opens an existing file for reading. */
 enum pm_open {
 	PM_OPEN_WRITE = 1,      /* for reading and writing */
 	PM_OPEN_CREATE = 2,     /* creates the file if it does not exist */
-	PM_OPEN_EXCLUSIVE = 4,  /* with CREATE. EEXIST: the file exists */
-	PM_OPEN_TEMPORARY = 8,  /* a new file without a name, in that directory. EOPNOTSUPP, EISDIR, EINVAL: not supported */
-	PM_OPEN_DIRECTORY = 16, /* only a directory. ENOTDIR */
-	PM_OPEN_NOFOLLOW = 32,  /* no symbolic link. ELOOP */
-	PM_OPEN_NONBLOCK = 64   /* does not wait for a pipe, or for a process that claims the file */
+	PM_OPEN_EXCLUSIVE = 4,  /* with CREATE: fails with EEXIST if the file exists */
+	PM_OPEN_TEMPORARY = 8,  /* an unnamed file in that directory; EOPNOTSUPP, EISDIR or EINVAL if unsupported */
+	PM_OPEN_DIRECTORY = 16, /* fails with ENOTDIR unless the path is a directory */
+	PM_OPEN_NOFOLLOW = 32,  /* fails with ELOOP if the path is a symbolic link */
+	PM_OPEN_NONBLOCK = 64   /* does not block on a FIFO or on a claimed file (pm_file_claim) */
 };
 
 enum pm_file_type {
@@ -25,8 +25,8 @@ enum pm_file_type {
 	PM_TYPE_OTHER
 };
 
-/* Identifies a file. Other code in the process may close a descriptor by mistake, and its number then refers to another
- * file. */
+/* A file's identity. Used to detect that other code in the process closed a descriptor by mistake and its number was
+ * reused. */
 typedef struct pm_file_id {
 	uint64_t device, inode;
 } pm_file_id;
@@ -34,7 +34,7 @@ typedef struct pm_file_id {
 typedef struct pm_file_info {
 	pm_file_id id;
 	uint64_t bytes;
-	uint32_t links; /* number of names */
+	uint32_t links; /* number of hard links */
 	uint32_t user;  /* owner, as in pm_user_id */
 	uint32_t mode;  /* permissions: 9 bits, as in chmod */
 	enum pm_file_type type;
@@ -42,102 +42,98 @@ typedef struct pm_file_info {
 
 int pm_file_stat(int fd, pm_file_info *info);
 
-/* Describes the file of that name. It does not follow a symbolic link. */
-int pm_file_stat_at(int folder, const char *path, pm_file_info *info);
+/* Like pm_file_stat, by path. Does not follow symbolic links. */
+int pm_file_stat_at(int dir_fd, const char *path, pm_file_info *info);
 
-/* Returns a new descriptor `fd`, and its identity. Returns -1 with errno if `fd` is -1, or if fstat fails; then it
- * closes `fd`. */
+/* Stores the identity of a newly opened descriptor and returns `fd`. Returns -1 with errno if `fd` is -1 or fstat
+ * fails; in the latter case it closes `fd`. */
 int pm_file_identify(int fd, pm_file_id *id);
 
-/* Does the descriptor still refer to that file? Costs one system call. */
+/* Returns whether the descriptor still refers to the file `id`. Costs one system call. */
 bool pm_file_is(int fd, pm_file_id id);
 
-/* Closes the descriptor if it still refers to that file. */
+/* Closes the descriptor if it still refers to the file `id`. */
 void pm_file_close(int fd, pm_file_id id);
 
-/* Opens a file and returns its descriptor, which exec closes. `flags`: enum pm_open. Only this user can access a new
- * file, whatever the umask. The descriptor is above 2, because a program may start with the standard ones closed.
- * ENOENT, ENAMETOOLONG; EISDIR: a directory cannot be written; EMFILE, ENFILE: too many descriptors. */
-int pm_file_open(int folder, const char *path, int flags);
+/* Opens a file close-on-exec. `flags`: enum pm_open. New files get mode 0600 regardless of the umask. The descriptor is
+ * always above 2, because the application may start with the standard streams closed. Errors: ENOENT, ENAMETOOLONG,
+ * EISDIR (writing to a directory), EMFILE and ENFILE (too many descriptors). */
+int pm_file_open(int dir_fd, const char *path, int flags);
 
-/* Opens the same file again, for reading and writing, with an open file description of its own. The file needs no
- * name. */
+/* Reopens a file for reading and writing, with a new open file description. Works for unlinked files too. */
 int pm_file_reopen(int fd);
 
-/* Closes the descriptor, whatever file it refers to. */
+/* Closes the descriptor without checking its identity. */
 void pm_fd_close(int fd);
 
-/* Replaces `fd` by a descriptor above 2. If `fd` is -1, returns -1 and keeps errno. */
+/* Moves `fd` to a descriptor above 2 if necessary. If `fd` is -1, returns -1 and preserves errno. */
 int pm_file_above_standard(int fd);
 
-/* Allows reading and writing to this user only. */
+/* Sets the file's mode to 0600. */
 int pm_file_make_private(int fd);
 
 /* Truncates the file, or extends it with zeros. */
 int pm_file_resize(int fd, uint64_t bytes);
 
-/* Returns the length to which this process may extend a file (`ulimit -f`). */
-uint64_t pm_file_most_bytes(void);
+/* Returns this process's file size limit (`ulimit -f`) in bytes. */
+uint64_t pm_file_max_bytes(void);
 
 bool pm_file_exists(const char *path);
 
-/* Renames a file, and replaces an existing one. ENOENT. */
+/* Renames a file, replacing `to` if it exists. Fails with ENOENT if `from` is missing. */
 int pm_file_rename(const char *from, const char *to);
 
-/* Links the file `from` of a directory to a second name in it. EEXIST. */
-int pm_file_link(int folder, const char *from, const char *to);
+/* Creates a hard link `to` to the file `from` in the same directory. Fails with EEXIST if `to` exists. */
+int pm_file_link(int dir_fd, const char *from, const char *to);
 
-/* Links an open file, which may have no name, to a name. EEXIST. */
-int pm_file_link_open(int fd, int folder, const char *to);
+/* Creates a hard link to an open file, which may be unnamed. Fails with EEXIST if `to` exists. */
+int pm_file_link_open(int fd, int dir_fd, const char *to);
 
-int pm_file_remove(int folder, const char *path);
+int pm_file_remove(int dir_fd, const char *path);
 
-/* Creates a directory unless it exists. Only this user can access it, whatever the umask. Returns 0, or -1 with
- * errno. */
+/* Creates a directory with mode 0700, regardless of the umask, unless it exists. Returns 0, or -1 with errno. */
 int pm_file_make_directory(const char *directory);
 
-/* Opens a directory. `make`: first like pm_file_make_directory. It must not be a symbolic link, must belong to this
- * user, and others must not be able to write to it. Returns a descriptor, or -1 with errno: EPERM if the owner or mode
- * is wrong. */
-int pm_file_directory(const char *directory, bool make);
+/* Opens a directory, creating it first if `create` is set. It must not be a symbolic link, must be owned by this user,
+ * and must not be writable by others. Returns a descriptor, or -1 with errno: EPERM for a wrong owner or mode. */
+int pm_file_directory(const char *directory, bool create);
 
-/* Locks a folder against other callers of this function. Returns a descriptor for pm_file_unlock, which may be `folder`
- * itself. Returns -1 with errno: ETIMEDOUT if another process keeps the lock for `timeout_ns`. The kernel releases the
- * lock when the process dies. */
-int pm_file_lock(int folder, uint64_t timeout_ns);
-void pm_file_unlock(int folder, int lock);
+/* Acquires an advisory lock on a directory. Returns a descriptor for pm_file_unlock, which may be `dir_fd` itself, or
+ * -1 with errno: ETIMEDOUT after `timeout_ns`. The kernel releases the lock if the process dies. */
+int pm_file_lock(int dir_fd, uint64_t timeout_ns);
+void pm_file_unlock(int dir_fd, int lock);
 
-/* Does `path`, relative to `folder` or PM_WORKING_DIRECTORY, refer to that file? Returns -1 if the system cannot
- * tell. */
-int pm_file_is_at(pm_file_id id, int folder, const char *path);
+/* Returns 1 if `path` (relative to `dir_fd`) refers to the file `id`, 0 if not, or -1 if that cannot be determined. */
+int pm_file_is_at(pm_file_id id, int dir_fd, const char *path);
 
-/* Claims the file for this descriptor. Succeeds only if no other descriptor of the file is open anywhere. Any process
- * that opens the file then waits until the claim ends. The kernel's limit for this wait is 45 s. Returns 0, or -1 with
- * errno: EAGAIN if another descriptor is open; any other value means that the system has no claims. */
+/* Claims exclusive use of the file with a kernel write lease (F_SETLEASE). Any process that opens the file then blocks
+ * until the claim is released, for at most 45 s. Returns 0, or -1 with errno: EAGAIN if the file is open anywhere else;
+ * any other value means that leases are unsupported. */
 int pm_file_claim(int fd);
 void pm_file_unclaim(int fd);
 
-/* Reserves the bytes [from, to) of the file, so no later write to them can fail. Each system call reserves at most
- * PM_RESERVE_STEP. Returns 0, or -1 with errno: ENOSPC; EOPNOTSUPP if the file system does not support it. */
+/* Allocates space for the range [from, to), so that later writes to it cannot fail, in steps of at most
+ * PM_RESERVE_STEP. Returns 0, or -1 with errno: ENOSPC, or EOPNOTSUPP if the file system has no fallocate. */
 int pm_file_allocate(int fd, uint64_t from, uint64_t to);
 
-/* Like pm_file_allocate, but for a mapped file on any file system. Without fallocate, page faults reserve the space. */
+/* Like pm_file_allocate, but works on any file system: without fallocate, it reserves the space by faulting pages
+ * in. */
 int pm_file_reserve(int fd, uint64_t from, uint64_t to);
 
-/* Releases the bytes [from, to), which then read as zeros. Returns -1 with EOPNOTSUPP, and changes nothing, if the file
- * system does not support it. */
+/* Punches a hole: frees the range [from, to), which then reads as zeros. Returns -1 with EOPNOTSUPP, changing nothing,
+ * if the file system does not support it. */
 int pm_file_punch(int fd, uint64_t from, uint64_t to);
 
-/* Returns the total and the available bytes of the file system of `fd`. 0 or -1. */
+/* Gets the total and available bytes of the file system that contains `fd`. Returns 0 or -1. */
 int pm_file_space(int fd, uint64_t *total, uint64_t *available);
 
-/* Reads exactly `count` bytes. Returns 0, or -1, also if the file is too short. */
+/* Reads exactly `count` bytes. Returns 0, or -1 on an error or a short file. */
 int pm_file_read(int fd, void *bytes, uint64_t count, uint64_t at);
 
-/* Writes `count` bytes, and then `more` bytes from `behind`, with one system call. 0 or -1. */
-int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *behind, uint64_t more, uint64_t at);
+/* Writes `count` bytes followed by `suffix_bytes` bytes of `suffix`, normally in one system call. Returns 0 or -1. */
+int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes, uint64_t at);
 
-/* Writes exactly `count` bytes. 0 or -1. */
+/* Writes exactly `count` bytes. Returns 0 or -1. */
 int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at);
 
 #endif

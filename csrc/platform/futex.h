@@ -1,14 +1,14 @@
-/* futex.h - sleeping on a word of memory that processes share. */
+/* futex.h - waiting on a word in shared memory. */
 #ifndef PM_PLATFORM_FUTEX_H
 #define PM_PLATFORM_FUTEX_H
 
 #include "platform/platform.h"
 
-/* Sleeps while *word == seen, for at most `timeout_ns`; 0 does not sleep. Returns 0 after a wake-up or a change, and 1
- * after a timeout. A signal counts as a wake-up, so callers always check their condition again. */
+/* Sleeps while *word == seen, for at most `timeout_ns` (0 returns at once). Returns 0 if woken or if the word differs,
+ * and 1 on timeout. A signal counts as a wake-up, so callers must recheck their condition. */
 int pm_futex_wait(uint32_t *word, uint32_t seen, uint64_t timeout_ns);
 
-/* Returns the number of threads that it has woken. */
+/* Wakes up to `count` waiters and returns the number woken. */
 int pm_futex_wake(uint32_t *word, int count);
 
 #endif

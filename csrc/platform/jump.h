@@ -1,5 +1,4 @@
-/* jump.h - a jump back to a function that has not returned yet. It does not change the blocked signals: see
- * pm_signal_leave. */
+/* jump.h - setjmp and longjmp. The signal mask is not restored; see pm_signal_leave. */
 #ifndef PM_PLATFORM_JUMP_H
 #define PM_PLATFORM_JUMP_H
 
@@ -7,7 +6,7 @@
 
 #ifdef __wasm__
 
-/* The host ends the call with an exception. */
+/* There is no longjmp here: pm_jump_to traps, which the host sees as an exception. */
 typedef struct pm_jump {
 	uint8_t unused;
 } pm_jump;
@@ -20,7 +19,7 @@ typedef struct pm_jump {
 
 typedef sigjmp_buf pm_jump;
 
-/* Returns 0, and 1 after each pm_jump_to. It is a macro, because the jump returns to the function that calls it. */
+/* Returns 0 when called, and 1 after pm_jump_to. It must be a macro, because the jump returns to the caller's frame. */
 #define pm_jump_set(jump) sigsetjmp((jump), 0)
 
 #define pm_jump_to(jump) siglongjmp((jump), 1)

@@ -10,7 +10,7 @@
 #endif
 
 #define PREFAULT_STEP (1u << 20)
-#define FAULT_WINDOW 65536u /* bytes that the system maps in one fault by a read */
+#define FAULT_WINDOW 65536u /* bytes that the kernel maps per read fault (fault-around) */
 
 static int protection_of(enum pm_access access) {
 	return access == PM_ACCESS_NONE ? PROT_NONE : access == PM_ACCESS_READ ? PROT_READ : PROT_READ | PROT_WRITE;
@@ -66,14 +66,14 @@ int pm_memory_discard(void *at, uint64_t bytes) {
 	return madvise(at, bytes, MADV_DONTNEED);
 }
 
-/* Returns the number of page faults that this thread has had. */
+/* Returns this thread's page fault count. */
 static long fault_count(void) {
 	struct rusage usage = {.ru_minflt = 0};
 	getrusage(RUSAGE_THREAD, &usage);
 	return usage.ru_minflt + usage.ru_majflt;
 }
 
-/* Maps one page of each window. The system then maps its neighbours in the same fault, and asking for each of them would take twice as long. */
+/* Populates one page per window and lets fault-around map the rest, which is twice as fast as populating every page. */
 static int prefault_windows(uint8_t *from, uint64_t bytes, uint64_t page) {
 	for (uint64_t at = 0; at < bytes; at += FAULT_WINDOW)
 		if (madvise(from + at, page, MADV_POPULATE_READ) != 0)
@@ -81,7 +81,8 @@ static int prefault_windows(uint8_t *from, uint64_t bytes, uint64_t page) {
 	return 0;
 }
 
-/* The system takes time for pages that are mapped already, too. So the last page of each step decides about the others. */
+/* Populating pages that are already mapped also takes time, so probe the last page of each step and skip the step if it
+ * did not fault. */
 int pm_memory_prefault(const void *at, uint64_t bytes) {
 	uint8_t *from = (uint8_t *)(uintptr_t)at;
 	uint64_t page = pm_page_bytes();

@@ -1,38 +1,38 @@
-/* memory.h - mapped pages of files, and anonymous pages. */
+/* memory.h - file mappings and anonymous memory. */
 #ifndef PM_PLATFORM_MEMORY_H
 #define PM_PLATFORM_MEMORY_H
 
 #include "platform/platform.h"
 
-/* The permitted use of pages. */
+/* Page protection. */
 enum pm_access {
 	PM_ACCESS_NONE,
 	PM_ACCESS_READ,
-	PM_ACCESS_WRITE /* and reading */
+	PM_ACCESS_WRITE /* read and write */
 };
 
-/* Where a write to mapped pages of a file is visible. */
+/* Where writes to a file mapping are visible. */
 enum pm_sharing {
 	PM_SHARED, /* in the file, and in all its mappings */
-	PM_PRIVATE /* only in this mapping: the first write to a page copies it */
+	PM_PRIVATE /* only in this mapping (copy-on-write) */
 };
 
 void *pm_memory_map(int fd, uint64_t offset, uint64_t bytes, enum pm_access access, enum pm_sharing sharing);
 
-/* Like pm_memory_map, but replaces the pages at `at` in one step: other threads see the old pages or the new ones. */
+/* Like pm_memory_map, but atomically replaces the pages at `at`: other threads see either the old or the new pages. */
 int pm_memory_map_at(void *at, int fd, uint64_t offset, uint64_t bytes, enum pm_access access, enum pm_sharing sharing);
 
-/* Allocates zeroed pages for reading and writing. With `commit`, the system provides all pages now, or returns an
- * error. Otherwise it provides each page at its first use. */
+/* Allocates zeroed read-write pages. With `commit`, they are all populated now or the call fails; otherwise each is
+ * populated on first use. */
 void *pm_memory_alloc(uint64_t bytes, bool commit);
 
-/* Replaces the pages at `at` by zeroed ones, in one step. */
+/* Atomically replaces the pages at `at` with zeroed ones. */
 int pm_memory_zero_at(void *at, uint64_t bytes, enum pm_access access);
 
-/* Moves pages to `to`, where they replace the present ones, in one step. */
+/* Moves pages to `to`, atomically replacing the mapping there. */
 int pm_memory_move(void *to, void *from, uint64_t bytes);
 
-/* Has this process a limit on its address space (`ulimit -v`)? */
+/* Returns whether this process has an address space limit (`ulimit -v`). */
 bool pm_memory_limited(void);
 
 /* Unmaps pages of any kind. */
@@ -40,11 +40,11 @@ void pm_memory_free(void *at, uint64_t bytes);
 
 int pm_memory_protect(void *at, uint64_t bytes, enum pm_access access);
 
-/* Discards all writes to private pages: they show the file again, or zeros. */
+/* Discards all writes to private pages, which revert to the file's contents or to zeros. */
 int pm_memory_discard(void *at, uint64_t bytes);
 
-/* Maps pages in advance, which saves one fault per page at their first use. `at` is the address of a page. Where some pages
- * are mapped already, others may be left out. Callers may ignore a failure. */
+/* Best-effort prefault, to avoid page faults on first use. `at` must be page-aligned. Ranges that are already partly
+ * mapped may be skipped. Callers may ignore a failure. */
 int pm_memory_prefault(const void *at, uint64_t bytes);
 
 #endif

@@ -7,11 +7,11 @@
 
 #define PM_NONTEMPORAL_BYTES (4u << 20) /* from this size on, a copy would evict everything else from the caches */
 
-/* Copies past the caches. The processor then need not read a line before it writes the whole line. The C library copies
- * in this way only far above the reported size of the last cache level. */
+/* Copies with non-temporal stores, so the CPU need not read a cache line before overwriting it. memcpy only does this
+ * for sizes far above the reported size of the last-level cache. */
 void pm_copy_nontemporal(uint8_t *to, const uint8_t *from, uint64_t bytes);
 
-/* Copies one byte to a whole store, in the faster way for its size. */
+/* Copies any amount of data, choosing the faster method for its size. */
 static inline void pm_copy(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 	if (bytes < PM_NONTEMPORAL_BYTES)
 		memcpy(to, from, bytes);

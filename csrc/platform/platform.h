@@ -1,13 +1,15 @@
-/* platform.h - the contract of this folder, which makes all system calls of the core. A port to another system replaces this folder.
+/* platform.h - the contract of this directory, which contains all of the core's system calls. To port the core, replace
+ * this directory.
  *
- *   layers    Nothing here includes a header from above this folder. Above it no header, flag or structure of the system is used.
- *   errors    A function that can fail returns 0 or a descriptor, or -1 and errno; one that gives memory returns NULL and errno. Only the
- *             values of errno that its comment names have a meaning for callers. Functions that close or free leave errno as it was.
- *   EINTR     A call that a signal interrupts is repeated. Only a sleep ends early: its caller looks at its condition again.
- *   signals   Functions are async-signal-safe, except where the comment says otherwise.
- *   threads   All functions may be called by several threads at the same time.
- *   memory    No function allocates from the heap, except where the comment says so.
- *   units     Sizes and offsets are in bytes; the name of a duration ends in its unit. */
+ *   layers    Nothing here includes a higher layer, and higher layers use no system headers, flags or structs.
+ *   errors    A fallible function returns 0 or a descriptor on success, and -1 with errno on failure (NULL if it
+ *             returns memory). Callers may rely only on the documented errno values. Functions that close or free
+ *             preserve errno.
+ *   EINTR     Interrupted calls are retried. Only sleeps return early, so their callers must recheck their condition.
+ *   signals   Functions are async-signal-safe unless documented otherwise.
+ *   threads   All functions are thread-safe.
+ *   memory    Functions do not allocate heap memory unless documented otherwise.
+ *   units     Sizes and offsets are in bytes. The name of a duration ends in its unit. */
 #ifndef PM_PLATFORM_PLATFORM_H
 #define PM_PLATFORM_PLATFORM_H
 

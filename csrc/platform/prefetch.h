@@ -1,7 +1,7 @@
-/* prefetch.h - asks the processor for a cache line ahead of its use.
+/* prefetch.h - cache line prefetching.
  *
- * GCC regards a function that only prefetches as one without effects, and removes its calls. An empty instruction is an
- * effect. */
+ * GCC treats a function that only prefetches as free of side effects and removes calls to it. The empty asm statements
+ * prevent that. */
 #ifndef PM_PLATFORM_PREFETCH_H
 #define PM_PLATFORM_PREFETCH_H
 
@@ -12,7 +12,7 @@ static inline void pm_prefetch_read(const void *address) {
 
 static inline void pm_prefetch_write(const void *address) {
 #ifdef __x86_64__
-	/* Compilers use it only with an option. Processors that lack it ignore it. */
+	/* Compilers emit prefetchw only with a special flag. CPUs that lack the instruction ignore it. */
 	__asm__ volatile("prefetchw (%0)" : : "r"(address));
 #else
 	__builtin_prefetch(address, 1);

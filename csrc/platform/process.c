@@ -10,7 +10,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#define STARTED_FIELD 22 /* in /proc/PID/stat, counted from 1 */
+#define STARTED_FIELD 22 /* index of starttime in /proc/PID/stat, 1-based */
 #define CHUNK 16384u
 
 uint32_t pm_user_id(void) {
@@ -38,9 +38,9 @@ void pm_process_end_with(uint32_t parent) {
 
 #ifdef __GLIBC__
 
-/* The core in the package is built for glibc, and also runs with musl. Only glibc exports the first function of each
- * pair, and only musl the second. A weak reference keeps the linker from adding glibc's copy of the second, which needs
- * the first. */
+/* The packaged core is built against glibc but must also run on musl. Only glibc exports the first function of each
+ * pair, and only musl the second. Weak references stop the linker from statically linking glibc's version of the
+ * second, which depends on the first. */
 extern int __register_atfork(void (*)(void), void (*)(void), void (*)(void), void *library) __attribute__((weak));
 extern __typeof__(pthread_atfork) pthread_atfork __attribute__((weak));
 extern int __cxa_at_quick_exit(void (*)(void *), void *library) __attribute__((weak));
@@ -73,7 +73,7 @@ void pm_process_at_fork(void (*before)(void), void (*parent)(void), void (*child
 
 void pm_process_at_exit(void (*end)(void)) {
 	atexit(end);
-	at_quick(end); /* Bun exits in this way */
+	at_quick(end); /* Bun uses quick_exit */
 }
 
 static uint32_t pid_namespace(void) {
@@ -90,7 +90,7 @@ static uint64_t started(uint32_t pid) {
 	ssize_t length = read(fd, text, sizeof text - 1);
 	close(fd);
 	text[length > 0 ? length : 0] = 0;
-	/* The second field is the program's name in parentheses, which may contain any character. */
+	/* The second field is the command name in parentheses, and may contain any character. */
 	const char *at = strrchr(text, ')');
 	for (int field = 2; at != NULL && field < STARTED_FIELD; field++)
 		at = strchr(at + 1, ' ');
@@ -102,10 +102,10 @@ void pm_process_self(pm_process *process) {
 	*process = (pm_process){.started = started(pid), .pid = pid, .space = pid_namespace()};
 }
 
-/* A process that ended, or that has executed another program since, has no such mapping. */
+/* Searches /proc/PID/maps for the file. A process that has exited or called exec no longer maps it. */
 static bool maps_file(uint32_t pid, pm_file_id file) {
 	char path[32], wanted[64], text[CHUNK];
-	size_t kept = 0;
+	size_t carried = 0;
 	bool found = false;
 	snprintf(path, sizeof path, "/proc/%u/maps", pid);
 	int fd = pm_file_open(PM_WORKING_DIRECTORY, path, 0);
@@ -113,11 +113,11 @@ static bool maps_file(uint32_t pid, pm_file_id file) {
 		return false;
 	int length = snprintf(wanted, sizeof wanted, " %02x:%02x %llu ", major(file.device), minor(file.device),
 	                      (unsigned long long)file.inode);
-	for (ssize_t got; !found && (got = read(fd, text + kept, sizeof text - kept)) > 0;) {
-		size_t end = kept + (size_t)got;
+	for (ssize_t got; !found && (got = read(fd, text + carried, sizeof text - carried)) > 0;) {
+		size_t end = carried + (size_t)got;
 		found = memmem(text, end, wanted, (size_t)length) != NULL;
-		kept = end < (size_t)length ? end : (size_t)length;
-		memmove(text, text + end - kept, kept);
+		carried = end < (size_t)length ? end : (size_t)length;
+		memmove(text, text + end - carried, carried);
 	}
 	close(fd);
 	return found;

@@ -10,14 +10,14 @@ static bool find_avx2(void) {
 	if (!__get_cpuid(1, &a, &b, &c, &d) || (c & bit_OSXSAVE) == 0)
 		return false;
 	__asm__("xgetbv" : "=a"(enabled), "=d"(unused) : "c"(0));
-	const uint32_t registers = 6; /* the system saves the long registers when it switches threads */
+	const uint32_t registers = 6; /* XCR0 bits: the OS saves XMM and YMM registers on a context switch */
 	return (enabled & registers) == registers && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_AVX2) != 0;
 }
 
-/* Not __builtin_cpu_supports: its variable is missing from shared libraries that zig links. cpuid takes microseconds in a
- * virtual machine, so it runs once. */
+/* Avoids __builtin_cpu_supports, whose data symbol is missing from shared libraries linked by zig. The result is cached
+ * because cpuid takes microseconds in a virtual machine. */
 bool pm_has_avx2(void) {
-	static uint8_t known; /* 1: no, 2: yes */
+	static uint8_t known; /* 0 = not checked yet, 1 = no, 2 = yes */
 	if (pm_load_relaxed(&known) == 0)
 		pm_store_relaxed(&known, (uint8_t)(find_avx2() ? 2 : 1));
 	return pm_load_relaxed(&known) == 2;

@@ -1,10 +1,10 @@
-/* processor.h - abilities that not every processor of a target has. */
+/* processor.h - CPU feature detection. */
 #ifndef PM_PLATFORM_PROCESSOR_H
 #define PM_PLATFORM_PROCESSOR_H
 
 #include "platform/platform.h"
 
-/* Returns whether code for AVX2, with registers of 32 bytes, can run. Always false on other targets than x64. */
+/* Returns whether AVX2 is usable. Always false on targets other than x64. */
 bool pm_has_avx2(void);
 
 #endif

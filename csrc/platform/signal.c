@@ -7,19 +7,19 @@
 #include "platform/atomic.h"
 
 #define SIGNALS 2u
-#define MAX_OTHERS 16u    /* other handlers per signal; after that many, the last one keeps the signal */
-#define MAX_FORWARDED 32u /* signals that other handlers process at the same time */
+#define MAX_OTHERS 16u    /* foreign handlers tracked per signal; beyond this we stop reinstalling ours */
+#define MAX_FORWARDED 32u /* signals being forwarded concurrently */
 
 /* A signal that the core handles. One thread writes this; handlers may read it at any time. */
 static struct handled_signal {
 	int number;
 	pm_fault_handler *handler;
-	uint32_t count;                           /* of `others` */
-	struct sigaction others[MAX_OTHERS + 1u]; /* [0]: the handler before ours; then those that replaced ours */
+	uint32_t count;                           /* entries in `others` */
+	struct sigaction others[MAX_OTHERS + 1u]; /* [0] preceded our handler; the rest replaced it later */
 } signals[SIGNALS];
 
-static uint32_t ending;                      /* a signal is about to end the process */
-static const void *forwarded[MAX_FORWARDED]; /* contexts of the signals that other handlers process for us */
+static uint32_t terminating;                      /* a signal is about to terminate the process */
+static const void *forwarded[MAX_FORWARDED]; /* contexts of the signals currently being forwarded */
 
 static struct handled_signal *signal_of(int number) {
 	return &signals[signals[0].number == number ? 0 : 1];
@@ -27,10 +27,10 @@ static struct handled_signal *signal_of(int number) {
 
 static void handle(int number, siginfo_t *info, void *context);
 
-/* Returns whether our handler is installed without SA_SIGINFO. The runtime does this when it puts back the handler that
- * its own had replaced. */
-static bool lacks_info(const struct sigaction *now) {
-	return now->sa_sigaction == handle && (now->sa_flags & SA_SIGINFO) == 0;
+/* Returns whether our handler is installed without SA_SIGINFO. This happens when the runtime replaces our handler and
+ * later restores it. */
+static bool lacks_info(const struct sigaction *current) {
+	return current->sa_sigaction == handle && (current->sa_flags & SA_SIGINFO) == 0;
 }
 
 static void install(int number) {
@@ -43,10 +43,10 @@ static void install(int number) {
 }
 
 static void handle(int number, siginfo_t *info, void *context) {
-	struct sigaction now;
-	if (sigaction(number, NULL, &now) == 0 && lacks_info(&now)) {
+	struct sigaction current;
+	if (sigaction(number, NULL, &current) == 0 && lacks_info(&current)) {
 		install(number);
-		return; /* `info` has no content, but the instruction faults again */
+		return; /* `info` is invalid; return so that the instruction faults again */
 	}
 	const pm_fault fault = {.kind = number == SIGSEGV && info->si_code == SEGV_ACCERR ? PM_FAULT_ACCESS
 	                                : number == SIGBUS && info->si_code == BUS_ADRERR ? PM_FAULT_MISSING
@@ -59,53 +59,53 @@ static void handle(int number, siginfo_t *info, void *context) {
 	signal_of(number)->handler(&fault);
 }
 
-static void take(struct handled_signal *of, int number, pm_fault_handler *handler) {
-	of->number = number;
-	of->handler = handler;
-	/* The previous handler must be known before ours can run. */
-	sigaction(number, NULL, &of->others[0]);
-	pm_store(&of->count, 1);
+static void set_up(struct handled_signal *entry, int number, pm_fault_handler *handler) {
+	entry->number = number;
+	entry->handler = handler;
+	/* Save the previous handler before ours can run. */
+	sigaction(number, NULL, &entry->others[0]);
+	pm_store(&entry->count, 1);
 	install(number);
 }
 
-void pm_signal_take(pm_fault_handler *on_access, pm_fault_handler *on_missing) {
-	take(&signals[0], SIGSEGV, on_access);
-	take(&signals[1], SIGBUS, on_missing);
+void pm_signal_install(pm_fault_handler *on_access, pm_fault_handler *on_missing) {
+	set_up(&signals[0], SIGSEGV, on_access);
+	set_up(&signals[1], SIGBUS, on_missing);
 }
 
-static void keep(struct handled_signal *of) {
-	struct sigaction now;
-	if (of->number == 0 || of->count > MAX_OTHERS || sigaction(of->number, NULL, &now) != 0 || now.sa_sigaction == handle)
+static void reinstall(struct handled_signal *entry) {
+	struct sigaction current;
+	if (entry->number == 0 || entry->count > MAX_OTHERS || sigaction(entry->number, NULL, &current) != 0 || current.sa_sigaction == handle)
 		return;
-	/* The handler that we replaced last may be back: it is in the list already. */
-	if (of->others[of->count - 1].sa_sigaction != now.sa_sigaction) {
-		of->others[of->count] = now;
-		pm_store(&of->count, of->count + 1);
+	/* Don't add a duplicate if the same handler has replaced ours again. */
+	if (entry->others[entry->count - 1].sa_sigaction != current.sa_sigaction) {
+		entry->others[entry->count] = current;
+		pm_store(&entry->count, entry->count + 1);
 	}
-	install(of->number);
+	install(entry->number);
 }
 
-void pm_signal_keep(void) {
+void pm_signal_reinstall(void) {
 	static uint32_t busy; /* another thread runs this function */
 	if (pm_exchange(&busy, 1) != 0)
 		return;
-	for (uint32_t i = 0; i < SIGNALS && pm_load(&ending) == 0; i++)
-		keep(&signals[i]);
+	for (uint32_t i = 0; i < SIGNALS && pm_load(&terminating) == 0; i++)
+		reinstall(&signals[i]);
 	pm_store(&busy, 0);
 }
 
-static void end(int number, const siginfo_t *info) {
-	pm_store(&ending, 1);
+static void terminate(int number, const siginfo_t *info) {
+	pm_store(&terminating, 1);
 	signal(number, SIG_DFL);
 	if (info->si_code <= 0)
-		raise(number); /* another process sent it, so no instruction will fault again */
+		raise(number); /* sent by a process, so returning would not trigger it again */
 }
 
-void pm_signal_end(const pm_fault *fault) {
-	end(fault->number, fault->info);
+void pm_signal_terminate(const pm_fault *fault) {
+	terminate(fault->number, fault->info);
 }
 
-/* Returns the index of a context that another handler processes, or MAX_FORWARDED. */
+/* Returns the context's index in `forwarded`, or MAX_FORWARDED if it is absent. */
 static uint32_t find_forwarded(const void *context) {
 	uint32_t at = 0;
 	while (at < MAX_FORWARDED && pm_load(&forwarded[at]) != context)
@@ -135,25 +135,25 @@ static void call(const struct sigaction *other, int number, siginfo_t *info, voi
 		sigaddset(&mask, number);
 	if ((other->sa_flags & SA_RESETHAND) != 0)
 		signal(number, SIG_DFL);
-	pthread_sigmask(SIG_SETMASK, &mask, NULL); /* the return from our handler restores the mask */
+	pthread_sigmask(SIG_SETMASK, &mask, NULL); /* sigreturn restores the mask when our handler returns */
 	if ((other->sa_flags & SA_SIGINFO) != 0)
 		other->sa_sigaction(number, info, context);
 	else
 		other->sa_handler(number);
 }
 
-void pm_signal_pass_on(const pm_fault *fault) {
+void pm_signal_forward(const pm_fault *fault) {
 	int number = fault->number;
 	siginfo_t *info = fault->info;
 	void *context = (void *)(uintptr_t)fault->context;
-	const struct handled_signal *of = signal_of(number);
-	uint32_t last = pm_load(&of->count) - 1;
-	/* If the other handler called ours, the signal goes to the handler that was installed before ours. */
+	const struct handled_signal *entry = signal_of(number);
+	uint32_t last = pm_load(&entry->count) - 1;
+	/* If the other handler chained back to ours, forward to the handler that was installed before ours. */
 	uint32_t at = last == 0 || find_forwarded(context) < MAX_FORWARDED ? MAX_FORWARDED : begin_forwarding(context);
-	const struct sigaction *other = &of->others[at == MAX_FORWARDED ? 0 : last];
-	bool ignored = other->sa_handler == SIG_IGN && info->si_code <= 0; /* the kernel never ignores a fault */
+	const struct sigaction *other = &entry->others[at == MAX_FORWARDED ? 0 : last];
+	bool ignored = other->sa_handler == SIG_IGN && info->si_code <= 0; /* SIG_IGN does not apply to real faults */
 	if (!ignored && (other->sa_handler == SIG_DFL || other->sa_handler == SIG_IGN))
-		end(number, info);
+		terminate(number, info);
 	else if (!ignored)
 		call(other, number, info, context);
 	end_forwarding(at);

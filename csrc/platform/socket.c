@@ -28,18 +28,18 @@ static void set_address(pm_address *address, const void *from, size_t length) {
 }
 
 bool pm_address_parse(const char *host, uint16_t port, pm_address *address) {
-	struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
-	struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-	if (inet_pton(AF_INET, host, &four.sin_addr) == 1)
-		set_address(address, &four, sizeof four);
-	else if (inet_pton(AF_INET6, host, &six.sin6_addr) == 1)
-		set_address(address, &six, sizeof six);
+	struct sockaddr_in ipv4 = {.sin_family = AF_INET, .sin_port = htons(port)};
+	struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+	if (inet_pton(AF_INET, host, &ipv4.sin_addr) == 1)
+		set_address(address, &ipv4, sizeof ipv4);
+	else if (inet_pton(AF_INET6, host, &ipv6.sin6_addr) == 1)
+		set_address(address, &ipv6, sizeof ipv6);
 	else
 		return false;
 	return true;
 }
 
-uint32_t pm_address_look_up(const char *host, uint16_t port, pm_address *addresses, uint32_t limit) {
+uint32_t pm_address_resolve(const char *host, uint16_t port, pm_address *addresses, uint32_t limit) {
 	const struct addrinfo wanted = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
 	struct addrinfo *found;
 	uint32_t count = 0;
@@ -54,52 +54,52 @@ uint32_t pm_address_look_up(const char *host, uint16_t port, pm_address *address
 	return count;
 }
 
-/* One end of a connection. IPv4 has the form that IPv6 sockets give it. */
-typedef struct end {
+/* One endpoint of a connection. IPv4 addresses are stored in IPv4-mapped IPv6 form. */
+typedef struct endpoint {
 	uint8_t host[16], port[2];
-} end;
+} endpoint;
 
-static end end_of(const void *address) {
+static endpoint endpoint_of(const void *address) {
 	struct sockaddr_storage any;
-	struct sockaddr_in four;
-	struct sockaddr_in6 six;
-	end it = {.host = {[10] = 0xff, [11] = 0xff}};
-	memcpy(&any, address, sizeof six);
+	struct sockaddr_in ipv4;
+	struct sockaddr_in6 ipv6;
+	endpoint it = {.host = {[10] = 0xff, [11] = 0xff}};
+	memcpy(&any, address, sizeof ipv6);
 	if (any.ss_family == AF_INET) {
-		memcpy(&four, address, sizeof four);
-		memcpy(it.host + 12, &four.sin_addr, 4);
-		memcpy(it.port, &four.sin_port, 2);
+		memcpy(&ipv4, address, sizeof ipv4);
+		memcpy(it.host + 12, &ipv4.sin_addr, 4);
+		memcpy(it.port, &ipv4.sin_port, 2);
 	} else if (any.ss_family == AF_INET6) {
-		memcpy(&six, address, sizeof six);
-		memcpy(it.host, &six.sin6_addr, 16);
-		memcpy(it.port, &six.sin6_port, 2);
+		memcpy(&ipv6, address, sizeof ipv6);
+		memcpy(it.host, &ipv6.sin6_addr, 16);
+		memcpy(it.port, &ipv6.sin6_port, 2);
 	}
 	return it;
 }
 
-static bool is_between(int fd, const end *other, uint16_t own_port) {
+static bool has_endpoints(int fd, const endpoint *peer, uint16_t own_port) {
 	struct sockaddr_storage address = {0};
 	socklen_t length = sizeof address;
 	if (getpeername(fd, (struct sockaddr *)&address, &length) != 0)
 		return false;
-	end found = end_of(&address);
+	endpoint found = endpoint_of(&address);
 	length = sizeof address;
-	if (memcmp(&found, other, sizeof found) != 0 || getsockname(fd, (struct sockaddr *)&address, &length) != 0)
+	if (memcmp(&found, peer, sizeof found) != 0 || getsockname(fd, (struct sockaddr *)&address, &length) != 0)
 		return false;
-	found = end_of(&address);
+	found = endpoint_of(&address);
 	return found.port[0] == own_port >> 8 && found.port[1] == (own_port & 0xff);
 }
 
-int pm_socket_find(const pm_address *other, uint16_t own_port) {
+int pm_socket_find(const pm_address *peer, uint16_t own_port) {
 	pm_directory *descriptors = pm_directory_open("/proc/self/fd", true);
-	const end wanted = end_of(other->bytes);
+	const endpoint wanted = endpoint_of(peer->bytes);
 	const char *name;
 	int found = -1;
 	if (descriptors == NULL)
 		return -1;
 	while (found < 0 && (name = pm_directory_next(descriptors)) != NULL) {
 		int fd = atoi(name);
-		if (is_between(fd, &wanted, own_port))
+		if (has_endpoints(fd, &wanted, own_port))
 			found = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	}
 	pm_directory_close(descriptors);
@@ -112,9 +112,9 @@ int pm_socket_connect(const pm_address *address) {
 	int fd = pm_file_above_standard(socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)), on = 1;
 	if (fd < 0)
 		return -1;
-	/* A request may take several segments, and the last one must not wait for an acknowledgement. */
+	/* A request may span several TCP segments; don't let Nagle's algorithm delay the last one. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-	/* After a signal, the system continues to connect. */
+	/* After EINTR the connect continues in the background. */
 	if (connect(fd, (const struct sockaddr *)&to, address->length) == 0 || errno == EINPROGRESS || errno == EINTR)
 		return fd;
 	pm_fd_close(fd);
@@ -145,13 +145,13 @@ int pm_socket_set_timeout(int socket, uint32_t timeout_ms) {
 	return setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
 }
 
-void pm_socket_wake_at(int socket, uint32_t bytes) {
-	int least = (int)bytes;
-	setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &least, sizeof least);
+void pm_socket_set_low_water(int socket, uint32_t bytes) {
+	int low_water = (int)bytes;
+	setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &low_water, sizeof low_water);
 }
 
-/* Returns whether the error means that the other side, or the way to it, is gone. */
-static bool is_end(int error) {
+/* Returns whether the error means that the connection is lost or the peer is unreachable. */
+static bool is_disconnect(int error) {
 	const int ends[] = {EPIPE,    ECONNRESET,  ECONNABORTED, ECONNREFUSED, ETIMEDOUT,   ENOTCONN,
 	                    ENETDOWN, ENETUNREACH, ENETRESET,    EHOSTDOWN,    EHOSTUNREACH};
 	for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
@@ -167,7 +167,7 @@ int pm_socket_send(int socket, const void *bytes, uint64_t count) {
 		if (sent < 0 && errno == EINTR)
 			continue;
 		if (sent < 0) {
-			errno = is_end(errno) ? EPIPE : errno;
+			errno = is_disconnect(errno) ? EPIPE : errno;
 			return -1;
 		}
 		from += sent;
@@ -176,7 +176,7 @@ int pm_socket_send(int socket, const void *bytes, uint64_t count) {
 	return 0;
 }
 
-/* Returns whether the socket takes bytes again. */
+/* Waits until the socket is writable. Returns false on timeout or error. */
 static bool wait_for_space(int socket, uint32_t idle_ms) {
 	struct pollfd wait = {.fd = socket, .events = POLLOUT};
 	int ready;
@@ -197,7 +197,7 @@ int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more
 			errno = EAGAIN;
 			return -1;
 		} else if (errno != EAGAIN && errno != EINTR) {
-			errno = is_end(errno) ? EPIPE : errno;
+			errno = is_disconnect(errno) ? EPIPE : errno;
 			return -1;
 		}
 	}
@@ -208,7 +208,7 @@ pm_page_pipe pm_page_pipe_open(void) {
 	pm_page_pipe pipe;
 	if (pipe2(pipe.ends, O_CLOEXEC | O_NONBLOCK) != 0)
 		return PM_NO_PAGE_PIPE;
-	/* A write to a closed standard stream would reach the other node. */
+	/* If the pipe got the number of a closed standard stream, writes to that stream would be sent to the peer. */
 	if (pipe.ends[0] <= STDERR_FILENO)
 		pm_page_pipe_close(&pipe);
 	else
@@ -223,7 +223,7 @@ void pm_page_pipe_close(pm_page_pipe *pipe) {
 	*pipe = PM_NO_PAGE_PIPE;
 }
 
-int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms) {
+int pm_socket_splice(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms) {
 	const uint8_t *from = bytes;
 	for (ssize_t piped = 0; count > 0 && pipe->ends[0] >= 0;) {
 		struct iovec rest = {.iov_base = (void *)(uintptr_t)from, .iov_len = count};
@@ -234,7 +234,7 @@ int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t c
 			count -= (uint64_t)sent;
 			piped -= sent;
 		} else if (sent == 0 || (errno != EAGAIN && errno != EINTR)) {
-			pm_page_pipe_close(pipe); /* the copy finds out whether the connection has ended */
+			pm_page_pipe_close(pipe); /* fall back to copying, which also detects a closed connection */
 		} else if (errno == EAGAIN && !wait_for_space(socket, idle_ms)) {
 			errno = EAGAIN;
 			return -1;
@@ -243,16 +243,16 @@ int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t c
 	return pm_socket_send_more(socket, from, count, true, idle_ms);
 }
 
-int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *behind, uint64_t more) {
-	struct iovec parts[] = {{.iov_base = bytes, .iov_len = count}, {.iov_base = behind, .iov_len = more}};
+int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *extra, uint64_t extra_bytes) {
+	struct iovec parts[] = {{.iov_base = bytes, .iov_len = count}, {.iov_base = extra, .iov_len = extra_bytes}};
 	ssize_t got;
 	do
-		got = more == 0 ? recv(socket, bytes, count, 0) : readv(socket, parts, 2);
+		got = extra_bytes == 0 ? recv(socket, bytes, count, 0) : readv(socket, parts, 2);
 	while (got < 0 && errno == EINTR);
-	return got < 0 && is_end(errno) ? 0 : got;
+	return got < 0 && is_disconnect(errno) ? 0 : got;
 }
 
-bool pm_socket_is_quiet(int socket) {
+bool pm_socket_is_idle(int socket) {
 	char byte;
 	return recv(socket, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 && errno == EAGAIN;
 }

@@ -6,25 +6,25 @@
 
 #include "platform/platform.h"
 
-/* The address of a host and a port, as the system writes it. */
+/* An IP address and port, as a raw sockaddr. */
 typedef struct pm_address {
 	uint8_t bytes[28];
 	uint32_t length;
 } pm_address;
 
-/* Reads an IPv4 or IPv6 address. Returns false if the text is something else, such as a name. */
+/* Parses a numeric IPv4 or IPv6 address. Returns false for anything else, such as a host name. */
 bool pm_address_parse(const char *host, uint16_t port, pm_address *address);
 
-/* Asks the system for the addresses of a host's name. Returns their number, which is 0 if there are none. It may take
- * many seconds, allocates, and is not async-signal-safe. */
-uint32_t pm_address_look_up(const char *host, uint16_t port, pm_address *addresses, uint32_t limit);
+/* Resolves a host name and returns the number of addresses found, possibly 0. May block for many seconds, allocates,
+ * and is not async-signal-safe. */
+uint32_t pm_address_resolve(const char *host, uint16_t port, pm_address *addresses, uint32_t limit);
 
-/* Finds the connection of this process between `other` and the port `own_port` of this machine. Returns another descriptor for
- * it, which exec closes, or -1. Allocates. */
-int pm_socket_find(const pm_address *other, uint16_t own_port);
+/* Finds this process's connection between `peer` and the local port `own_port`. Returns a close-on-exec duplicate of
+ * its descriptor, or -1. Allocates. */
+int pm_socket_find(const pm_address *peer, uint16_t own_port);
 
-/* Begins to connect, and does not wait. Returns a descriptor, which exec closes, or -1 with errno: EMFILE, ENFILE,
- * ENOBUFS and ENOMEM mean that this process cannot open another socket. */
+/* Starts a non-blocking connect. Returns a close-on-exec descriptor, or -1 with errno; EMFILE, ENFILE, ENOBUFS and
+ * ENOMEM indicate a local resource shortage. */
 int pm_socket_connect(const pm_address *address);
 
 /* Waits until the socket is connected. Returns 0, or -1 with errno. */
@@ -33,40 +33,41 @@ int pm_socket_finish_connect(int socket, uint32_t timeout_ms);
 /* Sets how long one pm_socket_send or pm_socket_receive may wait without any progress. Returns 0, or -1 with errno. */
 int pm_socket_set_timeout(int socket, uint32_t timeout_ms);
 
-/* Lets pm_socket_receive wait until so many bytes have arrived, or the connection ends, or the time is over. Each wake-up of a
- * thread costs as much as a copy of 64 KiB. */
-void pm_socket_wake_at(int socket, uint32_t bytes);
+/* Sets SO_RCVLOWAT: pm_socket_receive blocks until `bytes` bytes have arrived, the connection closes or the timeout
+ * expires. This saves wake-ups, each of which costs as much as copying 64 KiB. */
+void pm_socket_set_low_water(int socket, uint32_t bytes);
 
-/* Sends all bytes. Returns 0, or -1 with errno: EAGAIN after the timeout; EPIPE if the connection has ended. */
+/* Sends all bytes. Returns 0, or -1 with errno: EAGAIN on timeout, EPIPE if the connection is closed. */
 int pm_socket_send(int socket, const void *bytes, uint64_t count);
 
-/* Sends all bytes on a socket that may be non-blocking. `more`: others follow at once. One wait for progress takes at most
- * `idle_ms`. Returns like pm_socket_send. */
+/* Like pm_socket_send, for a socket that may be non-blocking. Set `more` if more data follows immediately (MSG_MORE).
+ * Times out after `idle_ms` without progress. */
 int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more, uint32_t idle_ms);
 
-/* A pipe through which a socket gets the pages of a process instead of a copy of their bytes. Without one, both ends are -1. */
+/* A pipe for splicing memory pages to a socket without copying. Both ends are -1 if there is no pipe. */
 typedef struct pm_page_pipe {
 	int ends[2];
 } pm_page_pipe;
 
 #define PM_NO_PAGE_PIPE ((pm_page_pipe){{-1, -1}})
 
-/* Returns PM_NO_PAGE_PIPE if the process cannot open one. */
+/* Returns PM_NO_PAGE_PIPE on failure. */
 pm_page_pipe pm_page_pipe_open(void);
 void pm_page_pipe_close(pm_page_pipe *pipe);
 
-/* Like pm_socket_send_more with `more`, but the system reads the bytes later, at the latest when the other side does. They must not change
- * until then. If the system cannot do that, the pipe is closed and the bytes are copied. SIGPIPE must be blocked. */
-int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms);
+/* Zero-copy version of pm_socket_send_more with `more` set. The kernel may read the bytes as late as when the peer
+ * receives them, so they must not change until then. If splicing fails, closes the pipe and falls back to copying.
+ * SIGPIPE must be blocked. */
+int pm_socket_splice(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms);
 
-/* Receives up to `count` bytes, and then up to `more` bytes to `behind`, with one system call. Returns the number of all
- * bytes, or 0 if the connection has ended. Returns -1 with errno: EAGAIN after the timeout. */
-int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *behind, uint64_t more);
+/* Receives up to `count` bytes into `bytes` and up to `extra_bytes` more into `extra`, in one system call. Returns the
+ * total received, 0 if the connection is closed, or -1 with errno: EAGAIN on timeout. */
+int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *extra, uint64_t extra_bytes);
 
-/* Returns whether the connection still exists, and nothing has arrived. */
-bool pm_socket_is_quiet(int socket);
+/* Returns whether the connection is still open and has no unread data. */
+bool pm_socket_is_idle(int socket);
 
-/* Ends the connection, so that no thread waits for it any longer. The descriptor stays open. */
+/* Shuts down the connection, which wakes any thread blocked on it. The descriptor stays open. */
 void pm_socket_interrupt(int socket);
 
 #endif

@@ -11,11 +11,11 @@ int pm_thread_start(pm_thread *thread, const char *name, void *(*run)(void *), v
 	sigdelset(&all, SIGSEGV);
 	sigdelset(&all, SIGBUS);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	pthread_attr_t small;
-	pthread_attr_init(&small);
-	pthread_attr_setstacksize(&small, STACK_BYTES);
-	errno = pthread_create(thread, &small, run, argument);
-	pthread_attr_destroy(&small);
+	pthread_attr_t attributes;
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_BYTES);
+	errno = pthread_create(thread, &attributes, run, argument);
+	pthread_attr_destroy(&attributes);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (errno != 0)
 		return -1;

@@ -1,4 +1,4 @@
-/* thread.h - threads, and what they share. Only pm_thread_self, pm_thread_equal, pm_thread_get and pm_thread_yield are
+/* thread.h - threads and synchronization. Only pm_thread_self, pm_thread_equal, pm_thread_get and pm_thread_yield are
  * async-signal-safe. */
 #ifndef PM_PLATFORM_THREAD_H
 #define PM_PLATFORM_THREAD_H
@@ -11,19 +11,19 @@
 
 #include "platform/platform.h"
 
-/* ---- threads: 0 is none ------------------------------------------------------------------------- */
+/* ---- threads (0 = no thread) -------------------------------------------------------------------- */
 
 typedef pthread_t pm_thread;
 
-/* Starts a thread of the core in the host program. It blocks all signals except those of its own faults: see
- * process/fault_handler.c. Allocates. Returns 0, or -1 with errno. */
+/* Starts a background thread with all signals blocked except SIGSEGV and SIGBUS (see process/fault_handler.c).
+ * Allocates. Returns 0, or -1 with errno. */
 int pm_thread_start(pm_thread *thread, const char *name, void *(*run)(void *), void *argument);
 
 static inline void pm_thread_join(pm_thread thread) {
 	pthread_join(thread, NULL);
 }
 
-/* After this, no thread may join it. */
+/* A detached thread must not be joined. */
 static inline void pm_thread_detach(pm_thread thread) {
 	pthread_detach(thread);
 }
@@ -44,16 +44,16 @@ static inline void pm_thread_yield(void) {
 
 typedef pthread_key_t pm_thread_key;
 
-/* `end` receives the pointer of each thread that ends with one. Returns 0, or -1 if the process has too many keys. */
-static inline int pm_thread_key_create(pm_thread_key *key, void (*end)(void *)) {
-	return pthread_key_create(key, end) == 0 ? 0 : -1;
+/* `destructor` is called with a thread's non-null value when that thread exits. Returns 0, or -1 if out of keys. */
+static inline int pm_thread_key_create(pm_thread_key *key, void (*destructor)(void *)) {
+	return pthread_key_create(key, destructor) == 0 ? 0 : -1;
 }
 
 static inline void *pm_thread_get(pm_thread_key key) {
 	return pthread_getspecific(key);
 }
 
-/* Returns 0, or -1 without memory. */
+/* Returns 0, or -1 if out of memory. */
 static inline int pm_thread_set(pm_thread_key key, const void *value) {
 	return pthread_setspecific(key, value) == 0 ? 0 : -1;
 }
@@ -63,12 +63,12 @@ static inline int pm_thread_set(pm_thread_key key, const void *value) {
 typedef pthread_once_t pm_once;
 #define PM_ONCE_INIT PTHREAD_ONCE_INIT
 
-/* The first call runs `first`. The others return after it has ended. */
-static inline void pm_call_once(pm_once *once, void (*first)(void)) {
-	pthread_once(once, first);
+/* Runs `init` exactly once. Concurrent callers wait until it has finished. */
+static inline void pm_call_once(pm_once *once, void (*init)(void)) {
+	pthread_once(once, init);
 }
 
-/* ---- mutexes and conditions of one process --------------------------------------------------------- */
+/* ---- process-local mutexes and condition variables ------------------------------------------------- */
 
 typedef pthread_mutex_t pm_mutex;
 #define PM_MUTEX_INIT PTHREAD_MUTEX_INITIALIZER
@@ -85,12 +85,12 @@ static inline void pm_mutex_lock(pm_mutex *mutex) {
 	pthread_mutex_lock(mutex);
 }
 
-/* Returns false if another thread has the mutex. */
+/* Returns false if another thread holds the mutex. */
 static inline bool pm_mutex_try_lock(pm_mutex *mutex) {
 	return pthread_mutex_trylock(mutex) == 0;
 }
 
-/* Returns false if another thread keeps the mutex for `timeout_ns`. */
+/* Returns false if the mutex could not be acquired within `timeout_ns`. */
 bool pm_mutex_lock_within(pm_mutex *mutex, uint64_t timeout_ns);
 
 static inline void pm_mutex_unlock(pm_mutex *mutex) {
@@ -105,7 +105,7 @@ static inline void pm_condition_destroy(pm_condition *condition) {
 	pthread_cond_destroy(condition);
 }
 
-/* May return without a signal. */
+/* May wake spuriously. */
 static inline void pm_condition_wait(pm_condition *condition, pm_mutex *mutex) {
 	pthread_cond_wait(condition, mutex);
 }

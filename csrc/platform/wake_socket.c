@@ -14,8 +14,8 @@
 static socklen_t address_of(uint64_t name, struct sockaddr_un *address) {
 	memset(address, 0, sizeof *address);
 	address->sun_family = AF_UNIX;
-	/* The first byte stays 0, which selects the abstract namespace. snprintf takes microseconds after a pause, so this
-	 * code formats the name itself. */
+	/* The leading NUL selects the abstract namespace. Format the name by hand: snprintf takes microseconds when its code
+	 * is not cached. */
 	char *path = address->sun_path + 1;
 	memcpy(path, PREFIX, sizeof PREFIX - 1);
 	path += sizeof PREFIX - 1;
@@ -24,14 +24,14 @@ static socklen_t address_of(uint64_t name, struct sockaddr_un *address) {
 	return (socklen_t)(path - (char *)address);
 }
 
-/* Writes the key big-endian, because the filter loads it so. */
+/* Writes the key big-endian, the byte order of BPF loads. */
 static void write_key(uint64_t key, uint8_t bytes[8]) {
 	for (int i = 0; i < 8; i++)
 		bytes[i] = (uint8_t)(key >> (56 - 8 * i));
 }
 
 static int filter(int fd, uint64_t key) {
-	/* A load past the end of a short datagram drops it, too. */
+	/* Datagrams shorter than the key are dropped too, because an out-of-bounds load rejects the packet. */
 	struct sock_filter code[] = {
 			BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)(key >> 32), 0, 3),
 			BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 4), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)key, 0, 1),
@@ -63,7 +63,7 @@ bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key) {
 	socklen_t length = address_of(name, &address);
 	uint8_t bytes[8];
 	write_key(key, bytes);
-	/* A full queue is a success: the reader will wake up in any case. */
+	/* A full queue counts as success: the reader already has a wake-up pending. */
 	return sendto(wake_sender, bytes, sizeof bytes, MSG_NOSIGNAL | MSG_DONTWAIT, (struct sockaddr *)&address, length) >=
 	           0 ||
 	       errno == EAGAIN;

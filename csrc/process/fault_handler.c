@@ -102,7 +102,7 @@ static bool on_write(const pm_mapping *seen, const pm_fault *fault) {
 		why = has_own_pages ? ", and no memory for a copy of its pages" : ", which shares its pages with others";
 	}
 	explain(client, slot, why);
-	pm_signal_end(fault);
+	pm_signal_terminate(fault);
 	return true;
 }
 
@@ -110,7 +110,7 @@ static bool on_forked(const pm_fault *fault) {
 	say_text(
 			"plasmid: a forked process used a view of an object that its parent had read. Views end with a fork: open the "
 			"store in the child, and get the object there.\n");
-	pm_signal_end(fault);
+	pm_signal_terminate(fault);
 	return true;
 }
 
@@ -126,7 +126,7 @@ static void on_fault(const pm_fault *fault) {
 	if (unwind != NULL)
 		pm_unwind_from_signal(unwind, true, fault->context);
 	if (!done)
-		pm_signal_pass_on(fault);
+		pm_signal_forward(fault);
 }
 
 /* ---- a truncated file -------------------------------------------------------------------------- */
@@ -151,7 +151,7 @@ static void on_missing_page(const pm_fault *fault) {
 		say_text("plasmid: ");
 		say_text(seen.client->path);
 		say_text(" was cut short from outside, and a thread does not let go of its lock: nothing here can go on.\n");
-		pm_signal_end(fault);
+		pm_signal_terminate(fault);
 		done = true;
 	}
 	if (unwinds)
@@ -162,12 +162,12 @@ static void on_missing_page(const pm_fault *fault) {
 	if (unwinds)
 		pm_unwind_from_signal(unwind, false, fault->context);
 	if (!done)
-		pm_signal_pass_on(fault);
+		pm_signal_forward(fault);
 }
 
 static void install(void) {
 	pm_barrier_prepare();
-	pm_signal_take(on_fault, on_missing_page);
+	pm_signal_install(on_fault, on_missing_page);
 }
 
 void pm_fault_handler_install(void) {

@@ -181,7 +181,7 @@ static void *run(void *argument) {
 		uint32_t seen = pm_load(notifier_seq), notifier_wakes = pm_load(&client->notifier_wakes),
 						 wake_seq = pm_load(&record->wake_seq);
 		pm_truncation_check(client);
-		pm_signal_keep();
+		pm_signal_reinstall();
 		notify_stores(client, wake_seq != last_wake_seq);
 		last_wake_seq = wake_seq;
 		drain(client);

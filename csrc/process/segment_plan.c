@@ -44,7 +44,7 @@ uint32_t pm_plan_slots(const pm_plan *plan, uint64_t objects) {
 
 void pm_plan_fit_limit(pm_plan *plan) {
 	pm_plan_compute_offsets(plan);
-	if (plan->file_bytes <= pm_file_most_bytes())
+	if (plan->file_bytes <= pm_file_max_bytes())
 		return;
 	/* The tables of a store that can grow are longer than its heap, although most of them stays a hole. */
 	bool converted = !pm_heap_is_last(plan);

@@ -14,7 +14,7 @@
 
 #include "heap/heap.h"
 
-#define SMALL_MOST (PM_HEAP_SMALL_BINS - 1u)
+#define MAX_SMALL (PM_HEAP_SMALL_BINS - 1u)
 
 static struct {
 	const char *profile;
@@ -145,7 +145,7 @@ static void check_extents(void) {
  * unless an extent without a whole page has exactly its size. */
 static uint64_t expected_rank(uint32_t size, uint32_t align, gap *victim, bool *from_victim) {
 	uint64_t best = 0;
-	bool small = align == 1 && size <= SMALL_MOST;
+	bool small = align == 1 && size <= MAX_SMALL;
 	*victim = (gap){0};
 	if (heap.dv)
 		*victim = (gap){nodes[heap.dv].start, nodes[heap.dv].size, false};
@@ -315,7 +315,7 @@ static void run(const profile *how, uint64_t seed, uint64_t steps) {
 	truth.count = 0;
 	truth.limit = how->limit;
 	truth.maximum = how->maximum;
-	truth.reserved = PM_HEAP_NODES_AT_LEAST;
+	truth.reserved = PM_HEAP_MIN_NODES;
 	pm_heap_init(&heap, nodes, truth.reserved, truth.limit, truth.maximum);
 	check_all();
 	for (now.step = 0; now.step < steps; now.step++) {

@@ -36,7 +36,7 @@ static uint32_t start_of(uint32_t node) {
 }
 
 static void nothing_committed_then_grown(void) {
-	pm_heap_init(&heap, nodes, PM_HEAP_NODES_AT_LEAST, 0, 10 * PAGE);
+	pm_heap_init(&heap, nodes, PM_HEAP_MIN_NODES, 0, 10 * PAGE);
 	EXPECT_SOUND();
 	EXPECT(pm_heap_allocate(&heap, nodes, 1, 1) == PM_HEAP_NEEDS_NODES);
 	pm_heap_reserve_nodes(&heap, NODES);

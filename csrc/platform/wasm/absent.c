@@ -1,4 +1,4 @@
-/* absent.c - what a process without a system cannot do: faults, other processes, other machines. */
+/* absent.c - stubs for what WebAssembly lacks: signals, other processes and networking. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +42,7 @@ int pm_datagram_send(const char *path, const char *text) {
 /* ---- processes ----------------------------------------------------------------------------------------- */
 
 uint32_t pm_user_id(void) {
-	return 0; /* as all files of platform/wasm/file.c */
+	return 0; /* matches the owner of every file in platform/wasm/file.c */
 }
 
 void pm_stderr_write(const char *text, size_t bytes) {
@@ -63,8 +63,8 @@ void pm_process_at_fork(void (*before)(void), void (*parent)(void), void (*child
 	(void)before, (void)parent, (void)child;
 }
 
-void pm_process_at_exit(void (*end)(void)) {
-	(void)end;
+void pm_process_at_exit(void (*callback)(void)) {
+	(void)callback;
 }
 
 void pm_process_self(pm_process *process) {
@@ -78,17 +78,17 @@ bool pm_process_maps(const pm_process *process, pm_file_id file) {
 
 /* ---- faults ---------------------------------------------------------------------------------------------- */
 
-void pm_signal_take(pm_fault_handler *on_access, pm_fault_handler *on_missing) {
+void pm_signal_install(pm_fault_handler *on_access, pm_fault_handler *on_missing) {
 	(void)on_access, (void)on_missing;
 }
 
-void pm_signal_keep(void) {}
+void pm_signal_reinstall(void) {}
 
-void pm_signal_pass_on(const pm_fault *fault) {
+void pm_signal_forward(const pm_fault *fault) {
 	(void)fault;
 }
 
-void pm_signal_end(const pm_fault *fault) {
+void pm_signal_terminate(const pm_fault *fault) {
 	(void)fault;
 }
 
@@ -103,13 +103,13 @@ bool pm_address_parse(const char *host, uint16_t port, pm_address *address) {
 	return false;
 }
 
-uint32_t pm_address_look_up(const char *host, uint16_t port, pm_address *addresses, uint32_t limit) {
+uint32_t pm_address_resolve(const char *host, uint16_t port, pm_address *addresses, uint32_t limit) {
 	(void)host, (void)port, (void)addresses, (void)limit;
 	return 0;
 }
 
-int pm_socket_find(const pm_address *other, uint16_t own_port) {
-	(void)other, (void)own_port;
+int pm_socket_find(const pm_address *peer, uint16_t own_port) {
+	(void)peer, (void)own_port;
 	return unsupported();
 }
 
@@ -128,7 +128,7 @@ int pm_socket_set_timeout(int socket, uint32_t timeout_ms) {
 	return unsupported();
 }
 
-void pm_socket_wake_at(int socket, uint32_t bytes) {
+void pm_socket_set_low_water(int socket, uint32_t bytes) {
 	(void)socket, (void)bytes;
 }
 
@@ -150,17 +150,17 @@ void pm_page_pipe_close(pm_page_pipe *pipe) {
 	(void)pipe;
 }
 
-int pm_socket_lend(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms) {
+int pm_socket_splice(int socket, pm_page_pipe *pipe, const void *bytes, uint64_t count, uint32_t idle_ms) {
 	(void)pipe;
 	return pm_socket_send_more(socket, bytes, count, true, idle_ms);
 }
 
-int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *behind, uint64_t more) {
-	(void)socket, (void)bytes, (void)count, (void)behind, (void)more;
+int64_t pm_socket_receive(int socket, void *bytes, uint64_t count, void *extra, uint64_t extra_bytes) {
+	(void)socket, (void)bytes, (void)count, (void)extra, (void)extra_bytes;
 	return unsupported();
 }
 
-bool pm_socket_is_quiet(int socket) {
+bool pm_socket_is_idle(int socket) {
 	(void)socket;
 	return false;
 }

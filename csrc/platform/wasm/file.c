@@ -1,4 +1,4 @@
-/* file.c - the files of one process, in its memory. They have flat paths: a folder exists as soon as somebody opens it. */
+/* file.c - an in-memory file system for one process. Paths are flat strings, and opening a directory creates it. */
 #include "platform/file.h"
 
 #include <stdlib.h>
@@ -11,27 +11,27 @@
 #include "platform/wasm/host.h"
 #include "platform/wasm/pages.h"
 
-#define DESCRIPTORS 4096
-#define FIRST 1000000 /* no descriptor of the system has such a number */
-#define LOCKS 1024
+#define MAX_DESCRIPTORS 4096
+#define FIRST_FD 1000000 /* first descriptor number; higher than any real descriptor */
+#define MAX_LOCKS 1024
 
 typedef struct file {
 	struct file *next;
-	char *path; /* NULL: it has no name */
+	char *path; /* NULL if unlinked */
 	uint8_t *bytes;
 	uint64_t size, inode;
-	uint32_t uses; /* descriptors and mappings */
-	bool folder;
+	uint32_t uses; /* open descriptors plus mappings */
+	bool is_directory;
 } file;
 
 typedef struct lock {
 	uint64_t inode, byte;
-	int fd; /* its owner; 0: free */
+	int fd; /* the owner; 0 = unused slot */
 } lock;
 
 static file *files;
-static file *descriptors[DESCRIPTORS];
-static lock locks[LOCKS];
+static file *descriptors[MAX_DESCRIPTORS];
+static lock locks[MAX_LOCKS];
 static uint64_t inodes;
 
 static int fail(int error) {
@@ -40,7 +40,7 @@ static int fail(int error) {
 }
 
 static file *file_of(int fd) {
-	return fd >= FIRST && fd < FIRST + DESCRIPTORS ? descriptors[fd - FIRST] : NULL;
+	return fd >= FIRST_FD && fd < FIRST_FD + MAX_DESCRIPTORS ? descriptors[fd - FIRST_FD] : NULL;
 }
 
 static file *find(const char *path) {
@@ -50,41 +50,41 @@ static file *find(const char *path) {
 	return at;
 }
 
-static void end_unused(file *ended) {
-	if (ended->uses > 0 || ended->path != NULL)
+static void free_if_unused(file *target) {
+	if (target->uses > 0 || target->path != NULL)
 		return;
 	file **at = &files;
-	while (*at != ended)
+	while (*at != target)
 		at = &(*at)->next;
-	*at = ended->next;
-	pm_pages_give(ended->bytes);
-	free(ended);
+	*at = target->next;
+	pm_pages_free(target->bytes);
+	free(target);
 }
 
-static file *make(char *path, bool folder) {
-	file *made = calloc(1, sizeof *made);
-	if (made == NULL)
+static file *create_file(char *path, bool is_directory) {
+	file *created = calloc(1, sizeof *created);
+	if (created == NULL)
 		return NULL;
-	*made = (file){.next = files, .path = path, .inode = ++inodes, .folder = folder};
-	files = made;
-	return made;
+	*created = (file){.next = files, .path = path, .inode = ++inodes, .is_directory = is_directory};
+	files = created;
+	return created;
 }
 
 static int open_file(file *opened) {
-	for (int i = 0; i < DESCRIPTORS; i++) {
+	for (int i = 0; i < MAX_DESCRIPTORS; i++) {
 		if (descriptors[i] != NULL)
 			continue;
 		descriptors[i] = opened;
 		opened->uses++;
-		return FIRST + i;
+		return FIRST_FD + i;
 	}
-	end_unused(opened);
+	free_if_unused(opened);
 	return fail(EMFILE);
 }
 
-/* Returns a new text. */
-static char *path_in(int folder, const char *name) {
-	const file *in = file_of(folder);
+/* Joins a directory and a name. The caller frees the result. */
+static char *path_in(int dir_fd, const char *name) {
+	const file *in = file_of(dir_fd);
 	if (in == NULL || in->path == NULL)
 		return strdup(name);
 	char *path = malloc(strlen(in->path) + strlen(name) + 2);
@@ -93,29 +93,29 @@ static char *path_in(int folder, const char *name) {
 	return path;
 }
 
-static void describe(const file *of, pm_file_info *info) {
-	*info = (pm_file_info){.id = {.device = 1, .inode = of->inode},
-	                       .bytes = of->size,
-	                       .links = of->path != NULL,
-	                       .mode = of->folder ? 0700 : 0600,
-	                       .type = of->folder ? PM_TYPE_DIRECTORY : PM_TYPE_FILE};
+static void describe(const file *entry, pm_file_info *info) {
+	*info = (pm_file_info){.id = {.device = 1, .inode = entry->inode},
+	                       .bytes = entry->size,
+	                       .links = entry->path != NULL,
+	                       .mode = entry->is_directory ? 0700 : 0600,
+	                       .type = entry->is_directory ? PM_TYPE_DIRECTORY : PM_TYPE_FILE};
 }
 
 int pm_file_stat(int fd, pm_file_info *info) {
-	const file *of = file_of(fd);
-	if (of == NULL)
+	const file *entry = file_of(fd);
+	if (entry == NULL)
 		return fail(EBADF);
-	describe(of, info);
+	describe(entry, info);
 	return 0;
 }
 
-int pm_file_stat_at(int folder, const char *name, pm_file_info *info) {
-	char *path = path_in(folder, name);
-	const file *of = path == NULL ? NULL : find(path);
+int pm_file_stat_at(int dir_fd, const char *name, pm_file_info *info) {
+	char *path = path_in(dir_fd, name);
+	const file *entry = path == NULL ? NULL : find(path);
 	free(path);
-	if (of == NULL)
+	if (entry == NULL)
 		return fail(ENOENT);
-	describe(of, info);
+	describe(entry, info);
 	return 0;
 }
 
@@ -128,8 +128,8 @@ int pm_file_identify(int fd, pm_file_id *id) {
 }
 
 bool pm_file_is(int fd, pm_file_id id) {
-	const file *of = file_of(fd);
-	return of != NULL && of->inode == id.inode;
+	const file *entry = file_of(fd);
+	return entry != NULL && entry->inode == id.inode;
 }
 
 void pm_file_close(int fd, pm_file_id id) {
@@ -137,12 +137,12 @@ void pm_file_close(int fd, pm_file_id id) {
 		pm_fd_close(fd);
 }
 
-int pm_file_open(int folder, const char *name, int flags) {
+int pm_file_open(int dir_fd, const char *name, int flags) {
 	if ((flags & PM_OPEN_TEMPORARY) != 0) {
-		file *made = make(NULL, false);
-		return made == NULL ? fail(ENOMEM) : open_file(made);
+		file *created = create_file(NULL, false);
+		return created == NULL ? fail(ENOMEM) : open_file(created);
 	}
-	char *path = path_in(folder, name);
+	char *path = path_in(dir_fd, name);
 	if (path == NULL)
 		return fail(ENOMEM);
 	file *found = find(path);
@@ -152,24 +152,24 @@ int pm_file_open(int folder, const char *name, int flags) {
 			return fail(EEXIST);
 		return found == NULL ? fail(ENOENT) : open_file(found);
 	}
-	found = make(path, (flags & PM_OPEN_DIRECTORY) != 0);
+	found = create_file(path, (flags & PM_OPEN_DIRECTORY) != 0);
 	if (found == NULL)
 		free(path);
 	return found == NULL ? fail(ENOMEM) : open_file(found);
 }
 
 int pm_file_reopen(int fd) {
-	file *of = file_of(fd);
-	return of == NULL ? fail(EBADF) : open_file(of);
+	file *entry = file_of(fd);
+	return entry == NULL ? fail(EBADF) : open_file(entry);
 }
 
 void pm_fd_close(int fd) {
-	file *of = file_of(fd);
-	if (of == NULL)
+	file *entry = file_of(fd);
+	if (entry == NULL)
 		return;
-	descriptors[fd - FIRST] = NULL;
-	of->uses--;
-	end_unused(of);
+	descriptors[fd - FIRST_FD] = NULL;
+	entry->uses--;
+	free_if_unused(entry);
 }
 
 int pm_file_above_standard(int fd) {
@@ -181,19 +181,19 @@ int pm_file_make_private(int fd) {
 	return 0;
 }
 
-/* A file gets its size once. */
+/* A file can be sized only once. */
 int pm_file_resize(int fd, uint64_t bytes) {
-	file *of = file_of(fd);
-	if (of == NULL || of->size != 0)
+	file *entry = file_of(fd);
+	if (entry == NULL || entry->size != 0)
 		return fail(EINVAL);
-	of->bytes = pm_pages_take(bytes);
-	if (of->bytes == NULL)
+	entry->bytes = pm_pages_alloc(bytes);
+	if (entry->bytes == NULL)
 		return fail(ENOSPC);
-	of->size = bytes;
+	entry->size = bytes;
 	return 0;
 }
 
-uint64_t pm_file_most_bytes(void) {
+uint64_t pm_file_max_bytes(void) {
 	return UINT64_MAX;
 }
 
@@ -201,43 +201,43 @@ bool pm_file_exists(const char *path) {
 	return find(path) != NULL;
 }
 
-static int take_name(file *of, char *path) {
+static int set_path(file *entry, char *path) {
 	if (path == NULL)
 		return fail(ENOMEM);
-	if (find(path) != NULL || of == NULL) {
+	if (find(path) != NULL || entry == NULL) {
 		free(path);
-		return fail(of == NULL ? ENOENT : EEXIST);
+		return fail(entry == NULL ? ENOENT : EEXIST);
 	}
-	free(of->path);
-	of->path = path;
+	free(entry->path);
+	entry->path = path;
 	return 0;
 }
 
 int pm_file_rename(const char *from, const char *to) {
-	file *of = find(from);
-	if (of != NULL)
+	file *entry = find(from);
+	if (entry != NULL)
 		pm_file_remove(PM_WORKING_DIRECTORY, to);
-	return take_name(of, strdup(to));
+	return set_path(entry, strdup(to));
 }
 
-int pm_file_link(int folder, const char *from, const char *to) {
-	(void)folder, (void)from, (void)to;
-	return fail(ENOTSUP); /* every file can begin without a name */
+int pm_file_link(int dir_fd, const char *from, const char *to) {
+	(void)dir_fd, (void)from, (void)to;
+	return fail(ENOTSUP); /* not needed: PM_OPEN_TEMPORARY always works here */
 }
 
-int pm_file_link_open(int fd, int folder, const char *to) {
-	return take_name(file_of(fd), path_in(folder, to));
+int pm_file_link_open(int fd, int dir_fd, const char *to) {
+	return set_path(file_of(fd), path_in(dir_fd, to));
 }
 
-int pm_file_remove(int folder, const char *name) {
-	char *path = path_in(folder, name);
-	file *of = path == NULL ? NULL : find(path);
+int pm_file_remove(int dir_fd, const char *name) {
+	char *path = path_in(dir_fd, name);
+	file *entry = path == NULL ? NULL : find(path);
 	free(path);
-	if (of == NULL)
+	if (entry == NULL)
 		return fail(ENOENT);
-	free(of->path);
-	of->path = NULL;
-	end_unused(of);
+	free(entry->path);
+	entry->path = NULL;
+	free_if_unused(entry);
 	return 0;
 }
 
@@ -246,23 +246,23 @@ int pm_file_make_directory(const char *directory) {
 	return 0;
 }
 
-int pm_file_directory(const char *directory, bool needed) {
-	(void)needed;
+int pm_file_directory(const char *directory, bool create) {
+	(void)create;
 	return pm_file_open(PM_WORKING_DIRECTORY, directory, PM_OPEN_DIRECTORY);
 }
 
-int pm_file_lock(int folder, uint64_t timeout_ns) {
+int pm_file_lock(int dir_fd, uint64_t timeout_ns) {
 	(void)timeout_ns;
-	return folder;
+	return dir_fd;
 }
 
-void pm_file_unlock(int folder, int taken) {
-	(void)folder, (void)taken;
+void pm_file_unlock(int dir_fd, int held) {
+	(void)dir_fd, (void)held;
 }
 
-int pm_file_is_at(pm_file_id id, int folder, const char *path) {
+int pm_file_is_at(pm_file_id id, int dir_fd, const char *path) {
 	pm_file_info info;
-	return pm_file_stat_at(folder, path, &info) == 0 && info.id.inode == id.inode;
+	return pm_file_stat_at(dir_fd, path, &info) == 0 && info.id.inode == id.inode;
 }
 
 int pm_file_claim(int fd) {
@@ -275,15 +275,15 @@ void pm_file_unclaim(int fd) {
 }
 
 static uint8_t *bytes_of(int fd, uint64_t from, uint64_t count) {
-	const file *of = file_of(fd);
-	return of == NULL || from > of->size || count > of->size - from ? NULL : of->bytes + from;
+	const file *entry = file_of(fd);
+	return entry == NULL || from > entry->size || count > entry->size - from ? NULL : entry->bytes + from;
 }
 
 int pm_file_allocate(int fd, uint64_t from, uint64_t to) {
 	uint8_t *at = bytes_of(fd, from, to - from);
 	if (at == NULL)
 		return fail(EINVAL);
-	pm_pages_written(at, to - from);
+	pm_pages_mark_dirty(at, to - from);
 	return 0;
 }
 
@@ -317,13 +317,13 @@ int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at) {
 	uint8_t *to = bytes_of(fd, at, count);
 	if (to == NULL)
 		return fail(EINVAL);
-	pm_pages_written(to, count);
+	pm_pages_mark_dirty(to, count);
 	memcpy(to, bytes, count);
 	return 0;
 }
 
-int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *behind, uint64_t more, uint64_t at) {
-	return pm_file_write(fd, bytes, count, at) != 0 ? -1 : pm_file_write(fd, behind, more, at + count);
+int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes, uint64_t at) {
+	return pm_file_write(fd, bytes, count, at) != 0 ? -1 : pm_file_write(fd, suffix, suffix_bytes, at + count);
 }
 
 /* ---- mappings -------------------------------------------------------------------------------------- */
@@ -341,36 +341,36 @@ void *pm_memory_map(int fd, uint64_t offset, uint64_t bytes, enum pm_access acce
 
 void pm_memory_free(void *at, uint64_t bytes) {
 	(void)bytes;
-	for (file *of = files; of != NULL; of = of->next) {
-		if ((uint8_t *)at < of->bytes || (uint8_t *)at >= of->bytes + of->size)
+	for (file *entry = files; entry != NULL; entry = entry->next) {
+		if ((uint8_t *)at < entry->bytes || (uint8_t *)at >= entry->bytes + entry->size)
 			continue;
-		of->uses--;
-		end_unused(of);
+		entry->uses--;
+		free_if_unused(entry);
 		return;
 	}
-	pm_pages_give(at);
+	pm_pages_free(at);
 }
 
-/* ---- locks on bytes: they tell the clients of one process apart ------------------------------------------ */
+/* ---- byte locks, which distinguish the clients within this process --------------------------------------- */
 
 static lock *lock_on(uint64_t inode, uint64_t byte) {
-	for (int i = 0; i < LOCKS; i++)
+	for (int i = 0; i < MAX_LOCKS; i++)
 		if (locks[i].fd != 0 && locks[i].inode == inode && locks[i].byte == byte)
 			return &locks[i];
 	return NULL;
 }
 
 int pm_bytelock_take(int fd, uint64_t byte) {
-	const file *of = file_of(fd);
-	const lock *taken = of == NULL ? NULL : lock_on(of->inode, byte);
-	if (of == NULL || (taken != NULL && taken->fd != fd))
-		return fail(of == NULL ? EBADF : EAGAIN);
-	for (int i = 0; i < LOCKS && taken == NULL; i++)
+	const file *entry = file_of(fd);
+	const lock *held = entry == NULL ? NULL : lock_on(entry->inode, byte);
+	if (entry == NULL || (held != NULL && held->fd != fd))
+		return fail(entry == NULL ? EBADF : EAGAIN);
+	for (int i = 0; i < MAX_LOCKS && held == NULL; i++)
 		if (locks[i].fd == 0) {
-			locks[i] = (lock){.inode = of->inode, .byte = byte, .fd = fd};
+			locks[i] = (lock){.inode = entry->inode, .byte = byte, .fd = fd};
 			return 0;
 		}
-	return taken != NULL ? 0 : fail(ENOLCK);
+	return held != NULL ? 0 : fail(ENOLCK);
 }
 
 int pm_bytelock_share(int fd, uint64_t byte) {
@@ -378,24 +378,25 @@ int pm_bytelock_share(int fd, uint64_t byte) {
 }
 
 void pm_bytelock_drop(int fd, uint64_t byte) {
-	const file *of = file_of(fd);
-	lock *taken = of == NULL ? NULL : lock_on(of->inode, byte);
-	if (taken != NULL && taken->fd == fd)
-		taken->fd = 0;
+	const file *entry = file_of(fd);
+	lock *held = entry == NULL ? NULL : lock_on(entry->inode, byte);
+	if (held != NULL && held->fd == fd)
+		held->fd = 0;
 }
 
 int pm_bytelock_held(int fd, uint64_t byte, uint32_t count) {
-	const file *of = file_of(fd);
-	if (of == NULL)
+	const file *entry = file_of(fd);
+	if (entry == NULL)
 		return fail(EBADF);
-	for (int i = 0; i < LOCKS; i++)
-		if (locks[i].fd != 0 && locks[i].fd != fd && locks[i].inode == of->inode && locks[i].byte - byte < count)
+	for (int i = 0; i < MAX_LOCKS; i++)
+		if (locks[i].fd != 0 && locks[i].fd != fd && locks[i].inode == entry->inode && locks[i].byte - byte < count)
 			return 1;
 	return 0;
 }
 
 int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count) {
-	return pm_bytelock_held(fd, byte, count) == 0 ? 0 : fail(EAGAIN); /* nobody can take one before they are dropped */
+	/* no need to record them: no other code runs until they are dropped */
+	return pm_bytelock_held(fd, byte, count) == 0 ? 0 : fail(EAGAIN);
 }
 
 void pm_bytelock_drop_all(int fd, uint64_t byte, uint32_t count) {
@@ -406,11 +407,11 @@ void *pm_bytelock_keep(int fd) {
 	return file_of(fd);
 }
 
-void pm_bytelock_release(void *kept) {
-	(void)kept;
+void pm_bytelock_release(void *mapping) {
+	(void)mapping;
 }
 
-/* ---- folders ----------------------------------------------------------------------------------------- */
+/* ---- directories ------------------------------------------------------------------------------------- */
 
 struct pm_directory {
 	char *path;
@@ -450,24 +451,24 @@ int pm_directory_remove(const char *path) {
 	return pm_file_remove(PM_WORKING_DIRECTORY, path);
 }
 
-/* For the host: the path of the file with this index, or NULL behind the last. */
+/* Exported to the host: returns the path of the file at `index`, or NULL past the last file. */
 __attribute__((visibility("default"))) const char *host_file_path(uint32_t index) {
-	for (const file *of = files; of != NULL; of = of->next)
-		if (of->path != NULL && !of->folder && index-- == 0)
-			return of->path;
+	for (const file *entry = files; entry != NULL; entry = entry->next)
+		if (entry->path != NULL && !entry->is_directory && index-- == 0)
+			return entry->path;
 	return NULL;
 }
 
 /* ---- wake sockets -------------------------------------------------------------------------------------- */
 
-/* A socket is a file without bytes, whose identity is its name. */
+/* A wake socket is modelled as an empty file whose inode number is the socket's name. */
 int pm_wake_socket_open(uint64_t name, uint64_t key) {
 	(void)key;
-	file *made = make(NULL, false);
-	if (made == NULL)
+	file *created = create_file(NULL, false);
+	if (created == NULL)
 		return fail(ENOMEM);
-	made->inode = name;
-	return open_file(made);
+	created->inode = name;
+	return open_file(created);
 }
 
 int pm_wake_sender_open(void) {
@@ -476,9 +477,9 @@ int pm_wake_sender_open(void) {
 
 bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key) {
 	(void)wake_sender, (void)key;
-	for (int i = 0; i < DESCRIPTORS; i++)
+	for (int i = 0; i < MAX_DESCRIPTORS; i++)
 		if (descriptors[i] != NULL && descriptors[i]->inode == name) {
-			host_wake(FIRST + i);
+			host_wake(FIRST_FD + i);
 			return true;
 		}
 	return false;

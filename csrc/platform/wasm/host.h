@@ -1,4 +1,4 @@
-/* host.h - what the core needs from the program that runs it as WebAssembly: src/native/memory/instance.ts. */
+/* host.h - the functions that the WebAssembly core imports from its host, src/native/memory/instance.ts. */
 #ifndef PM_PLATFORM_WASM_HOST_H
 #define PM_PLATFORM_WASM_HOST_H
 
@@ -12,19 +12,19 @@ void HOST(host_random)(void *bytes, uint32_t count);
 uint32_t HOST(host_pid)(void);
 void HOST(host_say)(const char *text, uint32_t bytes);
 
-/* Lets the memory grow by at least so many bytes, and gives them to host_give_pages. Returns 0 if it cannot. */
+/* Grows the memory by at least `bytes` and passes the new pages to host_give_pages. Returns 0 on failure. */
 int32_t HOST(host_grow)(uint32_t bytes);
 
 /* Blocks the only thread. */
 void HOST(host_sleep)(double ms);
 
-/* Calls host_thread_run for each thread of the core, in the next turn of the event loop. */
+/* Schedules host_thread_run for every core thread on the next event loop iteration. */
 void HOST(host_run_threads)(void);
 
-/* Ends the call of host_thread_run that is running. The host unwinds the stack, so no function returns. */
+/* Aborts the current host_thread_run call. The host unwinds the stack, so no frame on it returns. */
 _Noreturn void HOST(host_suspend)(void);
 
-/* Wakes the event loop, as a datagram to this socket does elsewhere. */
+/* Wakes the event loop, like a datagram sent to a native wake socket. */
 void HOST(host_wake)(int32_t socket);
 
 #undef HOST

@@ -1,4 +1,5 @@
-/* memory.c - pages of the linear memory. A mapping of a file is the file's own bytes, so all mappings of it show the same. */
+/* memory.c - a page allocator for linear memory. Mapping a file returns a pointer to the file's own bytes, so all
+ * mappings are coherent. */
 #include "platform/memory.h"
 
 #include <string.h>
@@ -7,16 +8,16 @@
 #include "platform/wasm/host.h"
 #include "platform/wasm/pages.h"
 
-#define BLOCKS 4096u
-#define DIRTY_BYTES 65536u /* one mark for each of these ranges */
+#define MAX_BLOCKS 4096u
+#define DIRTY_BYTES 65536u /* granularity of dirty tracking */
 
-/* A run of pages. The blocks are in the order of their addresses. malloc may have the pages between two of them. */
+/* A run of pages. Blocks are sorted by address; gaps between them may belong to malloc. */
 typedef struct block {
 	uint32_t at, bytes;
 	bool used;
 } block;
 
-static block blocks[BLOCKS];
+static block blocks[MAX_BLOCKS];
 static uint32_t count;
 static uint8_t dirty[(1ull << 32) / DIRTY_BYTES];
 
@@ -39,21 +40,21 @@ static bool touches_next(uint32_t index) {
 	return index + 1 < count && blocks[index].at + blocks[index].bytes == blocks[index + 1].at;
 }
 
-/* For the host: pages behind all others. */
+/* Exported to the host: adds pages at a higher address than all existing blocks. */
 __attribute__((visibility("default"))) void host_give_pages(uint32_t from, uint32_t bytes) {
 	if (count > 0 && !blocks[count - 1].used && blocks[count - 1].at + blocks[count - 1].bytes == from)
 		blocks[count - 1].bytes += bytes;
-	else if (count < BLOCKS)
+	else if (count < MAX_BLOCKS)
 		insert(count, (block){.at = from, .bytes = bytes});
 }
 
-void pm_pages_written(const void *at, uint64_t bytes) {
+void pm_pages_mark_dirty(const void *at, uint64_t bytes) {
 	if (bytes > 0)
 		memset(&dirty[(uintptr_t)at / DIRTY_BYTES], 1,
 		       (size_t)(((uintptr_t)at + bytes - 1) / DIRTY_BYTES - (uintptr_t)at / DIRTY_BYTES + 1));
 }
 
-/* Pages that were never written are zero already, and the system has given no memory for them yet. */
+/* Skips clean pages: they are already zero, and writing to them would make the OS commit memory. */
 void pm_pages_clear(void *at, uint64_t bytes) {
 	uint8_t *from = at, *end = from + bytes;
 	while (from < end) {
@@ -67,12 +68,12 @@ void pm_pages_clear(void *at, uint64_t bytes) {
 	}
 }
 
-static void *take(uint64_t bytes) {
+static void *allocate(uint64_t bytes) {
 	for (uint32_t i = 0; i < count; i++) {
 		if (blocks[i].used || blocks[i].bytes < bytes)
 			continue;
 		if (blocks[i].bytes > bytes) {
-			if (count == BLOCKS)
+			if (count == MAX_BLOCKS)
 				break;
 			insert(i + 1, (block){.at = blocks[i].at + (uint32_t)bytes, .bytes = blocks[i].bytes - (uint32_t)bytes});
 		}
@@ -83,21 +84,21 @@ static void *take(uint64_t bytes) {
 	return NULL;
 }
 
-/* Returns how many bytes the last block lacks. */
+/* Returns how much the memory must grow for `bytes` to fit, counting a free block at the end. */
 static uint64_t missing(uint64_t bytes) {
-	uint64_t has = count > 0 && !blocks[count - 1].used ? blocks[count - 1].bytes : 0;
-	return bytes - (has < bytes ? has : 0);
+	uint64_t available = count > 0 && !blocks[count - 1].used ? blocks[count - 1].bytes : 0;
+	return bytes - (available < bytes ? available : 0);
 }
 
-void *pm_pages_take(uint64_t bytes) {
+void *pm_pages_alloc(uint64_t bytes) {
 	bytes = (bytes + DIRTY_BYTES - 1) & ~(uint64_t)(DIRTY_BYTES - 1);
-	void *at = take(bytes);
+	void *at = allocate(bytes);
 	while (at == NULL && bytes <= UINT32_MAX && host_grow((uint32_t)missing(bytes)) != 0)
-		at = take(bytes);
+		at = allocate(bytes);
 	return at;
 }
 
-void pm_pages_give(void *at) {
+void pm_pages_free(void *at) {
 	uint32_t i = 0;
 	while (i < count && blocks[i].at != (uintptr_t)at)
 		i++;
@@ -121,22 +122,22 @@ bool pm_memory_limited(void) {
 
 void *pm_memory_alloc(uint64_t bytes, bool commit) {
 	(void)commit;
-	void *at = pm_pages_take(bytes);
+	void *at = pm_pages_alloc(bytes);
 	if (at != NULL)
-		pm_pages_written(at, bytes);
+		pm_pages_mark_dirty(at, bytes);
 	return at;
 }
 
-/* For the host: memory for the arguments of a call. */
+/* Exported to the host: allocates memory for call arguments. */
 __attribute__((visibility("default"))) void *host_memory_take(uint32_t bytes) {
 	return pm_memory_alloc(bytes, false);
 }
 
 __attribute__((visibility("default"))) void host_memory_give(void *at) {
-	pm_pages_give(at);
+	pm_pages_free(at);
 }
 
-/* There is no second view of the same bytes, so a private copy cannot be at the address of a shared one. */
+/* Unsupported: linear memory cannot be remapped, so a private copy cannot replace shared pages in place. */
 int pm_memory_map_at(void *at, int fd, uint64_t offset, uint64_t bytes, enum pm_access access,
                      enum pm_sharing sharing) {
 	(void)at, (void)fd, (void)offset, (void)bytes, (void)access, (void)sharing;
@@ -156,7 +157,7 @@ int pm_memory_zero_at(void *at, uint64_t bytes, enum pm_access access) {
 	return -1;
 }
 
-/* All pages can be read and written. */
+/* No-op: linear memory has no page protection. */
 int pm_memory_protect(void *at, uint64_t bytes, enum pm_access access) {
 	(void)at, (void)bytes, (void)access;
 	return 0;

@@ -1,19 +1,19 @@
-/* pages.h - the pages of the linear memory, for files and for anonymous memory. */
+/* pages.h - allocates pages of linear memory, for both files and anonymous memory. */
 #ifndef PM_PLATFORM_WASM_PAGES_H
 #define PM_PLATFORM_WASM_PAGES_H
 
 #include "platform/platform.h"
 
-/* Takes zeroed pages. Returns NULL with ENOMEM. The caller reports each write with pm_pages_written. */
-void *pm_pages_take(uint64_t bytes);
+/* Allocates zeroed pages, or returns NULL with ENOMEM. The caller must report writes with pm_pages_mark_dirty. */
+void *pm_pages_alloc(uint64_t bytes);
 
-/* Gives back what pm_pages_take returned. Ignores any other address. */
-void pm_pages_give(void *at);
+/* Frees an allocation from pm_pages_alloc. Ignores any other address. */
+void pm_pages_free(void *at);
 
-/* Somebody may write to these bytes from now on. */
-void pm_pages_written(const void *at, uint64_t bytes);
+/* Marks a range as dirty. Call this before writing to it. */
+void pm_pages_mark_dirty(const void *at, uint64_t bytes);
 
-/* Zeroes these bytes. */
+/* Zeroes a range. */
 void pm_pages_clear(void *at, uint64_t bytes);
 
 #endif

@@ -3,25 +3,25 @@
 #include "platform/futex.h"
 #include "platform/wasm/host.h"
 
-#define THREADS 256u
+#define MAX_THREADS 256u
 
 typedef struct thread {
 	void *(*run)(void *);
 	void *argument;
 } thread;
 
-static thread threads[THREADS];
+static thread threads[MAX_THREADS];
 
-/* Whether a thread of the core runs now, which a sleep suspends. */
+/* True while an emulated thread is running. Sleeping then suspends that thread instead of blocking. */
 static bool suspendable;
 
 int pm_thread_start(pm_thread *started, const char *name, void *(*run)(void *), void *argument) {
 	(void)name;
-	for (uint32_t i = 0; i < THREADS; i++) {
+	for (uint32_t i = 0; i < MAX_THREADS; i++) {
 		if (threads[i].run != NULL)
 			continue;
 		threads[i] = (thread){.run = run, .argument = argument};
-		*started = i + 2; /* 1 is the thread of the program */
+		*started = i + 2; /* ID 1 is the application's thread */
 		host_run_threads();
 		return 0;
 	}
@@ -30,36 +30,36 @@ int pm_thread_start(pm_thread *started, const char *name, void *(*run)(void *), 
 }
 
 void pm_thread_join(pm_thread joined) {
-	thread of = threads[joined - 2];
+	thread entry = threads[joined - 2];
 	threads[joined - 2].run = NULL;
-	if (of.run != NULL)
-		of.run(of.argument);
+	if (entry.run != NULL)
+		entry.run(entry.argument);
 }
 
-/* It ends itself. */
+/* Only called by a thread that is about to exit, so its slot can be freed now. */
 void pm_thread_detach(pm_thread detached) {
 	threads[detached - 2].run = NULL;
 }
 
-/* For the host: runs a thread until it sleeps or ends. Returns whether there may be more threads. */
+/* Exported to the host: runs a thread until it sleeps or returns. Returns 0 if `index` is past the last slot. */
 __attribute__((visibility("default"))) int32_t host_thread_run(uint32_t index) {
-	if (index >= THREADS)
+	if (index >= MAX_THREADS)
 		return 0;
-	thread of = threads[index];
-	if (of.run == NULL)
+	thread entry = threads[index];
+	if (entry.run == NULL)
 		return 1;
 	suspendable = true;
-	of.run(of.argument);
+	entry.run(entry.argument);
 	suspendable = false;
-	if (threads[index].argument == of.argument)
+	if (threads[index].argument == entry.argument)
 		threads[index].run = NULL;
 	return 1;
 }
 
-/* For the host: how many threads sleep. They want to look around now and then. */
+/* Exported to the host: returns the number of sleeping threads, which the host must run periodically. */
 __attribute__((visibility("default"))) int32_t host_thread_count(void) {
 	int32_t count = 0;
-	for (uint32_t i = 0; i < THREADS; i++)
+	for (uint32_t i = 0; i < MAX_THREADS; i++)
 		count += threads[i].run != NULL;
 	return count;
 }
@@ -72,7 +72,7 @@ static void sleep(uint64_t timeout_ns) {
 	host_sleep((double)timeout_ns / 1e6);
 }
 
-/* While the only thread sleeps, nobody can change the word. */
+/* There is only one real thread, so the word cannot change during the sleep. */
 int pm_futex_wait(uint32_t *word, uint32_t seen, uint64_t timeout_ns) {
 	if (*word != seen)
 		return 0;

@@ -1,7 +1,7 @@
-/* thread.h - threads where there is only one.
+/* thread.h - emulates threads on a single-threaded host.
  *
- * A thread of the core is a function that works, and then sleeps in pm_futex_wait. The host calls it again in a later turn of the event
- * loop, from its beginning. So such a function keeps nothing in its local variables that it cannot find again. */
+ * An emulated thread is a function that does some work and then sleeps in pm_futex_wait. The host restarts it from the
+ * beginning on a later event loop iteration, so it must not rely on local variables surviving a sleep. */
 #ifndef PM_PLATFORM_WASM_THREAD_H
 #define PM_PLATFORM_WASM_THREAD_H
 
@@ -26,11 +26,11 @@ static inline bool pm_thread_equal(pm_thread a, pm_thread b) {
 
 static inline void pm_thread_yield(void) {}
 
-/* The process has no end at which the pointers could be ended. */
+/* Threads never really exit, so destructors are never called. */
 typedef const void *pm_thread_key;
 
-static inline int pm_thread_key_create(pm_thread_key *key, void (*end)(void *)) {
-	(void)end;
+static inline int pm_thread_key_create(pm_thread_key *key, void (*destructor)(void *)) {
+	(void)destructor;
 	*key = NULL;
 	return 0;
 }
@@ -48,14 +48,14 @@ static inline int pm_thread_set(pm_thread_key key, const void *value) {
 typedef bool pm_once;
 #define PM_ONCE_INIT false
 
-static inline void pm_call_once(pm_once *once, void (*first)(void)) {
+static inline void pm_call_once(pm_once *once, void (*init)(void)) {
 	if (*once)
 		return;
 	*once = true;
-	first();
+	init();
 }
 
-/* Nobody else can have a mutex. */
+/* With a single thread, mutexes are no-ops. */
 typedef struct pm_mutex {
 	uint8_t unused;
 } pm_mutex;
