@@ -6,11 +6,11 @@
 #include <stdint.h>
 
 enum {
-	PM_HEAP_GRANULE = 64,       /* bytes */
-	PM_HEAP_PAGE = 64,          /* granules */
-	PM_HEAP_SMALL_BINS = 127,   /* an extent of 127 granules always contains a whole page */
-	PM_HEAP_TREE_BINS = 52,     /* two per octave, from key 2^7 to key 2^33 */
-	PM_HEAP_MIN_NODES = 2, /* slot 0 is the null node and list head; slot 1 is the top */
+	PM_HEAP_GRANULE = 64,     /* bytes */
+	PM_HEAP_PAGE = 64,        /* granules */
+	PM_HEAP_SMALL_BINS = 127, /* an extent of 127 granules always contains a whole page */
+	PM_HEAP_TREE_BINS = 52,   /* two per octave, from key 2^7 to key 2^33 */
+	PM_HEAP_MIN_NODES = 2,    /* slot 0 is the null node and list head; slot 1 is the top */
 };
 
 /* Describes one extent. Extents form a list in address order, from nodes[0].next to the top, in which

@@ -44,8 +44,7 @@ void pm_unwind_from_signal(pm_unwind *unwind, bool damaged, const void *context)
 }
 
 void pm_unwind_damaged(void) {
-	static const char message[] =
-			"plasmid: a process-local table is corrupt; aborting.\n";
+	static const char message[] = "plasmid: a process-local table is corrupt; aborting.\n";
 	if (!holds_lock(&pm_unwind_here)) {
 		pm_stderr_write(message, sizeof message - 1);
 		abort();

@@ -142,7 +142,8 @@ static const char *check_trie(checker *check, uint32_t bin) {
 		uint64_t key = key_of(&nodes[at.node]);
 		REQUIRE(key >= MIN_KEY, "tree node contains no whole page");
 		REQUIRE(tree_bin_of(key) == bin, "extent is in the wrong tree");
-		REQUIRE(!at.depth || path_bits_of(key) >> (64 - at.depth) == at.prefix, "tree node is on the wrong side of its parent");
+		REQUIRE(!at.depth || path_bits_of(key) >> (64 - at.depth) == at.prefix,
+		        "tree node is on the wrong side of its parent");
 		REQUIRE(!ancestor_has_key(nodes, at.node), "duplicate key in a tree");
 		PM_ASSERT(at.depth < TRIE_LEVELS);
 		REQUIRE(check->binned-- > 0, "more binned nodes than free extents");

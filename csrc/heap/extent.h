@@ -30,7 +30,7 @@ enum {
 #define TOP 1u
 
 #define MAX_SMALL (PM_HEAP_SMALL_BINS - 1u) /* largest size, in granules, that may contain no whole page */
-#define MIN_KEY 128u                       /* smallest key of an extent that contains a whole page */
+#define MIN_KEY 128u                        /* smallest key of an extent that contains a whole page */
 #define MAX_KEY 0x1ffffffffull
 
 static inline uint32_t pages_in(const pm_extent *extent) {

@@ -14,7 +14,7 @@ typedef struct pm_reader {
 	int socket;
 	pm_response response;
 	uint64_t left;     /* unread bytes of the body or, if it is chunked, of the current HTTP chunk */
-	uint32_t chunks;    /* number of HTTP chunks started */
+	uint32_t chunks;   /* number of HTTP chunks started */
 	bool begun;        /* at least one byte has been received */
 	bool ended;        /* the whole body was read */
 	bool batches;      /* see pm_reader_begin_batches */

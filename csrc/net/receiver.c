@@ -13,7 +13,7 @@
 
 #define MAX_REQUEST_BYTES 65536u
 #define MAX_DESTINATIONS (1u << 20) /* per order */
-#define CONNECT_MS 3000u        /* default timeouts */
+#define CONNECT_MS 3000u            /* default timeouts */
 #define IDLE_MS 5000u
 #define MAX_TIMEOUT_MS 3600000u
 #define MAX_THREADS_PER_HOST 6u /* so that one unresponsive host cannot block all others */
@@ -31,9 +31,9 @@ typedef struct order {
 	uint32_t state;
 	int32_t code;
 	pm_receive_user *user;
-	uint64_t number; /* sequence number; the oldest order runs first */
-	void *memory;    /* one allocation: the destinations, followed by the request */
-	bool wake_on_progress;      /* wake the user after each chunk */
+	uint64_t number;       /* sequence number; the oldest order runs first */
+	void *memory;          /* one allocation: the destinations, followed by the request */
+	bool wake_on_progress; /* wake the user after each chunk */
 	uint16_t port;
 	char host[PM_HOST_BYTES];
 	char detail[512];
@@ -178,7 +178,8 @@ static void process(worker *self, order *entry) {
 		pm_connections_release(&pool.connections, entry->host, entry->port, transfer->socket);
 	transfer->socket = -1;
 	entry->code = code;
-	snprintf(entry->detail, sizeof entry->detail, "%s, port %u: %s", entry->host, entry->port, code < 0 ? plasmid_detail() : "");
+	snprintf(entry->detail, sizeof entry->detail, "%s, port %u: %s", entry->host, entry->port,
+	         code < 0 ? plasmid_detail() : "");
 	entry->state = ENDED;
 	entry->user->notify(entry->user, true);
 	pm_condition_broadcast(&pool.ended);

@@ -30,7 +30,7 @@ bool pm_number_parse(const char *from, const char *end, uint32_t base, uint64_t 
 		char c = lower(*at);
 		uint32_t digit = c >= '0' && c <= '9'   ? (uint32_t)(c - '0')
 		                 : c >= 'a' && c <= 'f' ? (uint32_t)(c - 'a') + 10
-		                                                  : base;
+		                                        : base;
 		if (digit >= base || *number > (UINT64_MAX - digit) / base)
 			return false;
 		*number = *number * base + digit;

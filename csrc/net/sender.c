@@ -12,8 +12,8 @@
 #include "platform/socket.h"
 #include "platform/thread.h"
 
-#define MAX_PARTS (1u << 20)      /* per payload */
-#define IDLE_MS 10000u        /* default */
+#define MAX_PARTS (1u << 20)    /* per payload */
+#define IDLE_MS 10000u          /* default */
 #define MIN_SPLICE_BYTES 65536u /* shorter runs are copied rather than spliced */
 #define SUM_BYTES sizeof(uint64_t)
 #define SUM_PENDING 1u /* placeholder for a checksum that a thread is computing */

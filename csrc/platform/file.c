@@ -358,7 +358,8 @@ int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at) {
 	return 0;
 }
 
-int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes, uint64_t at) {
+int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes,
+                       uint64_t at) {
 	struct iovec both[2] = {{(void *)(uintptr_t)bytes, count}, {(void *)(uintptr_t)suffix, suffix_bytes}};
 	ssize_t written;
 	do

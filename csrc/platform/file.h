@@ -131,7 +131,8 @@ int pm_file_space(int fd, uint64_t *total, uint64_t *available);
 int pm_file_read(int fd, void *bytes, uint64_t count, uint64_t at);
 
 /* Writes `count` bytes followed by `suffix_bytes` bytes of `suffix`, normally in one system call. Returns 0 or -1. */
-int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes, uint64_t at);
+int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes,
+                       uint64_t at);
 
 /* Writes exactly `count` bytes. Returns 0 or -1. */
 int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at);

@@ -18,7 +18,7 @@ static struct handled_signal {
 	struct sigaction others[MAX_OTHERS + 1u]; /* [0] preceded our handler; the rest replaced it later */
 } signals[SIGNALS];
 
-static uint32_t terminating;                      /* a signal is about to terminate the process */
+static uint32_t terminating;                 /* a signal is about to terminate the process */
 static const void *forwarded[MAX_FORWARDED]; /* contexts of the signals currently being forwarded */
 
 static struct handled_signal *signal_of(int number) {
@@ -75,7 +75,8 @@ void pm_signal_install(pm_fault_handler *on_access, pm_fault_handler *on_missing
 
 static void reinstall(struct handled_signal *entry) {
 	struct sigaction current;
-	if (entry->number == 0 || entry->count > MAX_OTHERS || sigaction(entry->number, NULL, &current) != 0 || current.sa_sigaction == handle)
+	if (entry->number == 0 || entry->count > MAX_OTHERS || sigaction(entry->number, NULL, &current) != 0 ||
+	    current.sa_sigaction == handle)
 		return;
 	/* Don't add a duplicate if the same handler has replaced ours again. */
 	if (entry->others[entry->count - 1].sa_sigaction != current.sa_sigaction) {

@@ -28,13 +28,13 @@ static int32_t allocate_counts(pm_client *client) {
 	for (int i = 0; i < 4; i++) {
 		void *at = pm_memory_alloc(bytes, false);
 		if (at == NULL)
-			return pm_fail_errno("allocating memory to count holds");
+			return pm_fail_errno("allocating reference counts");
 		*all[i] = at;
 	}
 	return 0;
 }
 
-/* Takes the first free client slot. Returns 1, 0 if there is none, SYSTEM or NO_MEMORY. */
+/* Acquires the first free client slot. Returns 1 on success, 0 if all are in use, SYSTEM or NO_MEMORY. */
 static int32_t try_slots(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		if (pm_bytelock_take(client->lock_file, PM_LOCK_BYTES_AT + i) == 0) {
@@ -43,21 +43,21 @@ static int32_t try_slots(pm_client *client) {
 			return r == 0 ? 1 : r;
 		}
 		if (errno != EAGAIN && errno != EACCES)
-			return pm_fail_errno("locking a client's byte");
+			return pm_fail_errno("locking a client slot");
 	}
 	return 0;
 }
 
-/* Takes a client slot. A last-close store needs several attempts: a process that removes an abandoned one has all client slots for a moment
- * (pm_segment_end_unused). After that, the store is destroyed. */
-static int32_t take_slot(pm_client *client) {
+/* Acquires a client slot. Retries for a last-close store, because a process that is destroying an abandoned store
+ * briefly holds all slots (pm_segment_destroy_if_unused). */
+static int32_t acquire_slot(pm_client *client) {
 	uint32_t attempts = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 ? REMOVAL_ATTEMPTS : 1;
 	for (uint32_t attempt = 0; attempt < attempts; attempt++) {
 		int32_t r = try_slots(client);
 		if (r != 0)
 			return r < 0 ? r : 0;
 		if (pm_load(&client->super->destroyed) == PM_DESTROYED)
-			return pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was opened");
+			return pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was being opened");
 		if (attempts > 1)
 			pm_sleep_ns(REMOVAL_PAUSE_NS);
 	}
@@ -80,13 +80,14 @@ static bool ever_had_clients(const pm_client *client) {
 	return false;
 }
 
-/* Returns whether a last-close store has ended because its last client was killed. */
+/* Returns whether this is a last-close store whose last client was killed before it could destroy the store. */
 static bool is_abandoned(const pm_client *client) {
 	return (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 && ever_had_clients(client) && !others_active(client);
 }
 
-/* Publishes the client's record. The lock orders this against two others. A reaper of the slot's former client has finished, or sees the new
- * epoch. A process that ends the store with its last client sees this client, or this client sees that the store has ended. */
+/* Publishes the client record. The lock resolves two races: a reaper of the slot's previous owner has either finished
+ * or will see the new epoch; and a process destroying a last-close store either sees this client, or this client sees
+ * the store as destroyed. */
 static int32_t register_client(pm_client *client, uint64_t key) {
 	pm_client_record *record = &client->records[client->slot];
 	int32_t r = pm_lock(client);
@@ -95,7 +96,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 	if (pm_load(&client->super->destroyed) != PM_DESTROYED && is_abandoned(client))
 		pm_segment_destroy(client);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED) {
-		r = pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was opened");
+		r = pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was being opened");
 	} else {
 		/* Threads that wake clients read these fields without the lock; `state` publishes them. */
 		pm_store_relaxed(&record->blocked, 0);
@@ -110,7 +111,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->opened_ms = pm_unix_ms();
 		record->collect = pm_load(&client->super->collect);
 		record->quota = client->quota;
-		record->charge = (uint64_t)client->epoch << 32; /* the objects of the slot's former client are charged to nobody */
+		record->charge = (uint64_t)client->epoch << 32; /* the new epoch disowns the previous client's charged objects */
 		record->oldest = 0;
 		record->subscriptions = 0;
 		record->serves = 0;
@@ -126,11 +127,11 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 	return r;
 }
 
-/* Repairs the file if no other client is active. This comes before the first step that follows a link in the tables. */
+/* Repairs the file if no other client is active. Must run before anything follows a link in the tables. */
 static int32_t repair(pm_client *client) {
 	int32_t r = pm_lock(client);
 	if (r == PLASMID_E_CORRUPT)
-		r = pm_lock(client); /* the call found the damage, and the next owner of the lock repairs it */
+		r = pm_lock(client); /* the first attempt detected corruption; locking again repairs it */
 	if (r != 0)
 		return r;
 	if (!others_active(client))
@@ -139,8 +140,8 @@ static int32_t repair(pm_client *client) {
 	return r;
 }
 
-/* Returns whether the file is a copy of a store that clients had open. Its parts may be from different moments. Clients that were killed
- * before the copy look the same. */
+/* Returns whether the file was copied from a store with attached clients, in which case its parts may be inconsistent.
+ * Clients that were killed before the copy are indistinguishable from live ones. */
 static bool was_copied_in_use(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		uint32_t file = pm_load_relaxed(&client->records[i].file);
@@ -156,14 +157,14 @@ int32_t pm_attach(pm_client *client) {
 	if (r == 0 && (pm_random(client->random, sizeof client->random) != 0 || pm_random(&key, sizeof key) != 0))
 		r = pm_fail_errno("reading random bytes");
 	if (r == 0 && (client->wake_sender = pm_file_identify(pm_wake_sender_open(), &client->wake_sender_id)) < 0)
-		r = pm_fail_errno("making a socket");
+		r = pm_fail_errno("creating a socket");
 	if (r == 0)
-		r = take_slot(client);
+		r = acquire_slot(client);
 	if (r != 0)
 		return r;
 	pm_process_self(&client->process);
 	pm_client_record *record = &client->records[client->slot];
-	/* From here on, a lock word with the former epoch belongs to a dead client. */
+	/* From here on, a lock word with the previous epoch identifies a dead client. */
 	client->epoch = pm_load(&record->epoch) + 1;
 	pm_store(&record->epoch, client->epoch);
 	client->lock_word = pm_lock_word(client->slot, client->epoch);
@@ -174,7 +175,7 @@ int32_t pm_attach(pm_client *client) {
 	if (r == 0)
 		r = register_client(client, key);
 	if (r != 0) {
-		/* The record is unchanged, so that the next client notices a predecessor that was not reaped. */
+		/* Leave the record as it is, so that the next client still sees that the previous owner needs reaping. */
 		pm_lock_file_drop(client);
 		client->lock_word = 0;
 	}
@@ -185,7 +186,7 @@ void pm_detach(pm_client *client) {
 	uint64_t bytes = client->count_bytes;
 	bool reaped = pm_reaped_alive(client);
 	client->enlisted = false;
-	/* The record of a reaped client may belong to another one by now. */
+	/* If this client was reaped, its record may belong to another client by now. */
 	if (!reaped && client->lock_word != 0)
 		pm_store(&client->records[client->slot].state, PM_CLIENT_FREE);
 	pm_lock_file_drop(client);
@@ -200,7 +201,7 @@ void pm_detach(pm_client *client) {
 	client->lease_count = client->handle_count = client->fixed_count = client->cow_states = NULL;
 }
 
-static void end_with_last(pm_client *client, uint64_t timeout_ns) {
+static void destroy_if_last(pm_client *client, uint64_t timeout_ns) {
 	if ((client->plan.flags & PLASMID_OPEN_LAST_CLOSE) == 0 || pm_lock_within(client, timeout_ns) != 0)
 		return;
 	if (!others_active(client))
@@ -209,11 +210,11 @@ static void end_with_last(pm_client *client, uint64_t timeout_ns) {
 }
 
 void pm_last_close_end(pm_client *client) {
-	end_with_last(client, client->lock_timeout_ns);
+	destroy_if_last(client, client->lock_timeout_ns);
 }
 
 void pm_linger(pm_client *client, uint64_t timeout_ns) {
 	if (!pm_reaped_alive(client))
 		pm_store(&client->records[client->slot].state, PM_CLIENT_LINGERING);
-	end_with_last(client, timeout_ns);
+	destroy_if_last(client, timeout_ns);
 }

@@ -7,14 +7,15 @@
 #include "platform/atomic.h"
 #include "object/token.h"
 
-/* A stack of stores that the program no longer refers to. Any thread pushes, without a lock. */
+/* Lock-free stack of stores that the garbage collector has finalized. Any thread may push. */
 static plasmid_store *dropped;
 
-static plasmid_store *closed; /* closed stores that the program still refers to */
-static pm_client *detached;   /* some deallocators of their tokens have not run, or a store refers to them */
+static plasmid_store *closed; /* closed stores that the application still references */
+static pm_client *detached;   /* clients still referenced by a store or a pending token deallocator */
 static pm_client *spare;
 
-/* The collector calls this on any thread, at any time. The owner of the mutex may free the store right after the push. */
+/* Called by the garbage collector on any thread, at any time. The holder of the registry mutex may free the store as
+ * soon as it is pushed. */
 PLASMID_API void plasmid_drop(void *bytes, void *context) {
 	(void)bytes;
 	plasmid_store *store = context, *head = pm_load(&dropped);
@@ -25,7 +26,8 @@ PLASMID_API void plasmid_drop(void *bytes, void *context) {
 	while (!pm_cas(&dropped, &head, store));
 	if (!open)
 		return;
-	/* This sets only a mark, because the client may be detached, and its record gone. The notifier thread checks the mark every 250 ms. */
+	/* Only set a flag: the client may already be detached and its record unmapped. The notifier thread polls the flag
+	 * every 250 ms. */
 	pm_store(&client->late, 1);
 }
 
@@ -51,8 +53,8 @@ void pm_store_release(plasmid_store *store) {
 		free_store(store);
 }
 
-/* Returns whether a detached client can be reused. This reads only memory of this process: the tokens have ended, but their deallocators may
- * still have to run. */
+/* Returns whether a detached client can be reused. Its tokens are released, but their deallocators may not have run
+ * yet. Reads only process-local memory. */
 static bool is_unused(pm_client *client) {
 	if (client->token_high > 1)
 		pm_drain_released(client, UINT32_MAX);

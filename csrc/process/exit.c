@@ -6,21 +6,23 @@
 #include "platform/process.h"
 #include "segment/registry.h"
 
-#define PATIENCE_MS \
-	500u /* the longest wait for the registry's mutex or a store's lock, because a process must be able to exit */
+/* Maximum wait for the registry mutex or a store's lock, so that exit never hangs. */
+#define EXIT_TIMEOUT_MS 500u
 
 static bool exiting;
 
-/* Lets other processes see a client that has closed its stores, and not a dead one. A last-close store may end with this. */
+/* Marks the client as cleanly closed, so that other processes don't report it as dead. This may destroy a last-close
+ * store. */
 static void close_client(pm_client *client) {
 	if (pm_load(&client->refused) != 0 || pm_load(&client->store_count) == 0 || pm_lock_held_here(client))
 		return;
-	pm_linger(client, PATIENCE_MS * 1000000ull);
+	pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
 }
 
-/* A signal handler may exit in the middle of a call that has the mutex. Then the other processes find a dead client. */
+/* Times out if exit was called from a signal handler while the mutex was held. Other processes then treat this one as a
+ * dead client. */
 static void close_all(void) {
-	if (!pm_mutex_lock_within(&pm_registry_mutex, PATIENCE_MS * 1000000ull))
+	if (!pm_mutex_lock_within(&pm_registry_mutex, EXIT_TIMEOUT_MS * 1000000ull))
 		return;
 	pm_registry_each(close_client);
 	pm_store(&exiting, true);

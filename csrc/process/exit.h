@@ -1,17 +1,17 @@
-/* exit.h - the end of a process that has stores open.
+/* exit.h - cleanup when a process exits with stores still open.
  *
- * A thread closes its stores when it ends. But a process that exits may stop its Workers at any point, so the exit handler closes their
- * stores for the other processes. It frees nothing that a running thread could still write to. The other processes reap that after the end
- * of this one. */
+ * A thread normally closes its stores before it exits, but an exiting process may stop its Workers at any point. The
+ * exit handler therefore marks their stores as closed for other processes. It frees nothing that a running thread could
+ * still write to; other processes reap those resources after this one is gone. */
 #ifndef PM_PROCESS_EXIT_H
 #define PM_PROCESS_EXIT_H
 
 #include <stdbool.h>
 
-/* Registers the handler. Once per process. */
+/* Registers the exit handler. Call once per process. */
 void pm_exit_install(void);
 
-/* Returns whether the handler has run. After that, no thread may open a store, because nobody would close it. */
+/* Returns whether the exit handler has run. Opening a store is refused after that, because nothing would close it. */
 bool pm_exiting(void);
 
 #endif

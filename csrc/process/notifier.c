@@ -20,10 +20,10 @@
 #include "object/token.h"
 #include "segment/waiters.h"
 
-#define IDLE_NS 250000000ull /* sleep while no event loop waits: only the file and the signal handlers are checked */
-#define AHEAD_STEP (16u << 20)
+#define IDLE_NS 250000000ull /* interval for checking the file and signal handlers while no event loop waits */
+#define PREFAULT_STEP (16u << 20)
 #define LINGER_NS 500000000ull
-#define COMPACT_DELAY_NS 500000000ull /* until then, dead spill files may be overwritten */
+#define COMPACT_DELAY_NS 500000000ull /* during this delay, dead spill files can still be reused */
 
 static void notify_store(plasmid_store *store, uint32_t events) {
 	__atomic_fetch_or(&store->events, events, __ATOMIC_SEQ_CST);
@@ -31,8 +31,8 @@ static void notify_store(plasmid_store *store, uint32_t events) {
 		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->wake_key);
 }
 
-/* Returns whether an event loop is waiting now. A loop that was just woken is not, until it has looked for its object and waits again. Under
- * the registry's mutex. */
+/* Returns whether any event loop is armed. A loop that was just woken is not, until it has rechecked its object and
+ * armed again. The caller holds the registry mutex. */
 static bool loop_waits(const pm_client *client) {
 	for (const plasmid_store *store = client->stores; store != NULL; store = store->next)
 		if (pm_load(&store->armed) != 0)
@@ -40,7 +40,8 @@ static bool loop_waits(const pm_client *client) {
 	return false;
 }
 
-/* Returns whether no event loop waits, without waiting for the mutex. True also if another thread has it, because stop_waiting checks again. */
+/* Non-blocking check that no event loop is waiting. Also returns true if the mutex is busy, which is safe because
+ * stop_waiting checks again. */
 static bool seems_idle(const pm_client *client) {
 	if (!pm_mutex_try_lock(&pm_registry_mutex))
 		return true;
@@ -49,18 +50,18 @@ static bool seems_idle(const pm_client *client) {
 	return idle;
 }
 
-/* Notifies the event loops of their events. `woken`: an object that one of them waits for may have arrived. */
+/* Delivers pending events to the event loops. `woken`: an awaited object may have arrived. */
 static void notify_stores(pm_client *client, bool woken) {
 	pm_superblock *super = client->super;
 	pm_client_record *record = &client->records[client->slot];
 	uint32_t collect = pm_load(&super->collect);
-	bool asked = collect != record->collect && !pm_reaped_alive(client);
-	if (asked)
+	bool collect_requested = collect != record->collect && !pm_reaped_alive(client);
+	if (collect_requested)
 		record->collect = collect;
 	pm_mutex_lock(&pm_registry_mutex);
 	for (plasmid_store *store = client->stores; store != NULL; store = store->next) {
-		uint32_t events = asked ? PLASMID_EVENT_COLLECT : 0;
-		/* The event is set before `armed` is cleared, because a thread with neither seems to wait for nothing. */
+		uint32_t events = collect_requested ? PLASMID_EVENT_COLLECT : 0;
+		/* Set the event before clearing `armed`: a thread with neither would appear not to be waiting. */
 		if (woken && pm_load(&store->armed) != 0) {
 			__atomic_fetch_or(&store->events, PLASMID_EVENT_WAKE, __ATOMIC_SEQ_CST);
 			if (pm_exchange(&store->armed, 0) != 0)
@@ -78,8 +79,8 @@ static void notify_stores(pm_client *client, bool woken) {
 }
 
 static void drain(pm_client *client) {
-	uint32_t some;
-	/* No later call can take the lock, so the remaining tokens end in the memory of this process only. */
+	uint32_t drained;
+	/* The lock can never be acquired again, so release the remaining tokens in process-local memory only. */
 	if (pm_load(&client->refused) != 0 && pm_load(&client->closing) != 0) {
 		pm_drain_released(client, UINT32_MAX);
 		return;
@@ -87,17 +88,18 @@ static void drain(pm_client *client) {
 	do {
 		if ((pm_load(&client->released) == 0 && pm_load(&client->draining) == 0) || pm_lock(client) != 0)
 			return;
-		some = pm_drain_released(client, PM_DRAIN_BATCH);
-		/* The last view of an object on disk may have ended, and perhaps no later call of a store would notice. */
+		drained = pm_drain_released(client, PM_DRAIN_BATCH);
+		/* This may have released the last view of an object on disk, and there may be no later API call to trigger
+		 * compaction. */
 		if (client->spill != NULL && pm_load_relaxed(&client->spill->needs_compaction) != 0)
 			pm_store(&client->compaction_requested, 1);
 		pm_unlock(client);
-	} while (some > 0);
+	} while (drained > 0);
 }
 
-/* Clears `loop_waiting`, because no loop has waited for a while, so other processes need not wake this thread. A loop that begins to wait at
- * the same time is seen here, or sees the cleared mark and sets it again (pm_notify_arm). If it is seen here, its object may have arrived
- * while the mark was cleared, so it is notified. */
+/* Clears `loop_waiting` after an idle period, so that other processes stop waking this thread. A loop that arms
+ * concurrently is either seen here, or sees the cleared flag and sets it again (pm_notify_arm). If it is seen here, it
+ * is notified, because its object may have arrived while the flag was clear. */
 static void stop_waiting(pm_client *client) {
 	pm_client_record *record = &client->records[client->slot];
 	pm_store(&record->loop_waiting, 0);
@@ -112,7 +114,8 @@ static void stop_waiting(pm_client *client) {
 	notify_stores(client, true);
 }
 
-/* Removes and compacts files, so that threads that free or evict objects need not wait for it. True if there is work for later. */
+/* Hands a requested compaction to the I/O thread after a delay, so that threads that free or evict objects never wait
+ * for it. Returns true while the delay is running. */
 static bool compact(pm_client *client, uint64_t *since) {
 	if (pm_load(&client->compaction_requested) == 0 || pm_load(&client->refused) != 0 || pm_load(&client->closing) != 0)
 		return false;
@@ -125,15 +128,16 @@ static bool compact(pm_client *client, uint64_t *since) {
 	return false;
 }
 
-/* The rest of a large object to map: [from, to) of the heap. */
+/* The part of a large object that remains to be prefaulted, as heap offsets [from, to). */
 typedef struct range {
 	uint64_t from, to;
-	const uint8_t *heap; /* the mapping */
+	const uint8_t *heap; /* base address of the mapping */
 } range;
 
-/* Maps one part, so that notifications and changes of the address space need not wait for long. True if there is more. It maps only committed pages,
- * because an access would create any others: a trim may release the object's pages at any time. */
-static bool premap(pm_client *client, range *ahead) {
+/* Prefaults one bounded step, so as not to delay notifications or mmap calls. Returns true if more remains. Only
+ * committed pages are touched: a trim may free the object's pages at any time, and touching them would allocate them
+ * again. */
+static bool prefault_step(pm_client *client, range *ahead) {
 	if (ahead->from >= ahead->to) {
 		uint64_t bytes = pm_exchange(&client->ahead_bytes, 0);
 		ahead->from = pm_load(&client->ahead_at) & ~(pm_page_bytes() - 1);
@@ -142,12 +146,12 @@ static bool premap(pm_client *client, range *ahead) {
 		if (bytes == 0)
 			return false;
 	}
-	uint64_t real = (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
-	uint64_t from = ahead->from, to = ahead->to < real ? ahead->to : real;
-	to = from < to && to - from > AHEAD_STEP ? from + AHEAD_STEP : to;
+	uint64_t committed_bytes = (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
+	uint64_t from = ahead->from, to = ahead->to < committed_bytes ? ahead->to : committed_bytes;
+	to = from < to && to - from > PREFAULT_STEP ? from + PREFAULT_STEP : to;
 	ahead->from = to;
 	if (from >= to || pm_memory_prefault(ahead->heap + from, to - from) != 0) {
-		ahead->to = 0; /* pages released, an older kernel, or no memory: the reader's own faults map the rest */
+		ahead->to = 0; /* pages freed, old kernel or out of memory; leave the rest to ordinary faults */
 		return false;
 	}
 	if (pm_load(&client->super->committed) < to / PM_GRANULE)
@@ -162,8 +166,9 @@ void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t
 	pm_notifier_wake(client);
 }
 
-/* Checks ten times per second for dead clients, and for clients that were stopped before they woke their waiters. Returns how long the thread
- * may sleep. `loop_waiting` decides whether this runs, and not `armed`: a loop that is woken often may be between two waits at every check. */
+/* Checks ten times per second for dead clients, and for clients that were stopped before they could wake their waiters.
+ * Returns how long the thread may sleep. This runs based on `loop_waiting` rather than `armed`, because a busy loop
+ * could be between two waits at every check. */
 static uint64_t check_other_clients(pm_client *client) {
 	uint64_t last = pm_load_relaxed(&client->reaped_ns), due = pm_reap_when_due(client);
 	if (pm_load_relaxed(&client->reaped_ns) != last && pm_wakeups_pending(client))
@@ -185,18 +190,18 @@ static void *run(void *argument) {
 		notify_stores(client, wake_seq != last_wake_seq);
 		last_wake_seq = wake_seq;
 		drain(client);
-		bool over = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
-		bool loop_waiting = !over && pm_load(&record->loop_waiting) != 0;
-		/* A server reaps here, because its other threads may be busy with requests or with the disk. */
-		bool serves = !over && pm_load_relaxed(&record->serves) != 0;
+		bool finished = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
+		bool loop_waiting = !finished && pm_load(&record->loop_waiting) != 0;
+		/* A server always reaps here, because its other threads may be busy with requests or disk I/O. */
+		bool serves = !finished && pm_load_relaxed(&record->serves) != 0;
 		uint64_t sleep_ns = loop_waiting || serves ? check_other_clients(client) : IDLE_NS;
-		if (premap(client, &ahead))
+		if (prefault_step(client, &ahead))
 			continue;
 		if (pm_load(&client->late) != 0) {
 			client->end_late(client);
 			sleep_ns = sleep_ns < LINGER_NS ? sleep_ns : LINGER_NS;
 		}
-		if (over) {
+		if (finished) {
 			if (pm_load(&client->closing) != 0 && client->detach_unused(client))
 				return NULL;
 			pm_futex_wait(&client->notifier_wakes, notifier_wakes, LINGER_NS);
@@ -211,7 +216,7 @@ static void *run(void *argument) {
 }
 
 int32_t pm_notifier_start(pm_client *client) {
-	/* Not in the thread, which may start after the first wake-up. */
+	/* Reset this here rather than in the thread, which may start only after the first wake-up. */
 	pm_store(&client->records[client->slot].wake_seq, 0);
 	if (pm_thread_start(&client->notifier, "plasmid", run, client) != 0)
 		return pm_fail_errno("starting the notifier thread");
@@ -229,25 +234,27 @@ void pm_notifier_wake(pm_client *client) {
 
 void pm_notify_sockets_changed(pm_client *client) {
 	uint64_t only = 0;
-	bool one = true;
+	bool unique = true;
 	for (const plasmid_store *store = client->stores; store != NULL; store = store->next) {
 		uint64_t name = store->wake_socket_name;
-		one = one && (name == 0 || only == 0 || name == only);
+		unique = unique && (name == 0 || only == 0 || name == only);
 		only = name != 0 ? name : only;
 	}
-	pm_store(&client->only_socket, one ? only : 0);
+	pm_store(&client->only_socket, unique ? only : 0);
 }
 
 void pm_notify_arm(plasmid_store *store) {
 	pm_client *client = store->client;
 	pm_client_record *record = &client->records[client->slot];
-	/* Other processes wake a single loop directly, and not through the notifier thread. A second loop undoes this before it looks for its object. */
+	/* If there is only one event loop, other processes wake it directly, bypassing the notifier thread. A second loop
+	 * disables this before it checks for its object. */
 	uint64_t wake_socket = pm_load(&store->wake_socket_name) != 0 ? pm_load(&client->only_socket) : 0;
 	pm_store(&store->armed, 1);
 	if (pm_load_relaxed(&record->wake_socket) != wake_socket)
 		pm_store(&record->wake_socket, wake_socket);
 	pm_fence();
-	/* Another thread has just opened the store. If it waits already, its wake-up may have gone to this loop's socket, so it checks again. */
+	/* Another thread has just opened the store. If it is already waiting, its wake-up may have gone to this loop's
+	 * socket, so wake it to recheck. */
 	if (wake_socket != 0 && pm_load(&client->only_socket) != wake_socket) {
 		pm_store(&record->wake_socket, 0);
 		pm_wake_own(client);

@@ -19,7 +19,7 @@
 #include "platform/random.h"
 #include "process/migrate/migrate.h"
 #include "process/segment_plan.h"
-#include "process/store_folder.h"
+#include "process/store_directory.h"
 #include "segment/capacity.h"
 #include "segment/descriptors.h"
 #include "segment/map_for_write.h"
@@ -30,7 +30,7 @@
 #include "spill/orphan_directories.h"
 
 #define LOCK_TIMEOUT_MS 5000u
-#define ATTEMPTS 64 /* openers and destroyers may race, but each attempt lets one of them finish */
+#define MAX_ATTEMPTS 64 /* retries of open racing with destroy; some process makes progress each time */
 
 /* ---- mapping ---------------------------------------------------------------------------------- */
 
@@ -64,7 +64,7 @@ static void unmap(pm_client *client) {
 	client->base = NULL;
 }
 
-/* Maps the file, with addresses for a heap of that size. */
+/* Maps the file, reserving address space for a heap of `capacity` bytes. */
 static int32_t map_for(pm_client *client, uint64_t capacity) {
 	const pm_plan *plan = &client->plan;
 	client->heap_mapped = capacity;
@@ -77,10 +77,10 @@ static int32_t map_for(pm_client *client, uint64_t capacity) {
 	return client->heap_peek != NULL ? 0 : pm_fail_errno("mapping the store's heap");
 }
 
-/* Maps the store, whose heap has `capacity` bytes now, or more by the time of the attach. */
+/* Maps the store. `capacity` is the current heap size, which may grow before the client attaches. */
 static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 	client->plan = *plan;
-	client->records = NULL; /* until all is mapped */
+	client->records = NULL; /* stays NULL until everything is mapped */
 	pm_capacity_set(client, capacity);
 	int32_t r = pm_memory_limited() ? PLASMID_E_NO_MEMORY : map_for(client, plan->capacity_limit);
 	if (r != 0) {
@@ -105,12 +105,12 @@ void pm_segment_close(pm_client *client) {
 	pm_descriptors_close(client);
 }
 
-bool pm_segment_end_unused(pm_client *client) {
+bool pm_segment_destroy_if_unused(pm_client *client) {
 	uint32_t count = client->plan.max_clients;
 	if (client->base == NULL || client->records == NULL || (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) == 0 ||
 	    pm_bytelock_take_all(client->file, PM_LOCK_BYTES_AT, count) != 0)
 		return false;
-	/* No process has the store open, and one that is about to open it will find that it has ended. */
+	/* No process has the store open, and any that is opening it will find it destroyed. */
 	pm_segment_destroy(client);
 	pm_bytelock_drop_all(client->file, PM_LOCK_BYTES_AT, count);
 	return true;
@@ -119,7 +119,7 @@ bool pm_segment_end_unused(pm_client *client) {
 int32_t pm_segment_abort_open(pm_client *client, int32_t error) {
 	char detail[512];
 	snprintf(detail, sizeof detail, "%s", plasmid_detail());
-	pm_segment_end_unused(client);
+	pm_segment_destroy_if_unused(client);
 	pm_segment_close(client);
 	return pm_fail(error, "%s", detail);
 }
@@ -129,20 +129,20 @@ static int32_t identify(pm_client *client) {
 	pm_file_id id;
 	client->file = pm_file_identify(client->file, &id);
 	if (client->file < 0)
-		return pm_fail_errno("reading the state of the store's file");
+		return pm_fail_errno("checking the store's file");
 	client->device = id.device;
 	client->inode = id.inode;
 	return 0;
 }
 
-/* ---- making ----------------------------------------------------------------------------------- */
+/* ---- creating -------------------------------------------------------------------------------- */
 
 static int32_t too_large(const pm_plan *plan, uint64_t total, const char *directory) {
 	return pm_fail(PLASMID_E_NO_SPACE, "%s holds %llu MiB in all, a store of %llu MiB cannot fit", directory,
 	               (unsigned long long)(total >> 20), (unsigned long long)(plan->capacity >> 20));
 }
 
-/* Writes everything that a store needs before its first object. The file has no name yet. */
+/* Initializes a new, empty store. The file is not linked into the directory yet. */
 static int32_t initialize(pm_client *client, const plasmid_options *options, const pm_plan *plan) {
 	if (pm_file_resize(client->file, plan->file_bytes) != 0)
 		return pm_fail_errno("sizing the store's file");
@@ -175,127 +175,129 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	return 0;
 }
 
-/* Creates a file without a name, so that it disappears if its creator dies. If the file system has no such files, the name is `temporary`. */
-static int32_t make_file(int folder, pm_client *client, char *temporary, size_t size) {
-	uint64_t mark;
+/* Creates an unnamed file, which disappears if its creator dies. If the file system does not support that, uses a
+ * temporary name and stores it in `temporary`. */
+static int32_t create_file(int dir_fd, pm_client *client, char *temporary, size_t size) {
+	uint64_t nonce;
 	temporary[0] = 0;
-	client->file = pm_file_open(folder, ".", PM_OPEN_TEMPORARY | PM_OPEN_WRITE);
+	client->file = pm_file_open(dir_fd, ".", PM_OPEN_TEMPORARY | PM_OPEN_WRITE);
 	if (client->file < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL)) {
-		if (pm_random(&mark, sizeof mark) != 0)
+		if (pm_random(&nonce, sizeof nonce) != 0)
 			return pm_fail_errno("reading random bytes");
-		snprintf(temporary, size, ".making-%016llx", (unsigned long long)mark);
+		snprintf(temporary, size, ".making-%016llx", (unsigned long long)nonce);
 		client->file =
-				pm_file_open(folder, temporary, PM_OPEN_WRITE | PM_OPEN_CREATE | PM_OPEN_EXCLUSIVE | PM_OPEN_NOFOLLOW);
+				pm_file_open(dir_fd, temporary, PM_OPEN_WRITE | PM_OPEN_CREATE | PM_OPEN_EXCLUSIVE | PM_OPEN_NOFOLLOW);
 	}
 	if (client->file < 0)
-		return pm_fail_errno("making the store's file");
+		return pm_fail_errno("creating the store's file");
 	int32_t r = identify(client);
 	if (r != 0)
 		return r;
 	return pm_file_make_private(client->file) != 0 ? pm_fail_errno("setting the file's mode") : 0;
 }
 
-static int link_file(int folder, const pm_client *client, const char *temporary) {
-	const char *name = pm_name_in_folder(client);
-	return temporary[0] != 0 ? pm_file_link(folder, temporary, name) : pm_file_link_open(client->file, folder, name);
+static int link_file(int dir_fd, const pm_client *client, const char *temporary) {
+	const char *name = pm_store_file_name(client);
+	return temporary[0] != 0 ? pm_file_link(dir_fd, temporary, name) : pm_file_link_open(client->file, dir_fd, name);
 }
 
-void pm_segment_correct_spill(pm_client *client, bool remake) {
-	pm_locked_folder at;
-	if (client->spill == NULL || !pm_folder_try_lock(client, 0, &at))
+void pm_segment_correct_spill(pm_client *client, bool recreate) {
+	pm_store_directory at;
+	if (client->spill == NULL || !pm_store_directory_try_lock(client, 0, &at))
 		return;
-	if (pm_folder_names(client, at.folder)) {
-		pm_directories_remove_former(client);
-		if (remake)
-			pm_directories_remake(client);
+	if (pm_store_is_linked(client, at.dir_fd)) {
+		pm_directories_remove_stale(client);
+		if (recreate)
+			pm_directories_recreate(client);
 	}
-	pm_folder_unlock(&at);
+	pm_store_directory_unlock(&at);
 }
 
-/* Creates the spill folders of a new store, under the folder's lock: another process may destroy the store or create its successor at the same
- * time (pm_segment_destroy). */
-static int32_t make_spill_folders(pm_client *client) {
+/* Creates a new store's spill directories. Holds the directory lock, because another process may concurrently destroy
+ * the store or create its replacement (pm_segment_destroy). */
+static int32_t create_spill_directories(pm_client *client) {
 	if (client->spill == NULL)
 		return 0;
-	pm_locked_folder at;
-	int32_t r = pm_folder_lock(client, &at);
+	pm_store_directory at;
+	int32_t r = pm_store_directory_lock(client, &at);
 	if (r != 0)
 		return r;
-	if (pm_folder_names(client, at.folder)) {
-		r = pm_directories_make(client);
+	if (pm_store_is_linked(client, at.dir_fd)) {
+		r = pm_directories_create(client);
 		client->spill_settings.path_hash = client->spill->path_hash;
 		if (r == 0)
 			pm_directories_attach(client, true);
 		else
-			pm_file_remove(at.folder, pm_name_in_folder(client));
+			pm_file_remove(at.dir_fd, pm_store_file_name(client));
 	}
-	pm_folder_unlock(&at);
+	pm_store_directory_unlock(&at);
 	return r;
 }
 
-/* Creates the store. The file is complete before it gets its name, so no process sees half a store. *lost_race: another process was first. */
-static int32_t make(const char *directory, int folder, const plasmid_options *options, pm_client *client,
-                    bool *lost_race) {
+/* Creates the store. The file is linked only once it is complete, so no process sees a partial store. Sets *lost_race
+ * if another process created it first. */
+static int32_t create(const char *directory, int dir_fd, const plasmid_options *options, pm_client *client,
+                      bool *lost_race) {
 	pm_plan plan;
 	uint64_t total, available;
 	char temporary[32];
 	int32_t r = pm_plan_describe(options, &plan);
 	if (r != 0)
 		return r;
-	/* A sandbox may refuse to tell the size. Growth finds out when there is no more. */
-	if (pm_file_space(folder, &total, &available) == 0 && total != 0 && plan.capacity > total)
+	/* A sandbox may hide the file system's size. In that case, lack of space is detected when the store grows. */
+	if (pm_file_space(dir_fd, &total, &available) == 0 && total != 0 && plan.capacity > total)
 		return too_large(&plan, total, directory);
-	r = make_file(folder, client, temporary, sizeof temporary);
+	r = create_file(dir_fd, client, temporary, sizeof temporary);
 	if (r == 0)
 		r = initialize(client, options, &plan);
 	PM_FAILPOINT("segment:initialized");
-	if (r == 0 && link_file(folder, client, temporary) != 0) {
+	if (r == 0 && link_file(dir_fd, client, temporary) != 0) {
 		*lost_race = errno == EEXIST;
 		r = pm_fail_errno("linking the store's file");
 	}
 	if (temporary[0] != 0)
-		pm_file_remove(folder, temporary);
+		pm_file_remove(dir_fd, temporary);
 	if (r == 0)
-		r = make_spill_folders(client);
+		r = create_spill_directories(client);
 	return r;
 }
 
 /* ---- opening an existing file ----------------------------------------------------------------- */
 
-static int open_named(int folder, const pm_client *client) {
-	return pm_file_open(folder, pm_name_in_folder(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW);
+static int open_named(int dir_fd, const pm_client *client) {
+	return pm_file_open(dir_fd, pm_store_file_name(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW);
 }
 
-/* Converts a store of an older layout. Other processes wait for the folder's lock, without a descriptor of the file. *again: the file can be
- * opened now. */
-static int32_t convert(pm_client *client, int folder, bool *again) {
-	pm_locked_folder locked;
+/* Converts a store with an older layout. Other processes close the file and wait for the directory lock meanwhile. Sets
+ * *retry on success. */
+static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
+	pm_store_directory locked;
 	if (pm_page_bytes() > PM_PAGE)
 		return pm_pages_too_large(PM_PAGE);
 	pm_fd_close(client->file);
 	client->file = -1;
-	int32_t r = pm_folder_lock(client, &locked);
+	int32_t r = pm_store_directory_lock(client, &locked);
 	if (r != 0)
 		return r;
-	client->file = open_named(folder, client);
+	client->file = open_named(dir_fd, client);
 	if (client->file >= 0)
 		r = identify(client);
 	if (client->file >= 0 && r == 0)
 		r = pm_migrate(client->file, client->path, client->lock_timeout_ns);
-	*again = r == 0;
-	pm_folder_unlock(&locked);
+	*retry = r == 0;
+	pm_store_directory_unlock(&locked);
 	return r;
 }
 
-/* Maps the existing store, if its file is valid. *again: the store has ended, or was converted. */
-static int32_t open_existing(pm_client *client, int folder, bool as_is, bool *again) {
+/* Validates and maps an existing store. Sets *retry if the store had been destroyed or was just converted. */
+static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *retry) {
 	pm_superblock super;
 	int32_t r = identify(client);
 	if (r == 0)
 		r = pm_superblock_read(client->file, &super);
-	if (r == PLASMID_E_VERSION && pm_migrate_knows(&super.plan))
-		return as_is ? pm_fail(r, "an older version made the store, and it is not converted yet")
-		             : convert(client, folder, again);
+	if (r == PLASMID_E_VERSION && pm_migrate_supports(&super.plan))
+		return as_is ? pm_fail(r, "the store was created by an older version and has not been converted yet")
+		             : convert(client, dir_fd, retry);
 	uint64_t capacity = r == 0 ? pm_capacity_of(&super.plan, super.capacity) : 0;
 	if (r == 0)
 		r = map(client, &super.plan, capacity != 0 ? capacity : super.plan.capacity);
@@ -306,48 +308,49 @@ static int32_t open_existing(pm_client *client, int folder, bool as_is, bool *ag
 	if (client->spill != NULL && pm_directories_checksum(&client->spill_settings) != client->plan.spill_sum)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill settings is wrong");
 	if (client->spill != NULL)
-		pm_directories_find(client);
+		pm_directories_repair_hash(client);
 	pm_directories_attach(client, false);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED) {
 		/* The process that destroyed it may have died before the unlink. */
 		r = pm_segment_destroy(client);
-		*again = r == 0;
+		*retry = r == 0;
 	}
 	return r;
 }
 
-/* Tries once to open the store, or to create it. *again: another process was faster, or destroyed the store at the same time. */
-static int32_t open_once(const char *directory, int folder, const plasmid_options *options, pm_client *client,
-                         bool *again) {
-	client->file = open_named(folder, client);
+/* Makes one attempt to open or create the store. Sets *retry after losing a race with a process that created or
+ * destroyed it. */
+static int32_t open_once(const char *directory, int dir_fd, const plasmid_options *options, pm_client *client,
+                         bool *retry) {
+	client->file = open_named(dir_fd, client);
 	if (client->file >= 0)
-		return open_existing(client, folder, (options->flags & PLASMID_OPEN_AS_IS) != 0, again);
+		return open_existing(client, dir_fd, (options->flags & PLASMID_OPEN_AS_IS) != 0, retry);
 	if (errno == ELOOP)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a symbolic link", client->path);
 	if (errno == EISDIR)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a directory", client->path);
 	if (errno == ENAMETOOLONG)
 		return pm_fail(PLASMID_E_BAD_NAME, "the file system of %s does not allow a name of %zu bytes: use a shorter one",
-		               directory, strlen(pm_name_in_folder(client)));
+		               directory, strlen(pm_store_file_name(client)));
 	if (errno != ENOENT)
 		return pm_fail_errno("opening the store's file");
 	if ((options->flags & PLASMID_OPEN_EXISTING) != 0)
-		return pm_fail(PLASMID_E_NO_STORE, "there is no %s", client->path);
+		return pm_fail(PLASMID_E_NO_STORE, "%s does not exist", client->path);
 	if (options->capacity == 0)
-		return pm_fail(PLASMID_E_NO_STORE, "there is no %s, and no capacity to make it with", client->path);
-	return make(directory, folder, options, client, again);
+		return pm_fail(PLASMID_E_NO_STORE, "%s does not exist, and no capacity was given to create it", client->path);
+	return create(directory, dir_fd, options, client, retry);
 }
 
-/* Opens the file twice more, for the locks: see platform/bytelock.h. */
-static int32_t open_lock_files(int folder, pm_client *client) {
+/* Opens two more descriptions of the file, for byte locks (see platform/bytelock.h). */
+static int32_t open_lock_files(int dir_fd, pm_client *client) {
 	pm_file_id id = pm_client_file_id(client);
-	client->lock_file = open_named(folder, client);
-	client->probe_file = open_named(folder, client);
+	client->lock_file = open_named(dir_fd, client);
+	client->probe_file = open_named(dir_fd, client);
 	if (client->lock_file < 0 || client->probe_file < 0)
 		return pm_fail_errno("opening the store's file for its locks");
 	if (pm_file_is(client->lock_file, id) && pm_file_is(client->probe_file, id))
 		return 0;
-	/* They belong to another store, so pm_segment_close would not close them. */
+	/* The name now refers to a different store, so pm_segment_close would not close these descriptors. */
 	pm_fd_close(client->lock_file);
 	pm_fd_close(client->probe_file);
 	client->lock_file = client->probe_file = -1;
@@ -355,24 +358,23 @@ static int32_t open_lock_files(int folder, pm_client *client) {
 	return pm_fail_errno("opening the store, which was replaced at the same time,");
 }
 
-/* Reports why the folder cannot be opened, from errno. EPERM means a wrong owner or mode. */
+/* Turns errno from opening the store directory into an error. EPERM means a wrong owner or mode. */
 static int32_t cannot_use(const char *directory) {
 	int error = errno;
 	pm_file_info info;
-	bool seen = pm_file_stat_at(PM_WORKING_DIRECTORY, directory, &info) == 0;
-	if (seen && (error == EPERM || error == EACCES) && info.user != pm_user_id())
+	bool exists = pm_file_stat_at(PM_WORKING_DIRECTORY, directory, &info) == 0;
+	if (exists && (error == EPERM || error == EACCES) && info.user != pm_user_id())
 		return pm_fail(PLASMID_E_BAD_SEGMENT,
-		               "the folder %s belongs to user %u and not to this user (%u): name another one, with the option "
+		               "the directory %s belongs to user %u, not to this user (%u): choose another one with the option "
 		               "`directory` or PLASMID_DIRECTORY, or have user %u or root remove it",
 		               directory, info.user, pm_user_id(), info.user);
-	if (seen && error == EPERM)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "other users can write to the folder %s (mode %03o): chmod go-w %s",
+	if (exists && error == EPERM)
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "other users can write to the directory %s (mode %03o): chmod go-w %s",
 		               directory, info.mode, directory);
-	if (seen && (error == ENOTDIR || error == ELOOP) && info.type == PM_TYPE_OTHER)
-		return pm_fail(PLASMID_E_SYSTEM, "the folder of stores %s is a symbolic link: name the folder to which it leads",
-		               directory);
+	if (exists && (error == ENOTDIR || error == ELOOP) && info.type == PM_TYPE_OTHER)
+		return pm_fail(PLASMID_E_SYSTEM, "the store directory %s is a symbolic link: use its target instead", directory);
 	char what[512];
-	snprintf(what, sizeof what, "opening the folder of stores %s", directory);
+	snprintf(what, sizeof what, "opening the store directory %s", directory);
 	errno = error;
 	return pm_fail_errno(what);
 }
@@ -384,43 +386,43 @@ int32_t pm_segment_open(const char *directory, const char *name, const plasmid_o
 	int32_t r = pm_segment_path(directory, name, &client->path);
 	if (r != 0)
 		return r;
-	bool may_make = options->capacity != 0 && (options->flags & PLASMID_OPEN_EXISTING) == 0;
-	int folder = pm_file_directory(directory, may_make);
-	if (folder < 0 && errno == ENOENT && !may_make)
-		return pm_fail(PLASMID_E_NO_STORE, "there is no %s: its folder does not exist", client->path);
-	if (folder < 0)
+	bool may_create = options->capacity != 0 && (options->flags & PLASMID_OPEN_EXISTING) == 0;
+	int dir_fd = pm_file_directory(directory, may_create);
+	if (dir_fd < 0 && errno == ENOENT && !may_create)
+		return pm_fail(PLASMID_E_NO_STORE, "%s does not exist, and neither does its directory", client->path);
+	if (dir_fd < 0)
 		return cannot_use(directory);
-	for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
-		bool again = false;
-		r = open_once(directory, folder, options, client, &again);
-		if (r == 0 && !again) {
-			r = open_lock_files(folder, client);
-			again = r != 0 && errno == ENOENT;
+	for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+		bool retry = false;
+		r = open_once(directory, dir_fd, options, client, &retry);
+		if (r == 0 && !retry) {
+			r = open_lock_files(dir_fd, client);
+			retry = r != 0 && errno == ENOENT;
 		}
-		if (!again)
+		if (!retry)
 			break;
 		pm_segment_close(client);
-		r = pm_fail(PLASMID_E_SYSTEM, "%s was created and destroyed again and again", client->path);
+		r = pm_fail(PLASMID_E_SYSTEM, "%s was repeatedly created and destroyed while it was being opened", client->path);
 	}
-	pm_fd_close(folder);
+	pm_fd_close(dir_fd);
 	return r == 0 ? 0 : pm_segment_abort_open(client, r);
 }
 
 int32_t pm_segment_matches(const pm_client *client, const plasmid_options *options) {
-	uint64_t capacity = pm_capacity(client), asked = pm_align(options->capacity, PM_PAGE);
-	/* Programs that pass the first capacity open the store after it has grown. */
-	if (options->capacity == 0 || asked == capacity || asked == client->plan.capacity)
+	uint64_t capacity = pm_capacity(client), requested = pm_align(options->capacity, PM_PAGE);
+	/* Keep accepting the initial capacity after the store has grown. */
+	if (options->capacity == 0 || requested == capacity || requested == client->plan.capacity)
 		return pm_directories_match(client, options);
 	return pm_fail(PLASMID_E_CAPACITY, "the store has a capacity of %llu bytes, not %llu", (unsigned long long)capacity,
 	               (unsigned long long)options->capacity);
 }
 
-/* Removes the spill folders of a store of an older layout, and tells its clients. */
-static void end_older(pm_client *client, int folder) {
-	int file = pm_file_open(folder, pm_name_in_folder(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
+/* Marks a store with an older layout as destroyed and removes its spill directories. */
+static void destroy_old_layout(pm_client *client, int dir_fd) {
+	int file = pm_file_open(dir_fd, pm_store_file_name(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
 	if (file < 0)
 		return;
-	if (pm_migrate_end(file, &client->plan, &client->spill_settings)) {
+	if (pm_migrate_destroy(file, &client->plan, &client->spill_settings)) {
 		client->spill = &client->spill_settings;
 		pm_directories_remove(client);
 		client->spill = NULL;
@@ -430,19 +432,19 @@ static void end_older(pm_client *client, int folder) {
 
 int32_t pm_segment_remove(pm_client *client) {
 	pm_file_info info;
-	pm_locked_folder at;
-	int32_t r = pm_folder_lock(client, &at);
+	pm_store_directory at;
+	int32_t r = pm_store_directory_lock(client, &at);
 	if (r != 0)
 		return r;
-	if (pm_file_stat_at(at.folder, pm_name_in_folder(client), &info) != 0)
-		r = pm_fail_errno("reading the state of the store's file");
+	if (pm_file_stat_at(at.dir_fd, pm_store_file_name(client), &info) != 0)
+		r = pm_fail_errno("checking the store's file");
 	else if (info.user != pm_user_id() || info.type == PM_TYPE_DIRECTORY)
-		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s is not a file of this user", client->path);
+		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s is not a file owned by this user", client->path);
 	if (r == 0 && info.type == PM_TYPE_FILE)
-		end_older(client, at.folder);
-	if (r == 0 && pm_file_remove(at.folder, pm_name_in_folder(client)) != 0)
+		destroy_old_layout(client, at.dir_fd);
+	if (r == 0 && pm_file_remove(at.dir_fd, pm_store_file_name(client)) != 0)
 		r = pm_fail_errno("removing the file");
-	pm_folder_unlock(&at);
+	pm_store_directory_unlock(&at);
 	return r;
 }
 
@@ -450,14 +452,15 @@ int32_t pm_segment_destroy(pm_client *client) {
 	pm_store(&client->super->destroyed, PM_DESTROYED);
 	pm_wake_all(client);
 	PM_FAILPOINT("destroy:published");
-	/* The folder's lock admits one destroyer at a time. Otherwise the name could belong to a new store between the check and the unlink. */
-	pm_locked_folder at;
-	int32_t r = pm_folder_lock(client, &at);
+	/* The directory lock serializes destroyers. Without it, the name could refer to a new store between the check and the
+	 * unlink. */
+	pm_store_directory at;
+	int32_t r = pm_store_directory_lock(client, &at);
 	if (r != 0)
 		return r; /* the store is marked as destroyed, so the next process that opens it removes the file */
-	if (pm_folder_names(client, at.folder))
-		pm_file_remove(at.folder, pm_name_in_folder(client));
+	if (pm_store_is_linked(client, at.dir_fd))
+		pm_file_remove(at.dir_fd, pm_store_file_name(client));
 	pm_directories_remove(client);
-	pm_folder_unlock(&at);
+	pm_store_directory_unlock(&at);
 	return 0;
 }

@@ -19,7 +19,8 @@ static bool name_allowed(const char *name) {
 	return true;
 }
 
-/* Letters, digits, '-', '_' and '.' stay; other bytes become %XX. With `raw`, the bytes of non-ASCII characters stay too. */
+/* Percent-encodes all bytes except letters, digits, '-', '_' and '.'. With `raw`, non-ASCII bytes are left as they are
+ * too. */
 static void encode_name(const char *name, bool raw, char *to) {
 	for (const unsigned char *c = (const unsigned char *)name; *c != 0; c++) {
 		bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') || (*c >= '0' && *c <= '9') ||
@@ -29,14 +30,15 @@ static void encode_name(const char *name, bool raw, char *to) {
 	strcpy(to, SUFFIX);
 }
 
-/* A name has one file name: the raw form is used only when the other one is too long. */
+/* Each store name maps to exactly one file name: the raw form is used only if the fully encoded one is too long. */
 int32_t pm_segment_path(const char *directory, const char *name, char **path) {
 	if (!name_allowed(name))
-		return pm_fail(PLASMID_E_BAD_NAME, "a store's name has 1 to 200 bytes, no '/' at either end, no '..'");
+		return pm_fail(PLASMID_E_BAD_NAME,
+		               "a store name must be 1 to 200 bytes long, with no '/' at either end and no '..'");
 	size_t begin = strlen(directory) + 1;
 	char *text = malloc(begin + 3 * strlen(name) + sizeof SUFFIX);
 	if (text == NULL)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a path");
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while building a path");
 	sprintf(text, "%s/", directory);
 	encode_name(name, false, text + begin);
 	if (strlen(text + begin) > NAME_MAX)
@@ -48,7 +50,7 @@ int32_t pm_segment_path(const char *directory, const char *name, char **path) {
 	}
 	free(text);
 	return pm_fail(PLASMID_E_BAD_NAME,
-	               "the store's name has %zu bytes as the name of a file, which may have %u; '/', '%%', spaces and other "
-	               "punctuation count three each: use a shorter name, or more letters and digits",
+	               "the store name is %zu bytes long as a file name, and the limit is %u; '/', '%%', spaces and other "
+	               "punctuation take three bytes each: use a shorter name or less punctuation",
 	               bytes, (unsigned)NAME_MAX);
 }

@@ -13,40 +13,40 @@
 #include "segment/table_offsets.h"
 #include "spill/directories.h"
 
-#define MOST_OBJECTS (1u << 30)
+#define MAX_OBJECTS (1u << 30)
 
-/* A store can grow to GROWTH times its first capacity, and in any case to GROWTH_LEAST. Each process reserves addresses
- * for that, three times. So 1,365 stores, for which a process has mappings, take at most a quarter of its 128 TiB. */
+/* A store can grow to GROWTH times its initial capacity or to MIN_CAPACITY_LIMIT, whichever is larger. Each process
+ * reserves that much address space three times, so 1,365 open stores use at most a quarter of its 128 TiB. */
 #define GROWTH 16u
-#define GROWTH_LEAST (8ull << 30)
-#define TABLE_GROWTH 4u /* the tables have this many times the slots that the first capacity allows */
+#define MIN_CAPACITY_LIMIT (8ull << 30)
+#define TABLE_GROWTH 4u /* table slots, as a multiple of the initial object limit */
 
 int32_t pm_pages_too_large(uint32_t page) {
 	return pm_fail(
 			PLASMID_E_PLATFORM,
-			"the store was made for pages of at most %u KiB, and this system has pages of %u KiB: copy its objects on "
-			"a system with such pages, or make a new store",
+			"the store was created for pages of at most %u KiB, and this system has pages of %u KiB: copy its objects on "
+			"a system with the smaller page size, or create a new store",
 			page >> 10, (unsigned)(pm_page_bytes() >> 10));
 }
 
 static uint64_t capacity_limit(uint64_t capacity) {
 	if (sizeof(void *) < 8)
-		return capacity; /* there are no addresses to reserve */
-	uint64_t limit = capacity * GROWTH < GROWTH_LEAST ? GROWTH_LEAST : capacity * GROWTH;
+		return capacity; /* a 32-bit address space has no room to reserve */
+	uint64_t limit = capacity * GROWTH < MIN_CAPACITY_LIMIT ? MIN_CAPACITY_LIMIT : capacity * GROWTH;
 	return limit < PM_MAX_CAPACITY ? limit : PM_MAX_CAPACITY;
 }
 
 uint32_t pm_plan_slots(const pm_plan *plan, uint64_t objects) {
 	uint64_t factor = plan->capacity_limit / plan->capacity;
 	uint64_t slots = objects * (factor < TABLE_GROWTH ? factor : TABLE_GROWTH);
-	return (uint32_t)(slots < MOST_OBJECTS ? slots : MOST_OBJECTS);
+	return (uint32_t)(slots < MAX_OBJECTS ? slots : MAX_OBJECTS);
 }
 
 void pm_plan_fit_limit(pm_plan *plan) {
 	pm_plan_compute_offsets(plan);
 	if (plan->file_bytes <= pm_file_max_bytes())
 		return;
-	/* The tables of a store that can grow are longer than its heap, although most of them stays a hole. */
+	/* The tables of a growable store can be longer than its heap, although they are mostly a hole. */
 	bool converted = !pm_heap_is_last(plan);
 	plan->capacity_limit = plan->capacity;
 	plan->max_objects = plan->first_objects;
@@ -58,16 +58,16 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	memset(plan, 0, sizeof *plan);
 	uint64_t capacity = pm_align(options->capacity, PM_PAGE);
 	if (options->capacity < PM_MIN_CAPACITY || options->capacity > PM_MAX_CAPACITY)
-		return pm_fail(PLASMID_E_INVALID, "a capacity is between 1 MiB and 128 GiB, not %llu bytes",
+		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 128 GiB, not %llu bytes",
 		               (unsigned long long)options->capacity);
 	uint64_t objects = options->max_objects != 0 ? options->max_objects : capacity / 256 < 4096 ? 4096 : capacity / 256;
 	if (options->max_objects == 0 && objects > (1u << 26))
 		objects = 1u << 26;
-	if (objects > MOST_OBJECTS || objects < 16)
-		return pm_fail(PLASMID_E_INVALID, "maxObjects is between 16 and 2^30, not %llu", (unsigned long long)objects);
+	if (objects > MAX_OBJECTS || objects < 16)
+		return pm_fail(PLASMID_E_INVALID, "maxObjects must be between 16 and 2^30, not %llu", (unsigned long long)objects);
 	uint32_t clients = options->max_clients != 0 ? options->max_clients : 64;
 	if (clients > PM_MAX_CLIENTS)
-		return pm_fail(PLASMID_E_INVALID, "maxClients is at most %u, not %u", PM_MAX_CLIENTS, clients);
+		return pm_fail(PLASMID_E_INVALID, "maxClients must be at most %u, not %u", PM_MAX_CLIENTS, clients);
 	if (pm_page_bytes() > PM_HEAP_ALIGNMENT)
 		return pm_pages_too_large(PM_HEAP_ALIGNMENT);
 	plan->magic = PM_MAGIC;
@@ -94,13 +94,14 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	return 0;
 }
 
-/* Checks the marks that limit memory accesses. The owner of the lock may be changing them, so they are compared with constants. */
-static bool marks_allowed(const pm_superblock *super) {
+/* Validates the counts that bound memory accesses. The lock holder may be changing them, so they are compared only with
+ * the immutable plan. */
+static bool counts_in_bounds(const pm_superblock *super) {
 	const pm_plan *plan = &super->plan;
 	return (plan->page & (plan->page - 1)) == 0 && plan->page <= PM_HEAP_ALIGNMENT &&
 	       plan->spill_folders <= PM_SPILL_DIRECTORIES && plan->max_clients >= 1 && plan->max_clients <= PM_MAX_CLIENTS &&
 	       plan->holder_words == (plan->max_clients + 63) / 64 && plan->max_objects >= 16 &&
-	       plan->max_objects <= MOST_OBJECTS && plan->first_objects >= 16 && plan->first_objects <= plan->max_objects &&
+	       plan->max_objects <= MAX_OBJECTS && plan->first_objects >= 16 && plan->first_objects <= plan->max_objects &&
 	       plan->capacity >= PM_PAGE && plan->capacity <= plan->capacity_limit &&
 	       plan->capacity_limit <= PM_MAX_CAPACITY && super->entries_reserved <= plan->max_objects &&
 	       super->entries_used <= plan->max_objects && super->name_buckets >= 1 &&
@@ -108,53 +109,52 @@ static bool marks_allowed(const pm_superblock *super) {
 	       (uint64_t)super->committed * PM_GRANULE <= plan->capacity_limit;
 }
 
-/* Returns the length that the file should have. */
-static uint64_t length_of(const pm_superblock *super) {
+/* Returns the expected length of the file. */
+static uint64_t expected_length(const pm_superblock *super) {
 	uint64_t capacity = pm_capacity_of(&super->plan, super->capacity);
 	return super->plan.file_bytes +
 	       (pm_heap_is_last(&super->plan) && capacity != 0 ? capacity - super->plan.capacity : 0);
 }
 
-/* A process that died while the store grew may leave a file that is too long. */
-static bool length_allowed(const pm_superblock *super, uint64_t bytes) {
+/* A crash while growing the store can leave the file longer than expected. */
+static bool is_valid_length(const pm_superblock *super, uint64_t bytes) {
 	const pm_plan *plan = &super->plan;
-	uint64_t most = pm_heap_is_last(plan) ? plan->heap_at + plan->capacity_limit : plan->file_bytes;
-	return bytes >= length_of(super) && bytes <= most && (bytes - plan->file_bytes) % PM_PAGE == 0;
+	uint64_t max = pm_heap_is_last(plan) ? plan->heap_at + plan->capacity_limit : plan->file_bytes;
+	return bytes >= expected_length(super) && bytes <= max && (bytes - plan->file_bytes) % PM_PAGE == 0;
 }
 
 int32_t pm_superblock_read(int fd, pm_superblock *super) {
 	const pm_plan *plan = &super->plan;
 	pm_file_info info;
 	if (pm_file_stat(fd, &info) != 0)
-		return pm_fail_errno("reading the state of the store's file");
+		return pm_fail_errno("checking the store's file");
 	if (info.type != PM_TYPE_FILE || info.user != pm_user_id() || (info.mode & 077) != 0)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a regular file of this user alone (mode 0600)");
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a regular file private to this user (mode 0600)");
 	if (info.bytes < sizeof *super || pm_file_read(fd, super, sizeof *super, 0) != 0)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store: %lld bytes", (long long)info.bytes);
 	if (plan->magic != PM_MAGIC)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file does not begin like a store");
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a store (wrong magic number)");
 	if (plan->version > PM_LAYOUT_VERSION)
 		return pm_fail(PLASMID_E_VERSION, "the store has layout %u of a newer version; this one knows layouts up to %u",
 		               plan->version, PM_LAYOUT_VERSION);
 	if (plan->version != PM_LAYOUT_VERSION || plan->fingerprint != pm_fingerprint() || plan->page < PM_PAGE)
-		return pm_fail(
-				PLASMID_E_VERSION,
-				"the store has layout %u of a build between two releases: only that build reads it, and Store.destroy() "
-				"removes it",
-				plan->version);
+		return pm_fail(PLASMID_E_VERSION,
+		               "the store has layout %u from an unreleased build: only that build can read it, but Store.destroy() "
+		               "can remove it",
+		               plan->version);
 	if (plan->seal != pm_plan_checksum(plan))
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the superblock's checksum is wrong");
 	if (plan->page < pm_page_bytes())
 		return pm_pages_too_large(plan->page);
-	pm_plan again = *plan;
-	pm_plan_compute_offsets(&again);
-	/* The file may have grown since the first call. */
+	pm_plan expected = *plan;
+	pm_plan_compute_offsets(&expected);
+	/* The file may have grown since the first stat. */
 	if (pm_file_stat(fd, &info) != 0)
-		return pm_fail_errno("reading the state of the store's file");
-	if (memcmp(&again, plan, offsetof(pm_plan, seal)) != 0 || !length_allowed(super, info.bytes))
+		return pm_fail_errno("checking the store's file");
+	if (memcmp(&expected, plan, offsetof(pm_plan, seal)) != 0 || !is_valid_length(super, info.bytes))
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file has %lld bytes, its superblock says %llu", (long long)info.bytes,
-		               (unsigned long long)length_of(super));
-	if (!marks_allowed(super))
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the superblock's marks are out of bounds");
+		               (unsigned long long)expected_length(super));
+	if (!counts_in_bounds(super))
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the superblock's table sizes are out of bounds");
 	return 0;
 }

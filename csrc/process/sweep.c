@@ -15,40 +15,40 @@
 #include "spill/orphan_directories.h"
 
 #define SUFFIX ".plasmid"
-#define EVERY_NS 60000000000ull
-#define SOME 512u /* entries of a folder; each store takes about 10 µs */
-#define FOLDERS 16u
+#define INTERVAL_NS 60000000000ull
+#define MAX_ENTRIES 512u /* per directory and sweep; each store takes about 10 µs */
+#define RECENT_SWEEPS 16u
 
 /* ---- one store ------------------------------------------------------------------------------------ */
 
 enum condition {
-	LIVES,
+	LIVE,
 	ENDED,
-	ENDED_OLDER /* a store of an older layout has ended */
+	ENDED_OLD_LAYOUT /* like ENDED, but the store has an older layout */
 };
 
-/* Checks a store with four system calls. If it seems to have ended, the caller checks again while nobody can open it. The layouts have the fields
- * that are read here in common. */
-static enum condition check_store(int folder, const char *file) {
+/* A cheap check (four system calls) for whether a store is abandoned or destroyed. The caller confirms a positive
+ * result with other processes locked out. Reads only fields that are common to all layouts. */
+static enum condition check_store(int dir_fd, const char *file) {
 	pm_file_info info;
 	pm_superblock super;
-	int fd = pm_file_open(folder, file, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
+	int fd = pm_file_open(dir_fd, file, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
 	if (fd < 0)
-		return LIVES;
+		return LIVE;
 	const pm_plan *plan = &super.plan;
 	bool ours = pm_file_stat(fd, &info) == 0 && info.type == PM_TYPE_FILE && info.user == pm_user_id() &&
 	            pm_file_read(fd, &super, offsetof(pm_superblock, tombstones), 0) == 0 && plan->magic == PM_MAGIC;
-	bool newest = ours && plan->version == PM_LAYOUT_VERSION, older = ours && pm_migrate_knows(plan);
-	bool unused = (newest || older) && (plan->flags & PLASMID_OPEN_LAST_CLOSE) != 0 &&
+	bool current = ours && plan->version == PM_LAYOUT_VERSION, older = ours && pm_migrate_supports(plan);
+	bool unused = (current || older) && (plan->flags & PLASMID_OPEN_LAST_CLOSE) != 0 &&
 	              pm_bytelock_held(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 0;
 	pm_fd_close(fd);
 	if (older && unused)
-		return ENDED_OLDER;
-	return unused || (newest && super.destroyed == PM_DESTROYED) ? ENDED : LIVES;
+		return ENDED_OLD_LAYOUT;
+	return unused || (current && super.destroyed == PM_DESTROYED) ? ENDED : LIVE;
 }
 
-/* Removes a store of an older layout. No process can open it meanwhile, because all client slots are taken. */
-static bool end_older(pm_client *client) {
+/* Removes a store with an older layout, holding all client slots so that no process can open it meanwhile. */
+static bool remove_old_layout(pm_client *client) {
 	int fd = pm_file_open(PM_WORKING_DIRECTORY, client->path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
 	if (fd < 0)
 		return false;
@@ -57,14 +57,14 @@ static bool end_older(pm_client *client) {
 	return ended;
 }
 
-static uint32_t remove_orphans(const pm_client *client, uint32_t most) {
+static uint32_t remove_orphans(const pm_client *client, uint32_t max_entries) {
 	uint32_t removed = 0;
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)
-		removed += pm_orphan_directories_remove(client->spill_settings.folders[i], most);
+		removed += pm_orphan_directories_remove(client->spill_settings.folders[i], max_entries);
 	return removed;
 }
 
-/* Returns 1 if it removed the store, otherwise 2 per orphan in its spill folders. */
+/* Returns 1 if it removed the store, otherwise twice the number of orphaned spill directories removed. */
 static int32_t sweep_store(const char *directory, const char *name, enum condition condition) {
 	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS};
 	pm_client *client = calloc(1, sizeof *client);
@@ -73,12 +73,14 @@ static int32_t sweep_store(const char *directory, const char *name, enum conditi
 		return 0;
 	int32_t r = pm_segment_open(directory, name, &options, client);
 	if (r == 0) {
-		result = condition == ENDED && pm_segment_end_unused(client) ? 1 : 2 * (int32_t)remove_orphans(client, UINT32_MAX);
+		result = condition == ENDED && pm_segment_destroy_if_unused(client)
+		             ? 1
+		             : 2 * (int32_t)remove_orphans(client, UINT32_MAX);
 		pm_segment_close(client);
 	} else if (condition == ENDED) {
 		result = r == PLASMID_E_NO_STORE; /* the open itself removes a destroyed store */
-	} else if (condition == ENDED_OLDER && r == PLASMID_E_VERSION) {
-		result = end_older(client);
+	} else if (condition == ENDED_OLD_LAYOUT && r == PLASMID_E_VERSION) {
+		result = remove_old_layout(client);
 	}
 	free(client->path);
 	free(client);
@@ -87,17 +89,17 @@ static int32_t sweep_store(const char *directory, const char *name, enum conditi
 
 int32_t pm_sweep_store(const char *directory, const char *name) {
 	char *path = NULL;
-	int folder = pm_file_open(PM_WORKING_DIRECTORY, directory, PM_OPEN_DIRECTORY | PM_OPEN_NOFOLLOW);
-	if (folder < 0)
+	int dir_fd = pm_file_open(PM_WORKING_DIRECTORY, directory, PM_OPEN_DIRECTORY | PM_OPEN_NOFOLLOW);
+	if (dir_fd < 0)
 		return 0;
 	int32_t r = pm_segment_path(directory, name, &path);
-	enum condition condition = r == 0 ? check_store(folder, strrchr(path, '/') + 1) : LIVES;
+	enum condition condition = r == 0 ? check_store(dir_fd, strrchr(path, '/') + 1) : LIVE;
 	free(path);
-	pm_fd_close(folder);
+	pm_fd_close(dir_fd);
 	return r == 0 ? sweep_store(directory, name, condition) : 0;
 }
 
-/* Decodes a file name that process/segment.c made from a store's name. */
+/* Decodes a file name back into a store name; the inverse of encode_name in process/segment_path.c. */
 static bool decode_name(const char *file, char name[NAME_MAX + 1]) {
 	size_t length = strlen(file), suffix = sizeof SUFFIX - 1;
 	if (length <= suffix || strcmp(file + length - suffix, SUFFIX) != 0)
@@ -113,48 +115,49 @@ static bool decode_name(const char *file, char name[NAME_MAX + 1]) {
 	return true;
 }
 
-static void sweep_file(const char *directory, int folder, const char *file) {
+static void sweep_file(const char *directory, int dir_fd, const char *file) {
 	char name[NAME_MAX + 1];
-	enum condition condition = decode_name(file, name) ? check_store(folder, file) : LIVES;
-	if (condition != LIVES)
+	enum condition condition = decode_name(file, name) ? check_store(dir_fd, file) : LIVE;
+	if (condition != LIVE)
 		sweep_store(directory, name, condition);
 }
 
-/* ---- a folder ------------------------------------------------------------------------------------- */
+/* ---- a directory ---------------------------------------------------------------------------------- */
 
-static void sweep_folder(const char *directory) {
-	int folder = pm_file_open(PM_WORKING_DIRECTORY, directory, PM_OPEN_DIRECTORY | PM_OPEN_NOFOLLOW);
-	pm_directory *listing = folder < 0 ? NULL : pm_directory_open(directory, true);
-	uint32_t some = SOME;
-	for (const char *name = NULL; listing != NULL && some > 0 && (name = pm_directory_next(listing)) != NULL; some--)
-		sweep_file(directory, folder, name);
+static void sweep_directory(const char *directory) {
+	int dir_fd = pm_file_open(PM_WORKING_DIRECTORY, directory, PM_OPEN_DIRECTORY | PM_OPEN_NOFOLLOW);
+	pm_directory *listing = dir_fd < 0 ? NULL : pm_directory_open(directory, true);
+	uint32_t remaining = MAX_ENTRIES;
+	for (const char *name = NULL; listing != NULL && remaining > 0 && (name = pm_directory_next(listing)) != NULL;
+	     remaining--)
+		sweep_file(directory, dir_fd, name);
 	if (listing != NULL)
 		pm_directory_close(listing);
-	if (folder >= 0)
-		pm_fd_close(folder);
+	if (dir_fd >= 0)
+		pm_fd_close(dir_fd);
 }
 
-/* Folders, and when they were last swept. Two threads may sweep the same one at once, which does no harm. */
-static struct seen {
+/* When each directory was last swept. Unsynchronized: two threads sweeping the same directory is harmless. */
+static struct last_sweep {
 	uint64_t hash, at;
-} folders[FOLDERS];
+} recent[RECENT_SWEEPS];
 
 static bool is_due(const char *directory) {
 	uint64_t hash = 5381, now = pm_monotonic_ns();
 	for (const unsigned char *c = (const unsigned char *)directory; *c != 0; c++)
 		hash = hash * 33 + *c;
-	struct seen *seen = &folders[hash % FOLDERS];
-	if (pm_load(&seen->hash) == hash && now - pm_load(&seen->at) < EVERY_NS)
+	struct last_sweep *last_sweep = &recent[hash % RECENT_SWEEPS];
+	if (pm_load(&last_sweep->hash) == hash && now - pm_load(&last_sweep->at) < INTERVAL_NS)
 		return false;
-	pm_store(&seen->hash, hash);
-	pm_store(&seen->at, now);
+	pm_store(&last_sweep->hash, hash);
+	pm_store(&last_sweep->at, now);
 	return true;
 }
 
 void pm_sweep_sometimes(const char *directory, const pm_client *client) {
 	if (is_due(directory))
-		sweep_folder(directory);
+		sweep_directory(directory);
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)
 		if (is_due(client->spill_settings.folders[i]))
-			pm_orphan_directories_remove(client->spill_settings.folders[i], SOME);
+			pm_orphan_directories_remove(client->spill_settings.folders[i], MAX_ENTRIES);
 }

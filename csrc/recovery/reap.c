@@ -17,13 +17,13 @@
 #include "segment/waiters.h"
 
 #define SLOTS_PER_SECTION 2048u /* slots per critical section */
-#define EVERY_NS 100000000ull
-#define SERVER_EVERY_NS 50000000ull
-#define CLAIM_EVERY_NS 10000000ull /* while a thread waits for a claim, whose owner may die */
-#define PREFETCH_DISTANCE 32u      /* slots that are prefetched, because the table is in no CPU cache */
+#define INTERVAL_NS 100000000ull
+#define SERVER_INTERVAL_NS 50000000ull
+#define CLAIM_INTERVAL_NS 10000000ull /* while a thread waits for a claim, whose owner may die */
+#define PREFETCH_DISTANCE 32u         /* in slots; the table is usually not in the CPU cache */
 
-/* Ends the pin in the slot if the client with that record owns it. */
-static bool end_pin(pm_client *client, uint32_t slot, uint32_t record) {
+/* Releases the pin in `slot` if the client in `record` owns it. Returns whether the slot held a pin. */
+static bool release_pin(pm_client *client, uint32_t slot, uint32_t record) {
 	uint64_t word = pm_load(&pm_entry_at(client, slot)->word);
 	if (pm_word_state(word) != PM_PIN)
 		return false;
@@ -33,7 +33,7 @@ static bool end_pin(pm_client *client, uint32_t slot, uint32_t record) {
 }
 
 static void reap_slot(pm_client *client, uint32_t slot, uint32_t record) {
-	if (end_pin(client, slot, record))
+	if (release_pin(client, slot, record))
 		return;
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
@@ -65,12 +65,12 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
-		/* Another client has taken the slot, another reaper has finished, or the client has closed the store after all. */
+		/* Stop if a new client has taken the slot, another reaper has finished, or the client closed cleanly after all. */
 		if (pm_load(&dead->epoch) != epoch || pm_load(&dead->state) == PM_CLIENT_FREE) {
 			pm_unlock(client);
 			return 0;
 		}
-		/* Waiters for a claim of the dead client need not wait for the end of a long table. */
+		/* Notify now, so that waiters for the dead client's claims don't have to wait for the whole scan. */
 		if (from == 1)
 			pm_notify_all(client);
 		uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
@@ -86,14 +86,14 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 			if (pm_load(&dead->state) != PM_CLIENT_LINGERING)
 				pm_event_death(client, record);
 			if (client->spill != NULL)
-				pm_store(&client->spill->needs_compaction, 1); /* it may have been writing a file */
-			pm_store(&dead->preallocated, 0);                /* it may have died before it counted its last entry */
+				pm_store(&client->spill->needs_compaction, 1); /* it may have left a partial file */
+			pm_store(&dead->preallocated, 0);                /* its count may be off if it died mid-update */
 			pm_queue_drop(client, record);
 			pm_store(&dead->awaited_groups, 0);
 			super->servers += dead->serves != 0;
 			pm_store_relaxed(&dead->serves, 0);
 			pm_store(&dead->state, PM_CLIENT_FREE);
-			/* Waiters for space, or for a draft of the dead client, check again. */
+			/* Wake threads that wait for space or for one of the dead client's drafts. */
 			pm_notify_all(client);
 		}
 		pm_unlock(client);
@@ -110,7 +110,7 @@ int32_t pm_end_own_pins(pm_client *client) {
 			return r;
 		uint32_t used = pm_slots_used(client), to = used < from + SLOTS_PER_SECTION ? used + 1 : from + SLOTS_PER_SECTION;
 		for (uint32_t slot = from; slot < to; slot++)
-			if (!end_pin(client, slot, client->slot) && pm_promise_owned_by(client, slot, client->slot))
+			if (!release_pin(client, slot, client->slot) && pm_promise_owned_by(client, slot, client->slot))
 				pm_retire(client, slot, PLASMID_GONE);
 		from = to;
 		client->owns_pins = to <= used;
@@ -119,8 +119,8 @@ int32_t pm_end_own_pins(pm_client *client) {
 	return 0;
 }
 
-/* A waiter for space may depend on the end of a pin. */
-static int32_t end_due_pins(pm_client *client) {
+/* Releases expired pins, which may unblock a thread that is waiting for space. */
+static int32_t release_expired_pins(pm_client *client) {
 	if (!pm_pins_due(client, pm_monotonic_ms()))
 		return 0;
 	int32_t r = pm_lock(client);
@@ -142,19 +142,19 @@ int32_t pm_reap_dead(pm_client *client) {
 			return r;
 		reaped++;
 	}
-	int32_t r = end_due_pins(client);
+	int32_t r = release_expired_pins(client);
 	return r != 0 ? r : reaped;
 }
 
 uint64_t pm_reap_when_due(pm_client *client) {
 	uint64_t now = pm_monotonic_ns(), last = pm_load_relaxed(&client->reaped_ns);
-	uint64_t every = pm_load_relaxed(&client->records[client->slot].serves) != 0 ? SERVER_EVERY_NS : EVERY_NS;
+	uint64_t interval = pm_load_relaxed(&client->records[client->slot].serves) != 0 ? SERVER_INTERVAL_NS : INTERVAL_NS;
 	if (now - pm_load_relaxed(&client->claimed_ns) < PM_CLAIM_RECENT_NS)
-		every = CLAIM_EVERY_NS;
-	if (now - last < every)
-		return every - (now - last);
+		interval = CLAIM_INTERVAL_NS;
+	if (now - last < interval)
+		return interval - (now - last);
 	/* One thread checks for the whole process. */
 	if (pm_cas(&client->reaped_ns, &last, now))
 		pm_reap_dead(client);
-	return every;
+	return interval;
 }

@@ -1,27 +1,27 @@
-/* reap.h - finds dead clients, and ends their leases, handles and drafts.
+/* reap.h - finds dead clients and releases their leases, handles and drafts.
  *
- * Reaping visits all slots in short critical sections. Each step is idempotent, so if a reaper dies, the next one
- * starts again. A process that takes over a dead client's slot increases the epoch first. A reaper in progress then
- * stops, and the new client reaps the slot itself before it creates or retains anything. */
+ * Reaping scans all slots in short critical sections. Every step is idempotent, so if a reaper dies, the next one
+ * starts over. A process that takes over a dead client's slot first increments the epoch, which stops any reaper in
+ * progress, and then reaps the slot itself before it creates or retains anything. */
 #ifndef PM_RECOVERY_REAP_H
 #define PM_RECOVERY_REAP_H
 
 #include "segment/client.h"
 
-/* Ends all leases, handles, drafts and owned pins of the client with that record, while its epoch is `epoch`. Without
- * the lock. 0 or LOCK_TIMEOUT. */
+/* Releases all leases, handles, drafts and owned pins of the client in `record`, stopping if its epoch is no longer
+ * `epoch`. Call without the lock. Returns 0 or LOCK_TIMEOUT. */
 int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch);
 
-/* Reaps all dead clients. Returns their number, or LOCK_TIMEOUT. Without the lock. */
+/* Reaps all dead clients. Call without the lock. Returns the number reaped, or LOCK_TIMEOUT. */
 int32_t pm_reap_dead(pm_client *client);
 
-/* Reaps dead clients if no thread of this process has checked for them in the last 100 ms (a server: 50 ms). Every wait
- * calls this before it sleeps. Returns the nanoseconds until the next check is due, and the caller sleeps no longer than
- * that. Wake-ups in between do not delay the check. */
+/* Reaps dead clients unless a thread of this process has checked within the last 100 ms (50 ms in a server). Every wait
+ * calls this before sleeping. Returns the nanoseconds until the next check, which is the longest the caller may sleep.
+ * Earlier wake-ups do not postpone the check. */
 uint64_t pm_reap_when_due(pm_client *client);
 
-/* Ends the pins that this process owns, and the objects that it was to have made, when it closes its last store. Without
- * the lock. */
+/* Releases this process's pins and retires the objects it had promised to create. Called, without the lock, when the
+ * process closes its last store. */
 int32_t pm_end_own_pins(pm_client *client);
 
 #endif

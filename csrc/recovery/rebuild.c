@@ -25,26 +25,25 @@
  *
  *   found                                          becomes
  *   ABSENT                                         ABSENT, holder bits cleared
- *   CREATED, creator alive                         CREATED; its creator may seal a reserved one at any time
+ *   CREATED, creator alive                         CREATED; the creator may seal a reserved entry at any time
  *                                                  (object/reservation.h)
- *   CREATED, oversize, in a file that is reserved  CREATED, with the extent of its trailer
+ *   CREATED, oversize, its file is reserved        CREATED, with the extent of its trailer
  *   CREATED, creator dead                          GONE if a handle exists, else ABSENT
  *   SEALED, fields and checksum valid              SEALED
- *   SEALED, else (quarantine)                      GONE of 0 granules if a handle or lease exists, else ABSENT
- *   SPILLED, in a complete file, checksum valid    SPILLED, with the extent into which a living client restores it
- *   SPILLED, else (quarantine)                     as SEALED
+ *   SEALED, otherwise (quarantine)                 GONE with 0 granules if a handle or lease exists, else ABSENT
+ *   SPILLED, in a complete file, checksum valid    SPILLED, keeping the target extent of a live client's restore
+ *   SPILLED, otherwise (quarantine)                as for SEALED
  *   FREED or GONE, leased, fields valid            unchanged, with its extent
- *   FREED or GONE, leased, oversize                unchanged, without extent: its file stays
- *   FREED or GONE, with a handle or a restore      unchanged, without extent
- *   FREED or GONE, else                            ABSENT
- *   a pin of a living owner or none, whose object  unchanged; see object/pin.h
- *   can be kept
- *   a promised object that would become GONE or    PROMISED, if anything keeps it, else ABSENT
- *   ABSENT above, or is PROMISED
- *   anything else                                  ABSENT
- */
+ *   FREED or GONE, leased, oversize                unchanged, without an extent; its file is retained
+ *   FREED or GONE, with a handle or a restore      unchanged, without an extent
+ *   FREED or GONE, otherwise                       ABSENT
+ *   a pin, unowned or with a live owner, on an     unchanged; see object/pin.h
+ *   object that can be retained
+ *   a promised object that is PROMISED, or would   PROMISED if still referenced, else ABSENT
+ *   become GONE or ABSENT above
+ *   anything else                                  ABSENT */
 
-#define RESTORE_TARGET 0x80000000u /* flag of an owner: the extent is the target of the slot's restore */
+#define RESTORE_TARGET 0x80000000u /* flag in pm_used.owner: the extent is a restore's target */
 
 typedef struct list {
 	pm_used *used;
@@ -55,7 +54,7 @@ static bool alive(const pm_client *client, uint32_t record, const uint8_t *livin
 	return record < client->plan.max_clients && living[record] != 0;
 }
 
-/* Sets 1 for each living client. The rebuild clears the bits of all others. */
+/* Sets living[i] for each live client. The rebuild clears the holder bits of all other clients. */
 static void find_living(const pm_client *client, uint8_t *living) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
@@ -67,7 +66,7 @@ static void find_living(const pm_client *client, uint8_t *living) {
 static void clear_dead_bits(pm_client *client, uint32_t slot, const uint64_t *mask) {
 	uint64_t *leases = pm_leases_at(client, slot), *handles = pm_handles_at(client, slot);
 	for (uint32_t i = 0; i < client->plan.holder_words; i++) {
-		/* A put from a reservation may be setting its bit. */
+		/* Clear atomically: a lock-free put from a reservation may be setting its own bit. */
 		if ((pm_load_relaxed(&leases[i]) & ~mask[i]) != 0)
 			pm_and(&leases[i], mask[i]);
 		if ((pm_load_relaxed(&handles[i]) & ~mask[i]) != 0)
@@ -81,7 +80,7 @@ static void set_state(const pm_client *client, pm_entry *entry, uint32_t state) 
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), kept ? creator : 0, state));
 }
 
-static bool within(const pm_client *client, uint64_t span) {
+static bool is_committed(const pm_client *client, uint64_t span) {
 	return pm_packed_extent_granules(span) > 0 &&
 	       (uint64_t)pm_packed_extent_start(span) + pm_packed_extent_granules(span) <= client->super->committed;
 }
@@ -90,7 +89,7 @@ static bool is_spilled_intact(const pm_client *client, uint32_t slot) {
 	return client->locations != NULL && pm_disk_location_intact(client, slot) && pm_trailer_in_heap(client, slot);
 }
 
-/* Does the slot still need its file? */
+/* Returns whether the slot still needs its spill file. */
 static bool needs_file(const pm_client *client, uint32_t slot, uint32_t state) {
 	if (state == PLASMID_CREATED || ((state == PLASMID_FREED || state == PLASMID_GONE) && pm_leased(client, slot)))
 		return pm_disk_location_reserved(client, slot);
@@ -102,18 +101,18 @@ static void rebuild_disk_location(pm_client *client, uint32_t slot) {
 	pm_disk_location *location = &client->locations[slot];
 	uint32_t state = pm_state_of(pm_entry_at(client, slot));
 	uint64_t file_offset = location->file_offset;
-	bool good = needs_file(client, slot, state);
+	bool valid = needs_file(client, slot, state);
 	location->target_node = 0;
-	/* The location is never cleared and set again, so a death during this rebuild loses nothing. */
-	if (good)
+	/* Never clear a valid location temporarily, so that a crash during this rebuild loses nothing. */
+	if (valid)
 		pm_disk_location_set(client, slot, file_offset);
 	else
 		pm_store(&location->file_offset, 0);
-	if (state != PLASMID_SPILLED && (state != PLASMID_CREATED || !good))
+	if (state != PLASMID_SPILLED && (state != PLASMID_CREATED || !valid))
 		pm_store(&location->trailer, 0);
-	/* A published extent belongs to the object. */
+	/* Keep a restore's target only while it is in progress. Once the object is SEALED, the extent is the object's own. */
 	bool reader = state != PLASMID_ABSENT && state != PLASMID_SEALED && pm_word_alive(client, location->restorer) &&
-	              within(client, location->target);
+	              is_committed(client, location->target);
 	if (!reader) {
 		pm_store(&location->restorer, 0);
 		pm_store(&location->target, 0);
@@ -124,7 +123,7 @@ static void rebuild_disk_location(pm_client *client, uint32_t slot) {
 	}
 }
 
-/* A pin ends with its owner. */
+/* Removes a pin whose owner is dead. */
 static void rebuild_pin(const pm_client *client, pm_entry *record, const uint8_t *living) {
 	uint32_t owner = pm_word_creator(pm_load(&record->word));
 	if (owner != 0 &&
@@ -132,15 +131,15 @@ static void rebuild_pin(const pm_client *client, pm_entry *record, const uint8_t
 		set_state(client, record, PLASMID_ABSENT);
 }
 
-/* Links the pins whose objects exist, and ends the others. */
+/* Relinks the pins whose objects still exist, and removes the others. */
 static void link_pins(pm_client *client) {
 	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++)
 		if (pm_state_of(pm_entry_at(client, slot)) == PM_PIN && !pm_pin_relink(client, slot))
 			set_state(client, pm_entry_at(client, slot), PLASMID_ABSENT);
 }
 
-/* Makes the object PROMISED. Returns true if the view of a draft that has ended still has an extent. Later it is known
- * whether anything keeps the object. */
+/* Resets the object to PROMISED. Returns true if it keeps an extent because an aborted draft's view is still leased.
+ * Whether the object is still referenced is decided later. */
 static bool rebuild_promised(const pm_client *client, pm_entry *entry, bool leased) {
 	uint64_t word = pm_load(&entry->word);
 	entry->linked = 0;
@@ -163,12 +162,12 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 	}
 	bool leased = pm_leased(client, slot), handled = pm_handled(client, slot);
 	bool promised = pm_promise_intact(client, slot);
-	/* Nothing depends on the creator of a sealed object, so an invalid one is removed. */
+	/* Only drafts depend on the creator field, so in other states an invalid value is simply cleared. */
 	if (state != PLASMID_CREATED && (pm_word_creator(word) > client->plan.max_clients || pm_word_preallocated(word))) {
 		word = pm_word(pm_word_version(word), 0, state);
 		pm_store(&entry->word, word);
 	}
-	/* A name is bound completely or not at all. */
+	/* A name's length is either 0 (unbound) or its full capacity. */
 	if (entry->name_bytes != 0 && entry->name_bytes != entry->name_capacity)
 		pm_store(&entry->name_bytes, entry->name_capacity);
 	if (state == PLASMID_CREATED) {
@@ -177,11 +176,11 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		if (kept && pm_oversize(client, entry) && pm_disk_location_reserved(client, slot) &&
 		    pm_trailer_in_heap(client, slot))
 			return false;
-		if (pm_word_preallocated(word)) /* its owner may read it at this moment, without the lock */
+		if (pm_word_preallocated(word)) /* its owner may be reading it without the lock */
 			pm_store_relaxed(&entry->linked, 0);
 		if (kept && (pm_word_preallocated(word) ? pm_entry_in_heap(client, entry) : pm_entry_in_bounds(client, entry)))
 			return true;
-		/* A reserved entry counts as sealed, in the record of its live client. */
+		/* A reserved entry was counted in advance, both in sealed_total and in its client's record. Undo that. */
 		if (pm_word_preallocated(word))
 			super->sealed_total--;
 		if (pm_word_preallocated(word) && alive(client, record, living))
@@ -189,7 +188,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		state = promised ? PLASMID_PROMISED : PLASMID_GONE;
 		pm_store_relaxed(&entry->linked, 0);
 	} else if (state == PLASMID_SPILLED && is_spilled_intact(client, slot)) {
-		if (leased && !pm_oversize(client, entry)) /* no process has a view of the object's bytes on disk */
+		if (leased && !pm_oversize(client, entry)) /* a spilled object cannot have views */
 			memset(pm_leases_at(client, slot), 0, client->plan.holder_words * sizeof(uint64_t));
 		return false;
 	} else if (pm_state_sealed(state)) {
@@ -226,8 +225,8 @@ static int by_start(const void *a, const void *b) {
 	return x->start < y->start ? -1 : x->start > y->start;
 }
 
-/* Selects which of two overlapping extents to drop: the one at `at`, or the one before. The one that was used less
- * recently is a stale entry, which a damaged word made valid again. */
+/* Chooses which of two overlapping extents to drop: `at` or its predecessor. The less recently used one is assumed to
+ * be a stale entry that a corrupt state word revived. */
 static uint32_t stale_of(const pm_client *client, const list *extents, uint32_t at) {
 	const pm_used *used = extents->used;
 	if (at == 0 || pm_entry_at(client, used[at].owner & ~RESTORE_TARGET)->stamp <
@@ -305,7 +304,7 @@ static void count_references(pm_client *client, uint32_t slot) {
 	}
 }
 
-/* Binds the name of an object. If two objects have the same name, the one with the greater order gets it, and the other
+/* Binds an object's name. If two objects have the same name, the one with the higher name_order wins and the other
  * loses it permanently. */
 static void bind_name(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -329,24 +328,24 @@ static void bind_name(pm_client *client, uint32_t slot) {
 	pm_index_add_name(client, slot, hash);
 }
 
-typedef struct aged {
+typedef struct stamped_slot {
 	uint64_t stamp;
 	uint32_t slot;
-} aged;
+} stamped_slot;
 
 static int newest_first(const void *a, const void *b) {
-	const aged *x = a, *y = b;
+	const stamped_slot *x = a, *y = b;
 	return x->stamp != y->stamp ? (x->stamp > y->stamp ? -1 : 1) : x->slot < y->slot ? -1 : x->slot > y->slot;
 }
 
-static void rebuild_evictable(pm_client *client, aged *order) {
+static void rebuild_evictable(pm_client *client, stamped_slot *order) {
 	pm_superblock *super = client->super;
 	uint32_t count = 0;
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
 		pm_entry *entry = pm_entry_at(client, slot);
 		if (pm_state_of(entry) == PLASMID_SEALED && !pm_entry_pinned(entry) && entry->contained == 0 &&
 		    !pm_leased(client, slot) && !pm_handled(client, slot))
-			order[count++] = (aged){.stamp = entry->stamp, .slot = slot};
+			order[count++] = (stamped_slot){.stamp = entry->stamp, .slot = slot};
 	}
 	qsort(order, count, sizeof *order, newest_first);
 	for (uint32_t i = 0; i < count; i++)
@@ -363,7 +362,7 @@ static void clear_derived(pm_superblock *super) {
 	pm_store_relaxed(&super->clock, 0);
 	super->order = 0;
 	super->queue.ticket = 0;
-	super->expiring = super->expiry_cursor = 1; /* a search finds out */
+	super->expiring = super->expiry_cursor = 1; /* assume that some objects expire; the next scan finds out */
 }
 
 static void clear_charges(pm_client *client) {
@@ -384,12 +383,12 @@ static void add_spilled(pm_client *client, uint32_t slot, list *extents) {
 			                                            .owner = slot | (i == 1 ? RESTORE_TARGET : 0)};
 }
 
-/* Corrects a row whose checksum is wrong, because it would cost all objects of its file. One flipped bit is found by
- * trying each of them. If that fails, the row is accepted: its writer died during a change, and no object refers to the
- * file. */
+/* Repairs a file table row with a bad checksum, which would otherwise lose every object in its file. A single flipped
+ * bit is found by brute force. Failing that, the row is accepted as it is: its writer died mid-update, so no object
+ * refers to the file. */
 static void repair_file(pm_spill_file *file) {
 	if (file->number == 0 && file->check == 0) {
-		pm_store(&file->state, PM_FILE_FREE); /* no file ever had this row */
+		pm_store(&file->state, PM_FILE_FREE); /* the row has never been used */
 		return;
 	}
 	uint64_t *words[] = {&file->number, &file->bytes};
@@ -401,8 +400,8 @@ static void repair_file(pm_spill_file *file) {
 	file->check = pm_file_check(file);
 }
 
-/* Corrects the states of files. An object on disk is always in a complete file, so any other state of its file is
- * wrong. */
+/* Repairs the file table. A spilled object is always in a complete file, so any other state for its file must be
+ * corruption. */
 static void repair_files(pm_client *client) {
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		repair_file(&client->spill_files[i]);
@@ -430,7 +429,8 @@ static void clear_files(pm_client *client) {
 	pm_store(&spill->needs_compaction, 1);
 }
 
-/* Frees the row of a slot unless it belongs to a promised object. A lost object can be promised again, so it has none. */
+/* Clears a slot's promise row unless the object is promised. A lost (GONE) object has no row, so that it can be
+ * promised again. */
 static void rebuild_promise(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
@@ -469,7 +469,7 @@ static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64
 	}
 }
 
-/* Lists the free slots from the last used one down, so that low slots are reused first. */
+/* Builds the free list from the highest slot down, so that low slots are reused first. */
 static void list_free_slots(pm_client *client) {
 	pm_superblock *super = client->super;
 	for (uint32_t slot = super->entries_used; slot > 0; slot--) {
@@ -482,12 +482,12 @@ static void list_free_slots(pm_client *client) {
 	}
 }
 
-static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, aged *order) {
+static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, stamped_slot *order) {
 	pm_superblock *super = client->super;
 	uint64_t mask[PM_MAX_CLIENTS / 64] = {0};
 	find_living(client, living);
-	pm_events_recover(
-			client, living); /* this comes first: the last event is valid only if the object has the state that it reports */
+	/* Must run first: the last event is validated against its object's state, which the rebuild changes. */
+	pm_events_recover(client, living);
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (living[i])
 			mask[i / 64] |= 1ull << (i % 64);
@@ -515,7 +515,7 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, a
 			pm_promise_relink(client, slot);
 	}
 	rebuild_evictable(client, order);
-	/* The last handle of an object on disk, or of a promised one, may have ended with a dead client. */
+	/* A dead client may have held the last handle to a spilled or promised object. */
 	for (uint32_t slot = 1; slot <= super->entries_used; slot++) {
 		uint32_t state = pm_state_of(pm_entry_at(client, slot));
 		if (state == PLASMID_SPILLED || state == PLASMID_PROMISED)
@@ -525,43 +525,43 @@ static int32_t rebuild_with(pm_client *client, uint8_t *living, list *extents, a
 	return 0;
 }
 
-/* Returns `seen` if it is valid, else the minimum with which each store begins. */
-static uint32_t valid_mark(uint32_t seen, uint32_t most) {
-	uint32_t least = most < PM_FIRST_SLOTS ? most : PM_FIRST_SLOTS;
-	return seen < least || seen > most ? least : seen;
+/* Returns `count` if it is in range, otherwise the initial size of a new store's table. */
+static uint32_t valid_count(uint32_t count, uint32_t max) {
+	uint32_t min = max < PM_FIRST_SLOTS ? max : PM_FIRST_SLOTS;
+	return count < min || count > max ? min : count;
 }
 
-/* Corrects a few wrong bits in a word that is 0 or `mark`. */
-static void correct_mark(uint32_t *word, uint32_t mark) {
-	uint32_t right = __builtin_popcount(pm_load_relaxed(word) ^ mark) < 8 ? mark : 0;
-	if (pm_load_relaxed(word) != right)
-		pm_store(word, right);
+/* Repairs a magic word that must be either 0 or `magic`, tolerating a few flipped bits. */
+static void repair_magic(uint32_t *word, uint32_t magic) {
+	uint32_t repaired = __builtin_popcount(pm_load_relaxed(word) ^ magic) < 8 ? magic : 0;
+	if (pm_load_relaxed(word) != repaired)
+		pm_store(word, repaired);
 }
 
-void pm_rebuild_marks(pm_client *client) {
+void pm_clamp_counts(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t objects = pm_most_objects(client), nodes = pm_most_nodes(client->plan.max_objects);
 	uint32_t granules = pm_heap_granules(client);
 	if (super->entries_reserved > objects)
-		super->entries_reserved = valid_mark(super->entries_used, objects);
+		super->entries_reserved = valid_count(super->entries_used, objects);
 	if (super->nodes_reserved > nodes)
-		super->nodes_reserved = valid_mark(super->heap.node_high, nodes);
+		super->nodes_reserved = valid_count(super->heap.node_high, nodes);
 	if (super->committed > granules)
 		super->committed = super->heap.limit <= granules ? super->heap.limit : 0;
-	correct_mark(&super->promises, PM_PROMISES);
-	correct_mark(&super->node, PM_NODE);
-	correct_mark(&super->sums, PM_SUMS);
+	repair_magic(&super->promises, PM_PROMISES);
+	repair_magic(&super->node, PM_NODE);
+	repair_magic(&super->sums, PM_SUMS);
 }
 
 int32_t pm_rebuild(pm_client *client) {
-	pm_rebuild_marks(client);
+	pm_clamp_counts(client);
 	uint64_t slots = (uint64_t)client->super->entries_reserved + 1;
 	uint8_t *living = calloc(client->plan.max_clients, 1);
 	list extents = {.used = malloc((client->locations != NULL ? 2 : 1) * slots * sizeof(pm_used)), .count = 0};
-	aged *order = malloc(slots * sizeof *order);
+	stamped_slot *order = malloc(slots * sizeof *order);
 	int32_t r = PLASMID_E_NO_MEMORY;
 	if (living == NULL || extents.used == NULL || order == NULL)
-		pm_fail(r, "no memory to rebuild a store of %llu slots", (unsigned long long)slots);
+		pm_fail(r, "out of memory while rebuilding a store of %llu slots", (unsigned long long)slots);
 	else
 		r = rebuild_with(client, living, &extents, order);
 	free(living);

@@ -1,16 +1,16 @@
-/* rebuild.h - rebuilds all derived data from the primary data. This is the recovery after a death; there is no log. */
+/* rebuild.h - crash recovery. There is no log: all derived data is rebuilt from the primary data. */
 #ifndef PM_RECOVERY_REBUILD_H
 #define PM_RECOVERY_REBUILD_H
 
 #include "segment/client.h"
 
-/* Removes the unsealed objects of dead clients, quarantines damaged objects, and rebuilds all derived data. Under the
- * lock. Idempotent: after a death, the next owner of the lock starts again. 0, NO_MEMORY or CORRUPT. */
+/* Removes dead clients' unsealed objects, quarantines damaged objects and rebuilds all derived data. Requires the lock.
+ * Idempotent: after a crash, the next lock holder starts over. Returns 0, NO_MEMORY or CORRUPT. */
 int32_t pm_rebuild(pm_client *client);
 
-/* Limits the marks of reserved space in the tables and the heap to valid values, because every rebuild visits all slots
- * below them. */
-void pm_rebuild_marks(pm_client *client);
+/* Clamps the counts of reserved table slots and committed heap to valid values, since the rebuild uses them as loop
+ * bounds. */
+void pm_clamp_counts(pm_client *client);
 
 /* Rebuilds, counts the recovery, and notifies all clients. */
 int32_t pm_recover(pm_client *client);

@@ -7,15 +7,15 @@
 #include "recovery/rebuild.h"
 #include "object/space.h"
 
-/* Raises the marks of reserved tables. A mark that is too low would hide entries; one that is too high only costs
- * pages. */
+/* Raises the reserved table sizes to cover the slots in use. A size that is too low would hide entries; one that is too
+ * high only wastes pages. */
 static int32_t raise_tables(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t entries = super->entries_reserved, nodes = super->nodes_reserved;
-	uint32_t most = pm_most_nodes(client->plan.max_objects);
+	uint32_t max_nodes = pm_most_nodes(client->plan.max_objects);
 	if (super->entries_used > entries && super->entries_used <= pm_most_objects(client))
 		entries = super->entries_used;
-	if (super->heap.node_high > nodes && super->heap.node_high <= most)
+	if (super->heap.node_high > nodes && super->heap.node_high <= max_nodes)
 		nodes = super->heap.node_high;
 	int32_t r = pm_space_reserve_tables(client, super->entries_reserved, entries, super->nodes_reserved, nodes);
 	if (r != 0)
@@ -25,7 +25,7 @@ static int32_t raise_tables(pm_client *client) {
 	return 0;
 }
 
-/* Returns the end of the last object with a valid checksum. */
+/* Returns the granule at which the last object with a valid checksum ends. */
 static uint32_t end_of_objects(const pm_client *client) {
 	const pm_superblock *super = client->super;
 	uint64_t end = 0;
@@ -56,7 +56,7 @@ static int32_t raise_heap(pm_client *client) {
 }
 
 int32_t pm_repair(pm_client *client) {
-	pm_rebuild_marks(client);
+	pm_clamp_counts(client);
 	int32_t r = raise_tables(client);
 	if (r == 0)
 		r = raise_heap(client);
@@ -64,7 +64,7 @@ int32_t pm_repair(pm_client *client) {
 }
 
 int32_t pm_repair_file(pm_client *client) {
-	pm_store(&client->super->pins_due_ms, 0); /* it may be from the clock of an earlier boot */
+	pm_store(&client->super->pins_due_ms, 0); /* it may be a monotonic time from before a reboot */
 	int32_t r = pm_verify(client);
 	if (r != PLASMID_E_CORRUPT)
 		return r;

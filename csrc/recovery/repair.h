@@ -1,19 +1,19 @@
-/* repair.h - checks a store before its first use, and repairs it.
+/* repair.h - verifies a store before its first use, and repairs it if needed.
  *
- * While no process has a store open, failing memory or a write to the file may change a bit. The core would notice only
- * after it had followed a wrong link. So the first client checks the derived tables, and rebuilds wrong ones from the
- * primary data. Checksums tell which objects are valid. */
+ * While no process has a store open, faulty memory or a stray write to the file may flip a bit, which the core would
+ * notice only after following a bad link. So the first client verifies the derived tables and rebuilds them from the
+ * primary data if they are wrong. Checksums determine which objects are valid. */
 #ifndef PM_RECOVERY_REPAIR_H
 #define PM_RECOVERY_REPAIR_H
 
 #include "segment/client.h"
 
-/* Checks and repairs the store, under the lock, while no other client uses it. Returns 0, or CORRUPT or NO_MEMORY: the
- * store must not be used then. */
+/* Verifies and repairs the store. Requires the lock, with no other client active. Returns 0, or CORRUPT or NO_MEMORY,
+ * in which case the store must not be used. */
 int32_t pm_repair_file(pm_client *client);
 
-/* Raises marks that are too low, and rebuilds all derived data. pm_lock calls this when an owner died or unwound during
- * a change. Under the lock; other clients may use the store. */
+/* Raises reserved sizes that are too low, then rebuilds all derived data. pm_lock calls this when the previous holder
+ * died or unwound mid-update. Requires the lock; other clients may be active. */
 int32_t pm_repair(pm_client *client);
 
 #endif

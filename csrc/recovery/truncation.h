@@ -1,28 +1,27 @@
-/* truncation.h - handles a file that is truncated, moved or removed while it is in use.
+/* truncation.h - handles a file that is truncated, moved or removed while in use.
  *
- *   truncated   Accesses beyond its end raise SIGBUS, in views and in the core. Zeros are mapped there, so the thread
- *               continues, and the client refuses every later call (DESTROYED). Until its call ends, the thread may see
- *               these zeros. A read error of a disk has the same effect.
- *               But the owner of the lock must not continue with tables that become zeros during a change. Others wait
- *               until it has released the lock. If the owner itself reaches the truncated part, it unwinds to the call
- *               that took the lock (segment/lock.h). Its unfinished change is lost with the store.
- *   unlinked    Or moved. Other processes cannot open the store any more, and will create another one of its name. The
- *               first process that notices marks the store as destroyed for all.
- *   of DISK     The file of one oversize object was truncated. The store continues, with zeros until the next get
- *               (segment/view_mapping.h).
- *   a hole      Not a loss: a trim released pages that a thread reads without the lock, and the file system is full.
- *               Zeros are mapped there, which that reader's check rejects. From then on, `hole_seen` makes all reads
- *               without the lock invalid, and a new view there has its pages mapped again. */
+ *   truncated   Accesses past the new end raise SIGBUS, in views and in the core. The handler maps zero pages there so
+ *               that the thread can continue; its current call may see those zeros, and all later calls fail with
+ *               DESTROYED. A disk read error is treated the same way.
+ *               Tables must not turn to zeros under the lock holder, so other threads wait for it to release the lock.
+ *               If the holder itself faults, it unwinds to the call that acquired the lock (segment/lock.h).
+ *   unlinked    Also covers a moved file. Other processes can no longer open the store and would create a new one
+ *               with its name. The first process to notice marks the store as destroyed for all clients.
+ *   oversize    The file of one oversize object was truncated. The store keeps working, and the object reads as zeros
+ *               until the next get (segment/view_mapping.h).
+ *   hole        No data is lost: a trim freed pages that a lock-free reader is accessing, and the file system is full.
+ *               The handler maps zero pages, which fail that reader's validation. From then on, `hole_seen`
+ *               invalidates all lock-free reads, and new views remap their pages. */
 #ifndef PM_RECOVERY_TRUNCATION_H
 #define PM_RECOVERY_TRUNCATION_H
 
 #include "segment/mapping_table.h"
 
-/* Handles a SIGBUS at `address`, which belongs to the mapping. Returns true if the instruction can be repeated; false
- * if this thread has the lock, or its owner has not released it within seconds. */
-bool pm_truncation_handle_fault(const pm_mapping *seen, uintptr_t address);
+/* Handles a SIGBUS at `address` within the mapping. Returns true if the instruction can be retried; false if this
+ * thread holds the lock, or its holder did not release it within a few seconds. */
+bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address);
 
-/* Checks whether the file still has its length and its path. Costs two system calls. */
+/* Checks that the file has not been truncated, moved or removed. Costs two system calls. */
 void pm_truncation_check(pm_client *client);
 
 #endif

@@ -24,10 +24,10 @@
 typedef struct totals {
 	uint32_t objects, extents, evictable, names, free_slots, dropping;
 	uint64_t granules;
-	uint32_t *contained; /* by slot: number of containers */
-	uint32_t *charged;   /* by client record: granules */
+	uint32_t *contained; /* per slot: number of containers that reference it */
+	uint32_t *charged;   /* per client record: granules charged */
 	uint32_t spilled;
-	uint32_t *live; /* by file: disk locations */
+	uint32_t *live; /* per spill file: number of objects in it */
 	uint64_t spilled_bytes;
 	uint32_t pins, linked_pins, timed_pins;
 	uint32_t promised;
@@ -40,7 +40,7 @@ static int32_t check_extent(const pm_client *client, uint32_t slot, uint32_t sta
 	bool needed = state == PLASMID_CREATED || state == PLASMID_SEALED || entry->in_drop ||
 	              (state == PLASMID_FREED && leased && entry->granules != 0) || (state == PLASMID_SPILLED && oversize) ||
 	              (state == PLASMID_SPILLED && pm_trailer_granules(entry) > 0 && client->locations[slot].trailer != 0);
-	/* A draft that ended keeps its extent for its view; a quarantined object has none. */
+	/* An aborted draft keeps its extent while its view is leased; a quarantined object has none. */
 	bool allowed = needed || ((state == PLASMID_GONE || state == PLASMID_PROMISED) && leased);
 	if (entry->node == 0 ? needed : !allowed)
 		FAULT("slot %u: state %u, %s extent", slot, state, needed ? "but no" : "and still an");
@@ -65,7 +65,7 @@ static int32_t check_extent(const pm_client *client, uint32_t slot, uint32_t sta
 static int32_t check_pin(const pm_client *client, uint32_t slot) {
 	const pm_entry *record = pm_entry_at(client, slot);
 	if (!pm_pin_good(record) || pm_word_creator(pm_load(&record->word)) > client->plan.max_clients)
-		FAULT("slot %u: the checksum of a pin", slot);
+		FAULT("slot %u: invalid pin checksum or owner", slot);
 	if (!pm_pin_bare(record))
 		FAULT("slot %u: a pin with an extent, or in a list of objects", slot);
 	if (!pm_pin_holds(client, record))
@@ -73,7 +73,7 @@ static int32_t check_pin(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-/* Checks that exactly promised objects have rows. */
+/* Checks that a slot has a promise row if and only if it is promised. */
 static int32_t check_promise(const pm_client *client, uint32_t slot, uint32_t state) {
 	bool promised = pm_entry_at(client, slot)->promised;
 	if (promised != pm_promise_intact(client, slot))
@@ -83,7 +83,7 @@ static int32_t check_promise(const pm_client *client, uint32_t slot, uint32_t st
 	return 0;
 }
 
-/* Checks the fields of an entry by themselves, before following any link. */
+/* Checks an entry's own fields, before any of its links are followed. */
 static int32_t check_entry(const pm_client *client, uint32_t slot) {
 	const pm_superblock *super = client->super;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -95,25 +95,25 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 		return check_pin(client, slot);
 	if ((state > (spills ? PLASMID_SPILLED : PLASMID_GONE) && state != PLASMID_PROMISED) ||
 	    pm_word_creator(word) > client->plan.max_clients || (preallocated && state != PLASMID_CREATED))
-		FAULT("slot %u: word %llx", slot, (unsigned long long)word);
+		FAULT("slot %u: invalid state word %llx", slot, (unsigned long long)word);
 	if (state == PLASMID_SEALED && entry->check != pm_entry_checksum(entry))
-		FAULT("slot %u: checksum", slot);
+		FAULT("slot %u: wrong checksum", slot);
 	if (state != PLASMID_ABSENT && check_promise(client, slot, state) != 0)
 		return PLASMID_E_CORRUPT;
-	/* An object on disk has its references elsewhere: see check_disk_location. */
+	/* A spilled object's references are in a separate extent; see check_disk_location. */
 	bool on_disk = state == PLASMID_SPILLED || (spills && client->locations[slot].trailer != 0);
 	bool extent = !on_disk &&
 	              (state == PLASMID_CREATED || state == PLASMID_SEALED || (state != PLASMID_ABSENT && entry->node != 0));
 	if (extent && !(preallocated ? pm_entry_in_heap(client, entry) : pm_entry_in_bounds(client, entry)))
 		FAULT("slot %u: its parts do not fit into %u granules", slot, entry->granules);
 	if (entry->charged && pm_word_creator(word) == 0)
-		FAULT("slot %u is charged to nobody", slot);
+		FAULT("slot %u is charged but has no creator", slot);
 	if (on_disk && (!pm_entry_fits(entry) || !pm_trailer_in_heap(client, slot)))
 		FAULT("slot %u: its parts do not fit, or its references and name are outside of the heap", slot);
 	if ((preallocated || (!extent && !on_disk)) && entry->linked != 0)
-		FAULT("slot %u: %u refs linked, and no object", slot, entry->linked);
+		FAULT("slot %u: %u refs linked, but no object", slot, entry->linked);
 	if (state == PLASMID_SEALED && (entry->stamp > super->clock || entry->name_order > super->order))
-		FAULT("slot %u: later than the clock", slot);
+		FAULT("slot %u: its stamp or name order is in the future", slot);
 	return 0;
 }
 
@@ -137,17 +137,17 @@ static int32_t check_disk_location(const pm_client *client, uint32_t slot, uint3
 		sums->spilled++;
 		sums->spilled_bytes += entry->bytes;
 		if (!pm_disk_location_intact(client, slot))
-			FAULT("slot %u: spilled, and no file has it", slot);
+			FAULT("slot %u: spilled, but its disk location is invalid", slot);
 		if ((pm_leased(client, slot) && !pm_oversize(client, entry)) || pm_evictable(entry))
 			FAULT("slot %u: spilled, and %s", slot, pm_evictable(entry) ? "evictable" : "leased");
 	} else if (state == PLASMID_SEALED && location->trailer != 0) {
-		FAULT("slot %u: in memory, its name elsewhere", slot);
+		FAULT("slot %u: in memory, but it has a separate trailer", slot);
 	}
 	if (state == PLASMID_CREATED && pm_oversize(client, entry) && !pm_disk_location_reserved(client, slot))
-		FAULT("slot %u: larger than the heap, and no file for it", slot);
+		FAULT("slot %u: larger than the heap, but it has no file", slot);
 	if (location->file_offset != 0) {
 		if (pm_state_sealed(state) ? !pm_disk_location_intact(client, slot) : !pm_disk_location_reserved(client, slot))
-			FAULT("slot %u: state %u, and on disk", slot, state);
+			FAULT("slot %u: state %u with an invalid disk location", slot, state);
 		sums->live[pm_file_offset_file(location->file_offset)]++;
 	}
 	if (location->target_node == 0)
@@ -155,7 +155,7 @@ static int32_t check_disk_location(const pm_client *client, uint32_t slot, uint3
 	const pm_extent *extent = &client->nodes[location->target_node];
 	if (location->restorer == 0 || location->target_node >= client->super->nodes_reserved ||
 	    extent->start != pm_packed_extent_start(location->target) || PM_EXTENT_OWNER(*extent) != slot)
-		FAULT("slot %u: the extent that it is read into", slot);
+		FAULT("slot %u: invalid restore target extent", slot);
 	sums->extents++;
 	sums->granules += extent->size;
 	return 0;
@@ -168,7 +168,7 @@ static int32_t check_files(const pm_client *client, const totals *sums) {
 		const pm_spill_file *file = &client->spill_files[i];
 		bytes += file->state == PM_FILE_FREE ? 0 : file->bytes;
 		if (file->state != PM_FILE_FREE && file->check != pm_file_check(file))
-			FAULT("spill file %u: checksum", i);
+			FAULT("spill file %u: wrong checksum", i);
 		if (file->live != sums->live[i])
 			FAULT("spill file %u: %u objects, counted %u", i, sums->live[i], file->live);
 	}
@@ -187,7 +187,7 @@ static int32_t check_pin_records(const pm_client *client, uint32_t slot, totals 
 			FAULT("slot %u: its list of pins is broken", slot);
 		const pm_entry *record = pm_entry_at(client, at);
 		if (pm_state_of(record) != PM_PIN || record->references != slot || record->pin_records != last)
-			FAULT("slot %u: slot %u in its list of pins is none of them", slot, at);
+			FAULT("slot %u: slot %u in its list of pins is not one of its pins", slot, at);
 	}
 	return 0;
 }
@@ -217,16 +217,17 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	sums->dropping += entry->in_drop;
 	if ((state == PLASMID_FREED || state == PLASMID_GONE) && !leased && !handled && !entry->in_drop &&
 	    !pm_disk_location_restoring(client, slot))
-		FAULT("slot %u: the object ended and has no lease or handle, but its slot is not free", slot);
+		FAULT("slot %u: the object is gone and has no lease or handle, but its slot is not free", slot);
 	if (pm_entry_keepable(entry) && entry->contained != contained[slot])
 		FAULT("slot %u: contained %u times, counted %u", slot, contained[slot], entry->contained);
 	if (state == PLASMID_PROMISED && !leased && !handled && !pm_entry_pinned(entry) && entry->contained == 0 &&
 	    !entry->in_drop)
-		FAULT("slot %u: promised, but nothing keeps it", slot);
+		FAULT("slot %u: promised, but unreferenced", slot);
 	sums->promised += entry->promised;
-	bool cache = state == PLASMID_SEALED && !leased && !handled && !pm_entry_pinned(entry) && entry->contained == 0;
-	if (cache != pm_evictable(entry))
-		FAULT("slot %u: %s", slot, cache ? "cache, but not evictable" : "kept, but evictable");
+	bool unreferenced =
+			state == PLASMID_SEALED && !leased && !handled && !pm_entry_pinned(entry) && entry->contained == 0;
+	if (unreferenced != pm_evictable(entry))
+		FAULT("slot %u: %s", slot, unreferenced ? "unreferenced, but not evictable" : "referenced, but evictable");
 	bool named = entry->name_bytes != 0 && (pm_state_sealed(state) || (state == PLASMID_CREATED && entry->reserves));
 	if (named != entry->named)
 		FAULT("slot %u: %s", slot, named ? "its name is not bound" : "it is bound to a name, but must not be");
@@ -241,7 +242,7 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	return check_extent(client, slot, state, sums);
 }
 
-/* Counts the contained refs of all containers again. */
+/* Recounts how many containers reference each object. */
 static int32_t count_contained(const pm_client *client, uint32_t *contained) {
 	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++) {
 		const pm_entry *entry = pm_entry_at(client, slot);
@@ -263,10 +264,10 @@ static int32_t check_drops(const pm_client *client, const totals *sums) {
 		const pm_entry *entry = pm_entry_at(client, slot);
 		uint32_t state = pm_state_of(entry);
 		if (!entry->in_drop || (state != PLASMID_FREED && state != PLASMID_GONE && state != PLASMID_PROMISED))
-			FAULT("slot %u in the drop queue is of state %u", slot, state);
+			FAULT("slot %u in the drop queue has state %u", slot, state);
 	}
 	if (steps != sums->dropping || last != super->drop_tail)
-		FAULT("the drop queue has %u of %u", steps, sums->dropping);
+		FAULT("the drop queue has %u of %u entries", steps, sums->dropping);
 	return 0;
 }
 
@@ -275,7 +276,7 @@ static int32_t check_lists(const pm_client *client, totals *sums) {
 	uint32_t steps = 0, last = 0;
 	for (uint32_t slot = super->newest; slot != 0; last = slot, slot = pm_entry_at(client, slot)->list_next) {
 		if (slot > super->entries_used)
-			FAULT("the list of evictable objects leaves the table at slot %u", slot);
+			FAULT("the list of evictable objects has an out-of-range link to slot %u", slot);
 		const pm_entry *entry = pm_entry_at(client, slot);
 		if (++steps > super->evictable || !pm_evictable(entry) || entry->list_prev != last)
 			FAULT("the list of evictable objects is broken at slot %u", slot);
@@ -283,21 +284,21 @@ static int32_t check_lists(const pm_client *client, totals *sums) {
 			FAULT("slot %u is newer than slot %u before it in the list of evictable objects", slot, last);
 	}
 	if (steps != super->evictable || last != super->oldest)
-		FAULT("the list of evictable objects has %u of %u", steps, super->evictable);
+		FAULT("the list of evictable objects has %u of %u entries", steps, super->evictable);
 	if (super->hand != 0 && (super->hand > super->entries_used || !pm_evictable(pm_entry_at(client, super->hand))))
-		FAULT("the hand is at slot %u, which is not evictable", super->hand);
+		FAULT("the eviction hand is at slot %u, which is not evictable", super->hand);
 	for (uint32_t slot = super->free_slot; slot != 0; slot = pm_entry_at(client, slot)->free_next) {
 		if (slot > super->entries_used || pm_state_of(pm_entry_at(client, slot)) != PLASMID_ABSENT)
 			FAULT("slot %u in the free list is not free", slot);
 		if (++sums->free_slots > super->entries_used)
-			FAULT("the free list runs in a circle");
+			FAULT("the free list has a cycle");
 	}
 	return check_drops(client, sums);
 }
 
-/* Checks the hint `oldest` of each client: no older entry of the list is charged to the client. */
+/* Checks each client's `oldest` hint: no older evictable object may be charged to that client. */
 static int32_t check_oldest(const pm_client *client, totals *sums) {
-	uint32_t *passed = sums->charged; /* reused: 1 for each client whose `oldest` was found */
+	uint32_t *passed = sums->charged; /* reused: set once a client's `oldest` has been passed */
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		if (sums->charged[i] != pm_charged(&client->records[i]))
 			FAULT("client %u: %u granules charged, counted %u", i, pm_charged(&client->records[i]), sums->charged[i]);
@@ -341,7 +342,7 @@ static int32_t check_sums(const pm_client *client, const totals *sums) {
 	return 0;
 }
 
-/* Free client slots have no reserved entries. With subscribers, no client has any. */
+/* A free client slot must have no reserved entries. */
 static int32_t check_records(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (pm_load(&client->records[i].state) == PM_CLIENT_FREE && pm_load(&client->records[i].preallocated) != 0)
@@ -355,16 +356,16 @@ static int32_t check_with(const pm_client *client, uint32_t *contained, uint32_t
 	if (super->entries_used > super->entries_reserved || super->entries_reserved > pm_most_objects(client))
 		FAULT("%u of %u entries used, at most %u", super->entries_used, super->entries_reserved, pm_most_objects(client));
 	if ((super->promises != 0 && super->promises != PM_PROMISES) || (super->node != 0 && super->node != PM_NODE))
-		FAULT("the marks of promised objects and of nodes are %x and %x", super->promises, super->node);
+		FAULT("invalid magic words for promises and nodes: %x and %x", super->promises, super->node);
 	if (super->sums != 0 && super->sums != PM_SUMS)
-		FAULT("the mark of checksums is %x", super->sums);
+		FAULT("invalid magic word for checksums: %x", super->sums);
 	int32_t r = 0;
 	for (uint32_t slot = 1; r == 0 && slot <= super->entries_used; slot++)
 		r = check_entry(client, slot);
 	if (r == 0)
 		r = count_contained(client, contained);
 	if (r == 0 && !pm_index_consistent(client))
-		FAULT("the chains of names do not hold the %u names", super->names);
+		FAULT("the name index does not hold the expected %u names", super->names);
 	for (uint32_t slot = 1; r == 0 && slot <= super->entries_used; slot++)
 		r = check_slot(client, slot, &sums);
 	if (r == 0)
@@ -400,7 +401,7 @@ int32_t pm_verify(const pm_client *client) {
 	uint32_t *live = calloc(PM_SPILL_FILES, sizeof *live);
 	int32_t r = PLASMID_E_NO_MEMORY;
 	if (contained == NULL || charged == NULL || live == NULL)
-		pm_fail(r, "no memory to check the store");
+		pm_fail(r, "out of memory while checking the store");
 	else
 		r = check_with(client, contained, charged, live);
 	free(contained);

@@ -4,7 +4,7 @@
 
 #include "segment/client.h"
 
-/* Under the lock. Returns 0, or CORRUPT with the first problem as detail. */
+/* Requires the lock. Returns 0, or CORRUPT with the first problem found as the error detail. */
 int32_t pm_verify(const pm_client *client);
 
 #endif

@@ -9,18 +9,19 @@
 #include "platform/file.h"
 #include "spill/directory_owners.h"
 
-#define FILE_BYTES (64ull << 20)
-#define FILE_BYTES_LEAST (64ull << 10)
-#define FILE_BYTES_MOST (1ull << 40)
-#define NAME_MOST 200 /* bytes of the store's name in the name of its folder */
-#define PREFIX_BYTES (NAME_MOST + 16)
-#define REMOVALS 16 /* attempts: a process that has not noticed the end may create a file meanwhile */
+#define DEFAULT_FILE_BYTES (64ull << 20)
+#define MIN_FILE_BYTES (64ull << 10)
+#define MAX_FILE_BYTES (1ull << 40)
+#define MAX_NAME_BYTES 200 /* bytes of the store name used in its subdirectory's name */
+#define PREFIX_BYTES (MAX_NAME_BYTES + 16)
+#define REMOVE_ATTEMPTS 16 /* a process that has not yet noticed the destroy may still create files */
 
-static int32_t read_folders(const char *at, uint32_t count, pm_spill *spill) {
+static int32_t parse_paths(const char *at, uint32_t count, pm_spill *spill) {
 	for (uint32_t i = 0; i < count; i++, at += strlen(at) + 1) {
 		size_t length = strlen(at);
 		if (at[0] != '/' || length >= PM_SPILL_PATH)
-			return pm_fail(PLASMID_E_INVALID, "a spill folder is an absolute path of at most %u bytes", PM_SPILL_PATH - 1);
+			return pm_fail(PLASMID_E_INVALID, "a spill directory must be an absolute path of at most %u bytes",
+			               PM_SPILL_PATH - 1);
 		memcpy(spill->folders[i], at, length + 1);
 	}
 	return 0;
@@ -31,14 +32,14 @@ int32_t pm_directories_parse(const plasmid_options *options, pm_spill *spill) {
 	if (options->spill_count == 0)
 		return 0;
 	if (options->spill_count > PM_SPILL_DIRECTORIES)
-		return pm_fail(PLASMID_E_INVALID, "a store has at most %u spill folders, not %u", PM_SPILL_DIRECTORIES,
+		return pm_fail(PLASMID_E_INVALID, "a store can have at most %u spill directories, not %u", PM_SPILL_DIRECTORIES,
 		               options->spill_count);
 	spill->limit = options->spill_limit;
-	spill->file_bytes = options->spill_file_bytes != 0 ? options->spill_file_bytes : FILE_BYTES;
-	if (spill->file_bytes < FILE_BYTES_LEAST || spill->file_bytes > FILE_BYTES_MOST)
-		return pm_fail(PLASMID_E_INVALID, "a spill file has 64 KiB to 1 TiB, not %llu bytes",
+	spill->file_bytes = options->spill_file_bytes != 0 ? options->spill_file_bytes : DEFAULT_FILE_BYTES;
+	if (spill->file_bytes < MIN_FILE_BYTES || spill->file_bytes > MAX_FILE_BYTES)
+		return pm_fail(PLASMID_E_INVALID, "the spill file size must be between 64 KiB and 1 TiB, not %llu bytes",
 		               (unsigned long long)spill->file_bytes);
-	return read_folders((const char *)(uintptr_t)options->spill_folders, options->spill_count, spill);
+	return parse_paths((const char *)(uintptr_t)options->spill_folders, options->spill_count, spill);
 }
 
 static uint64_t fold(uint64_t hash, uint64_t value) {
@@ -62,7 +63,7 @@ uint32_t pm_directories_checksum(const pm_spill *spill) {
 	return (uint32_t)(hash ^ hash >> 32) | 1;
 }
 
-/* Do both paths lead to one directory? They may differ in a slash at the end, or by a symbolic link. */
+/* Returns whether two paths refer to the same directory, allowing for trailing slashes and symbolic links. */
 static bool is_same(const char *one, const char *other) {
 	pm_file_id id;
 	if (strcmp(one, other) == 0)
@@ -74,11 +75,11 @@ static bool is_same(const char *one, const char *other) {
 	return same;
 }
 
-/* Is each of the first `count` directories of `some` also in `all`? */
-static bool are_among(const pm_spill *some, const pm_spill *all, uint32_t count) {
+/* Returns whether each of the first `count` directories in `subset` is also in `all`. */
+static bool is_subset(const pm_spill *subset, const pm_spill *all, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++) {
 		uint32_t at = 0;
-		while (at < count && !is_same(some->folders[i], all->folders[at]))
+		while (at < count && !is_same(subset->folders[i], all->folders[at]))
 			at++;
 		if (at == count)
 			return false;
@@ -87,18 +88,18 @@ static bool are_among(const pm_spill *some, const pm_spill *all, uint32_t count)
 }
 
 int32_t pm_directories_match(const pm_client *client, const plasmid_options *options) {
-	pm_spill asked;
+	pm_spill requested;
 	if (options->spill_count == 0)
 		return 0;
-	int32_t r = pm_directories_parse(options, &asked);
+	int32_t r = pm_directories_parse(options, &requested);
 	if (r != 0)
 		return r;
 	if (client->spill == NULL)
-		return pm_fail(PLASMID_E_SPILL_OPTIONS, "the store was created without spill folders");
+		return pm_fail(PLASMID_E_SPILL_OPTIONS, "the store was created without spill directories");
 	const pm_spill *own = &client->spill_settings;
 	uint32_t count = options->spill_count;
-	if (count == client->plan.spill_folders && asked.limit == own->limit && asked.file_bytes == own->file_bytes &&
-	    are_among(&asked, own, count) && are_among(own, &asked, count))
+	if (count == client->plan.spill_folders && requested.limit == own->limit && requested.file_bytes == own->file_bytes &&
+	    is_subset(&requested, own, count) && is_subset(own, &requested, count))
 		return 0;
 	return pm_fail(PLASMID_E_SPILL_OPTIONS,
 	               "the store spills to %s%s in files of %llu bytes, %llu bytes at most (0: no limit)", own->folders[0],
@@ -106,42 +107,42 @@ int32_t pm_directories_match(const pm_client *client, const plasmid_options *opt
 	               (unsigned long long)own->limit);
 }
 
-/* NAME.HASH- */
+/* Formats the subdirectory name prefix, "NAME.HASH-". */
 static void prefix_of(const pm_client *client, char to[PREFIX_BYTES]) {
 	const char *name = strrchr(client->path, '/') + 1;
-	/* The copy is 0 if the store was being created when this process opened it. */
+	/* The local copy is 0 if the store was still being created when this process opened it. */
 	uint32_t hash = client->spill_settings.path_hash;
-	snprintf(to, PREFIX_BYTES, "%.*s.%08x-", NAME_MOST, name, hash != 0 ? hash : client->spill->path_hash);
+	snprintf(to, PREFIX_BYTES, "%.*s.%08x-", MAX_NAME_BYTES, name, hash != 0 ? hash : client->spill->path_hash);
 }
 
 uint32_t pm_directories_index(const pm_client *client, uint64_t number) {
 	return (uint32_t)(number % client->plan.spill_folders);
 }
 
-void pm_directories_store_path(const pm_client *client, uint32_t folder, char path[PM_SPILL_PATH_MAX]) {
+void pm_directories_store_path(const pm_client *client, uint32_t index, char path[PM_SPILL_PATH_MAX]) {
 	char prefix[PREFIX_BYTES];
 	prefix_of(client, prefix);
-	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%s%016llx", (int)PM_SPILL_PATH - 1, client->spill_settings.folders[folder],
+	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%s%016llx", (int)PM_SPILL_PATH - 1, client->spill_settings.folders[index],
 	         prefix, (unsigned long long)client->plan.generation);
 }
 
-void pm_directories_file_path(const pm_client *client, uint64_t number, bool making, char path[PM_SPILL_PATH_MAX]) {
+void pm_directories_file_path(const pm_client *client, uint64_t number, bool temporary, char path[PM_SPILL_PATH_MAX]) {
 	char own[PM_SPILL_PATH_MAX];
 	pm_directories_store_path(client, pm_directories_index(client, number), own);
 	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%016llx.%s", (int)(PM_SPILL_PATH_MAX - 32), own, (unsigned long long)number,
-	         making ? "making" : "spill");
+	         temporary ? "making" : "spill");
 }
 
 int32_t pm_directories_failed(const pm_client *client, uint64_t number, const char *what) {
 	char path[PM_SPILL_PATH_MAX];
-	int why = errno;
+	int error = errno;
 	pm_directories_file_path(client, number, true, path);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
 		return pm_fail(PLASMID_E_DESTROYED, "%s was destroyed", client->path);
-	return pm_fail(PLASMID_E_SPILL, "%s %s: %s", what, path, strerror(why));
+	return pm_fail(PLASMID_E_SPILL, "%s %s: %s", what, path, strerror(error));
 }
 
-/* Returns the hash in the name of the folder with the store's generation. 0: there is none. */
+/* Returns the hash from the name of the subdirectory that has this store's generation, or 0 if there is none. */
 static uint32_t hash_on_disk(const pm_client *client) {
 	char end[32];
 	uint32_t hash = 0;
@@ -157,7 +158,7 @@ static uint32_t hash_on_disk(const pm_client *client) {
 	return hash;
 }
 
-void pm_directories_find(pm_client *client) {
+void pm_directories_repair_hash(pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
 	pm_directories_store_path(client, 0, path);
 	if (pm_file_exists(path))
@@ -168,7 +169,7 @@ void pm_directories_find(pm_client *client) {
 }
 
 void pm_directories_remove_at(const char *path) {
-	for (int attempt = 0; attempt < REMOVALS; attempt++) {
+	for (int attempt = 0; attempt < REMOVE_ATTEMPTS; attempt++) {
 		pm_directory *listing = pm_directory_open(path, false);
 		if (listing == NULL)
 			return;
@@ -180,19 +181,19 @@ void pm_directories_remove_at(const char *path) {
 	}
 }
 
-/* Removes the folders of former stores with this name, whose files vanished without Store.destroy. */
-static void remove_former(const pm_client *client, uint32_t folder) {
+/* Removes subdirectories left by earlier stores with this name whose file disappeared without Store.destroy. */
+static void remove_stale(const pm_client *client, uint32_t index) {
 	char prefix[PREFIX_BYTES], mine[PM_SPILL_PATH_MAX], path[PM_SPILL_PATH_MAX + 256];
 	prefix_of(client, prefix);
 	size_t length = strlen(prefix);
-	pm_directories_store_path(client, folder, mine);
-	pm_directory *listing = pm_directory_open(client->spill_settings.folders[folder], true);
+	pm_directories_store_path(client, index, mine);
+	pm_directory *listing = pm_directory_open(client->spill_settings.folders[index], true);
 	if (listing == NULL)
 		return;
 	for (const char *name; (name = pm_directory_next(listing)) != NULL;) {
 		if (strncmp(name, prefix, length) != 0 || strlen(name) != length + 16)
 			continue;
-		snprintf(path, sizeof path, "%s/%s", client->spill_settings.folders[folder], name);
+		snprintf(path, sizeof path, "%s/%s", client->spill_settings.folders[index], name);
 		/* A store in another container may have the same path. */
 		if (strcmp(path, mine) != 0 && !pm_directory_in_use(path))
 			pm_directories_remove_at(path);
@@ -200,30 +201,31 @@ static void remove_former(const pm_client *client, uint32_t folder) {
 	pm_directory_close(listing);
 }
 
-void pm_directories_remove_former(const pm_client *client) {
+void pm_directories_remove_stale(const pm_client *client) {
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)
-		remove_former(client, i);
+		remove_stale(client, i);
 }
 
-int32_t pm_directories_make(const pm_client *client) {
+int32_t pm_directories_create(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
 	uint64_t hash = fold_text(4, client->path);
 	client->spill->path_hash = (uint32_t)(hash ^ hash >> 32);
 	for (uint32_t i = 0; i < client->plan.spill_folders; i++) {
-		const char *folder = client->spill_settings.folders[i];
-		if (pm_file_make_directory(folder) != 0)
-			return pm_fail(PLASMID_E_SPILL, "the folder %s cannot be made: %s", folder, strerror(errno));
-		remove_former(client, i);
+		const char *directory = client->spill_settings.folders[i];
+		if (pm_file_make_directory(directory) != 0)
+			return pm_fail(PLASMID_E_SPILL, "cannot create the directory %s: %s", directory, strerror(errno));
+		remove_stale(client, i);
 		pm_directories_store_path(client, i, path);
 		int fd = pm_file_directory(path, true);
 		if (fd < 0)
-			return pm_fail(PLASMID_E_SPILL, "%s cannot be made, or is not this user's own: %s", path, strerror(errno));
+			return pm_fail(PLASMID_E_SPILL, "%s cannot be created, or is not private to this user: %s", path,
+			               strerror(errno));
 		pm_fd_close(fd);
 	}
 	return 0;
 }
 
-void pm_directories_remake(const pm_client *client) {
+void pm_directories_recreate(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
 	for (uint32_t i = 0; i < client->plan.spill_folders; i++) {
 		pm_directories_store_path(client, i, path);
@@ -240,8 +242,8 @@ int pm_directories_create_file(const pm_client *client, const char *path) {
 	int fd = pm_file_open(PM_WORKING_DIRECTORY, path, flags);
 	if (fd >= 0 || errno != ENOENT || pm_load(&client->super->destroyed) == PM_DESTROYED)
 		return fd;
-	pm_directories_remake(client);
-	/* The process that has just destroyed the store may have removed the folders before. */
+	pm_directories_recreate(client);
+	/* If the store was just destroyed, its directories may have been removed before we recreated them. */
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
 		pm_directories_remove(client);
 	return pm_file_open(PM_WORKING_DIRECTORY, path, flags);

@@ -1,58 +1,62 @@
-/* directories.h - the folders and paths of a store's spill files.
+/* directories.h - the directories and paths of a store's spill files.
  *
- * A store has its own folder, with mode 0700, in each spill folder of its options. The name is NAME.HASH-GENERATION, with a hash of the
- * path of the store's file. So a store that replaces another finds the files of the former one, and removes them. The folder contains:
+ * A store has a private subdirectory (mode 0700) in each configured spill directory, named NAME.HASH-GENERATION, where
+ * HASH is a hash of the path of the store's file. This lets a store find and remove the files of an earlier store that
+ * it replaced. The subdirectory contains:
  *
  *   NUMBER.spill    a complete file
  *   NUMBER.making   a file that is being written
- *   .store          which processes use the folder: see spill/directory_owners.h */
+ *   .store          tracks which processes use the subdirectory; see spill/directory_owners.h */
 #ifndef PM_SPILL_DIRECTORIES_H
 #define PM_SPILL_DIRECTORIES_H
 
 #include "segment/client.h"
 
-#define PM_SPILL_PATH_MAX (PM_SPILL_PATH + 320u) /* bytes of a file's path */
+#define PM_SPILL_PATH_MAX (PM_SPILL_PATH + 320u) /* buffer size for a spill file's path */
 
-/* Reads the spill settings from the options; all zeros without any. INVALID. */
+/* Reads the spill settings from the options; they are all zero if spilling is off. Errors: INVALID. */
 int32_t pm_directories_parse(const plasmid_options *options, pm_spill *spill);
 uint32_t pm_directories_checksum(const pm_spill *spill);
 
-/* Returns 0, or SPILL_OPTIONS if the store was created with other limits, or other folders in any order. Options without folders match any
- * store. */
+/* Returns 0, or SPILL_OPTIONS if the store was created with different limits or a different set of directories. Options
+ * without spill directories match any store. */
 int32_t pm_directories_match(const pm_client *client, const plasmid_options *options);
 
-/* Creates those of the store's own folders that have disappeared. They get no list of owners, because other processes would not be in it. */
-void pm_directories_remake(const pm_client *client);
+/* Recreates any of the store's subdirectories that are missing. They get no `.store` file, because other attached
+ * processes would not hold locks on it. */
+void pm_directories_recreate(const pm_client *client);
 
-/* Creates a spill file at `path`, with the store's own folder if somebody has removed it. Returns the descriptor, or -1 with errno. */
+/* Creates a spill file at `path`, recreating the store's subdirectory if it was removed. Returns the descriptor, or -1
+ * with errno. */
 int pm_directories_create_file(const pm_client *client, const char *path);
 
-/* Creates the store's own folders, and removes those of former stores with its name. SPILL. */
-int32_t pm_directories_make(const pm_client *client);
+/* Creates the store's subdirectories and removes those of earlier stores with its name. Errors: SPILL. */
+int32_t pm_directories_create(const pm_client *client);
 
-/* Corrects the hash in the names of the store's own folders by the folders on disk, because it has no checksum.
- * After the store was opened. */
-void pm_directories_find(pm_client *client);
+/* Called after opening a store. The stored path hash has no checksum, so if it names no existing subdirectory, this
+ * recovers it from the names on disk. */
+void pm_directories_repair_hash(pm_client *client);
 
-/* Writes the path of the store's own folder in the spill folder with that index. */
-void pm_directories_store_path(const pm_client *client, uint32_t folder, char path[PM_SPILL_PATH_MAX]);
+/* Formats the path of the store's subdirectory in spill directory `index`. */
+void pm_directories_store_path(const pm_client *client, uint32_t index, char path[PM_SPILL_PATH_MAX]);
 
-/* Removes the folders of former stores with this name. The caller keeps out processes that create or destroy one. */
-void pm_directories_remove_former(const pm_client *client);
+/* Removes the subdirectories of earlier stores with this name. The caller must hold the store directory lock. */
+void pm_directories_remove_stale(const pm_client *client);
 
-/* Removes the spill folder at `path`, of this store or of one that has ended. */
+/* Removes a store's spill subdirectory and the files in it. */
 void pm_directories_remove_at(const char *path);
 
-/* Removes the store's own folders with all their files. */
+/* Removes the store's subdirectories and all their files. */
 void pm_directories_remove(const pm_client *client);
 
-/* Reports that `what` failed for a file that is being written, with the reason in errno. SPILL, or DESTROYED if the store was destroyed. */
+/* Reports that operation `what` failed on a file being written, with the cause in errno. Returns SPILL, or DESTROYED if
+ * the store was destroyed. */
 int32_t pm_directories_failed(const pm_client *client, uint64_t number, const char *what);
 
-/* Returns the index of the spill folder for a file, which follows from its number. */
+/* Returns the index of the spill directory that holds file `number`. */
 uint32_t pm_directories_index(const pm_client *client, uint64_t number);
 
-/* Writes the path of a file, complete or being written. */
-void pm_directories_file_path(const pm_client *client, uint64_t number, bool making, char path[PM_SPILL_PATH_MAX]);
+/* Formats a spill file's path: its temporary name if `temporary` is set, otherwise its final name. */
+void pm_directories_file_path(const pm_client *client, uint64_t number, bool temporary, char path[PM_SPILL_PATH_MAX]);
 
 #endif

@@ -7,20 +7,20 @@
 #include "platform/bytelock.h"
 #include "platform/file.h"
 
-#define TEXT_MOST 32u
+#define MAX_PREFIX_BYTES 32u
 
-static int open_file(const char *folder, int flags) {
+static int open_file(const char *directory, int flags) {
 	char path[PATH_MAX];
-	if (snprintf(path, sizeof path, "%s/.store", folder) >= (int)sizeof path)
+	if (snprintf(path, sizeof path, "%s/.store", directory) >= (int)sizeof path)
 		return -1;
 	return pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK | flags);
 }
 
-void *pm_directory_attach(const char *folder, const char *text) {
-	int fd = open_file(folder, text != NULL ? PM_OPEN_CREATE : 0);
+void *pm_directory_attach(const char *directory, const char *text) {
+	int fd = open_file(directory, text != NULL ? PM_OPEN_CREATE : 0);
 	if (fd < 0)
 		return NULL;
-	/* The lock comes before the text, because the text allows others to remove a folder without a lock. */
+	/* Lock before writing: once the text is there, other processes may remove the directory if it is unlocked. */
 	void *attached = pm_bytelock_share(fd, 0) == 0 ? pm_bytelock_keep(fd) : NULL;
 	if (attached != NULL && text != NULL)
 		pm_file_write(fd, text, strlen(text), 0);
@@ -33,8 +33,8 @@ void pm_directory_detach(void *attached) {
 		pm_bytelock_release(attached);
 }
 
-bool pm_directory_in_use(const char *folder) {
-	int fd = open_file(folder, 0);
+bool pm_directory_in_use(const char *directory) {
+	int fd = open_file(directory, 0);
 	if (fd < 0)
 		return false;
 	bool any = pm_bytelock_held(fd, 0, 1) != 0;
@@ -42,13 +42,13 @@ bool pm_directory_in_use(const char *folder) {
 	return any;
 }
 
-int pm_directory_lock_exclusive(const char *folder, const char *text) {
-	char begin[TEXT_MOST];
+int pm_directory_lock_exclusive(const char *directory, const char *text) {
+	char prefix[MAX_PREFIX_BYTES];
 	size_t length = strlen(text);
-	int fd = open_file(folder, 0);
+	int fd = open_file(directory, 0);
 	if (fd < 0)
 		return -1;
-	if (pm_bytelock_take(fd, 0) == 0 && pm_file_read(fd, begin, length, 0) == 0 && memcmp(begin, text, length) == 0)
+	if (pm_bytelock_take(fd, 0) == 0 && pm_file_read(fd, prefix, length, 0) == 0 && memcmp(prefix, text, length) == 0)
 		return fd;
 	pm_fd_close(fd);
 	return -1;

@@ -1,22 +1,25 @@
-/* directory_owners.h - which processes use a spill folder.
+/* directory_owners.h - tracks which processes use a spill subdirectory.
  *
- * A spill folder has a file `.store`, which says how long its store lives, and at which path. Every process that has the store open keeps a
- * shared lock on that file. So others can tell that the store is in use even when its own file is in another container. */
+ * Each subdirectory has a `.store` file that records its store's lifetime mode and path. Every process that has the
+ * store open holds a shared lock on that file, so others can tell that the store is in use even if the store's own file
+ * is in another container. */
 #ifndef PM_SPILL_DIRECTORY_OWNERS_H
 #define PM_SPILL_DIRECTORY_OWNERS_H
 
 #include <stdbool.h>
 
-/* Takes a shared lock on the folder's file. The lock ends with the returned mapping, or with the process. With `text` the file is created
- * first. NULL: there is no file, or the system refused. */
-void *pm_directory_attach(const char *folder, const char *text);
+/* Acquires a shared lock on the `.store` file, held until the returned mapping is released or the process exits. If
+ * `text` is not NULL, first creates the file with that content. Returns NULL if the file is missing or cannot be
+ * locked. */
+void *pm_directory_attach(const char *directory, const char *text);
 void pm_directory_detach(void *attached);
 
-/* Returns whether a process uses the folder. False also without the file, which stores of older versions do not have. */
-bool pm_directory_in_use(const char *folder);
+/* Returns whether any process uses the directory. Returns false if there is no `.store` file, as with stores from older
+ * versions. */
+bool pm_directory_in_use(const char *directory);
 
-/* Locks the folder against other processes, if none uses it and the text of its file begins with `text`. Returns a descriptor that the
- * caller closes, or -1. */
-int pm_directory_lock_exclusive(const char *folder, const char *text);
+/* Locks the directory exclusively, provided that no process uses it and its `.store` file starts with `text`. Returns a
+ * descriptor that the caller must close, or -1. */
+int pm_directory_lock_exclusive(const char *directory, const char *text);
 
 #endif

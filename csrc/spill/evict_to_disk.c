@@ -26,28 +26,28 @@
 #include "spill/victims.h"
 #include "spill/file_writer.h"
 
-#define PUBLISH_SOME 64u         /* objects per critical section */
-#define NODES_EACH 2u            /* heap nodes for the trailer of one object */
-#define NODES_LEFT 4u            /* heap nodes that every allocation and free needs */
-#define CHECK_NS 10000000u       /* how often a waiter checks whether the process with the pass is alive */
-#define STOPPED_NS 1000000000ull /* then that process counts as stopped; it does no harm when it continues */
-#define PART 16u                 /* of the capacity: a pass that frees less is not worth its scan */
+#define PUBLISH_BATCH 64u         /* objects per critical section */
+#define NODES_PER_TRAILER 2u      /* heap nodes needed for one object's trailer */
+#define MIN_SPARE_NODES 4u        /* spare heap nodes needed by any allocation or free */
+#define POLL_NS 10000000u         /* how often a waiter checks that the pass's owner is alive */
+#define TAKEOVER_NS 1000000000ull /* after this, a waiter takes over; it is harmless if the old owner resumes */
+#define MIN_PASS_DIVISOR 16u      /* a pass frees at least 1/16 of the capacity, to amortize its scan */
 
 /* ---- one pass at a time ---------------------------------------------------------------------------- */
 
-/* Returns 0 if this process runs the pass, or 1 when the pass of another process has ended. */
+/* Returns 0 if this process now owns the pass, or 1 after waiting for another process's pass to finish. */
 static int32_t begin_pass(pm_client *client) {
 	uint32_t *busy = &client->spill->busy;
-	uint64_t deadline = pm_monotonic_ns() + STOPPED_NS;
+	uint64_t deadline = pm_monotonic_ns() + TAKEOVER_NS;
 	for (bool waited = false;; waited = true) {
 		uint32_t seen = pm_load(busy);
-		bool over = seen != 0 && (!pm_word_alive(client, seen) || pm_monotonic_ns() > deadline);
+		bool stale = seen != 0 && (!pm_word_alive(client, seen) || pm_monotonic_ns() > deadline);
 		if (seen == 0 && waited)
 			return 1;
-		if ((seen == 0 || over) && pm_cas(busy, &seen, client->lock_word))
+		if ((seen == 0 || stale) && pm_cas(busy, &seen, client->lock_word))
 			return 0;
 		if (seen != 0)
-			pm_futex_wait(busy, seen, CHECK_NS);
+			pm_futex_wait(busy, seen, POLL_NS);
 	}
 }
 
@@ -57,9 +57,9 @@ static void end_pass(pm_client *client) {
 		pm_futex_wake(&client->spill->busy, INT32_MAX);
 }
 
-/* ---- one object becomes SPILLED -------------------------------------------------------------------- */
+/* ---- switching an object to SPILLED --------------------------------------------------------------- */
 
-/* Copies the trailer to an extent of its own, and returns its node. 0: the heap has no space. */
+/* Copies the trailer to a new extent and returns its node, or 0 if the heap is full. */
 static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granules) {
 	uint32_t node = pm_heap_allocate(&client->super->heap, client->nodes, granules, 1);
 	if (node == 0 || node == PM_HEAP_NEEDS_NODES)
@@ -70,9 +70,9 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
 	return node;
 }
 
-/* Moves the trailer to the front of the object's extent, because the heap has no free granule. The object is SPILLED already, with its
- * trailer in the old position. pm_victim_may_go ensures that the two positions do not overlap. One store publishes the new position, and
- * then the rest of the extent is released. */
+/* Fallback for a full heap: moves the trailer to the front of the object's own extent and frees the rest. The object is
+ * already SPILLED, with its trailer at the old position; one atomic write publishes the new one. pm_victim_may_go
+ * guarantees that the two do not overlap. */
 static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t granules) {
 	pm_disk_location *location = &client->locations[entry - client->entries];
 	uint8_t *to = client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
@@ -99,7 +99,7 @@ static void publish(pm_client *client, uint32_t slot, uint64_t sum) {
 	pm_event_add(client, PLASMID_KIND_SPILL, slot);
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)) + 1, pm_word_creator(pm_load(&entry->word)),
 	                               PLASMID_SPILLED));
-	pm_fence_release(); /* SPILLED is visible before another object overwrites the bytes */
+	pm_fence_release(); /* SPILLED must be visible before another object overwrites the bytes */
 	PM_FAILPOINT("spill:published");
 	if (within)
 		node = move_within(client, entry, rest);
@@ -113,13 +113,13 @@ static void publish(pm_client *client, uint32_t slot, uint64_t sum) {
 	client->spill->spilled_total++;
 }
 
-/* Publishes a victim as SPILLED, or quarantines it if its bytes were damaged in memory. Both free its space. Under the lock. False: the object
- * has changed, or is in use. */
-static bool publish_if(pm_client *client, const pm_victim *victim, uint32_t file) {
+/* Publishes a victim as SPILLED, or quarantines it if its bytes were corrupted in memory; either frees its space.
+ * Returns false if the object has changed or is in use. Requires the lock. */
+static bool try_publish(pm_client *client, const pm_victim *victim, uint32_t file) {
 	pm_entry *entry = pm_entry_at(client, victim->slot);
 	pm_disk_location *location = &client->locations[victim->slot];
 	if (pm_load(&entry->word) != victim->word || entry->start != victim->start ||
-	    !pm_victim_may_go(client, victim->slot) || client->super->heap.spare < NODES_LEFT)
+	    !pm_victim_may_go(client, victim->slot) || client->super->heap.spare < MIN_SPARE_NODES)
 		return false;
 	if (file == 0) {
 		if (location->file_offset == 0)
@@ -149,17 +149,17 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
-		/* Trailers need heap nodes. If these cannot be reserved, only as many objects are evicted as there are nodes for. */
-		r = pm_space_reserve_nodes(client, PUBLISH_SOME * NODES_EACH + NODES_LEFT, &locked);
+		/* Trailers need heap nodes. If reserving them fails, evict only as many objects as the remaining nodes allow. */
+		r = pm_space_reserve_nodes(client, PUBLISH_BATCH * NODES_PER_TRAILER + MIN_SPARE_NODES, &locked);
 		if (!locked)
 			return r;
-		for (uint32_t some = 0; i < count && some < PUBLISH_SOME; i++)
+		for (uint32_t n = 0; i < count && n < PUBLISH_BATCH; i++)
 			if (victims[i].clean == clean) {
-				done += publish_if(client, &victims[i], file);
-				some++;
+				done += try_publish(client, &victims[i], file);
+				n++;
 			}
-		/* This wakes every waiter for space, also the one that runs this pass. A pass without a gain must not wake it, because it would try again
-		 * at once. */
+		/* This wakes all waiters for space, including the one running this pass. Skip it if nothing was freed, or that
+		 * waiter would spin. */
 		if (done > before)
 			pm_space_released(client);
 		pm_unlock(client);
@@ -167,11 +167,11 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 	return done;
 }
 
-/* ---- their file ------------------------------------------------------------------------------------ */
+/* ---- writing the file ----------------------------------------------------------------------------- */
 
 static int32_t write_one(pm_client *client, pm_file_writer *writer, pm_victim *victim) {
 	const pm_entry *entry = pm_entry_at(client, victim->slot);
-	/* The core's own mapping: a program may write to a view meanwhile. */
+	/* Read through the core's mapping: the application may have written to the view mapping's pages. */
 	const uint8_t *payload = client->heap_writable + (uint64_t)victim->start * PM_GRANULE;
 	pm_spill_header header = {.magic = PM_SPILL_OBJECT_MAGIC,
 	                          .bytes = victim->bytes,
@@ -244,7 +244,7 @@ static int32_t write_out(pm_client *client, pm_victim *victims, uint32_t count, 
 	int32_t r = write_file(client, (uint32_t)file, victims, count, bytes);
 	int32_t locked = pm_lock(client);
 	if (locked != 0)
-		return locked; /* the file is removed after the end of this process */
+		return locked; /* the file is removed after this process exits */
 	if (r == 0)
 		pm_file_table_complete(client, (uint32_t)file);
 	else
@@ -262,11 +262,11 @@ static int32_t write_out(pm_client *client, pm_victim *victims, uint32_t count, 
 
 /* ---- a pass ---------------------------------------------------------------------------------------- */
 
-/* Returns how many of the victims are evicted. *bytes is the size of the file for those without a copy on disk. */
+/* Returns how many of the victims to evict. Sets *bytes to the file size needed for those without a disk copy. */
 static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t count, uint64_t wanted, uint64_t *bytes) {
-	uint64_t gained = 0, end = sizeof(pm_spill_header);
+	uint64_t freed = 0, end = sizeof(pm_spill_header);
 	uint32_t chosen = 0, written = 0;
-	for (; chosen < count && gained < wanted; chosen++) {
+	for (; chosen < count && freed < wanted; chosen++) {
 		pm_victim *victim = &victims[chosen];
 		if (!victim->clean) {
 			uint64_t at = pm_spill_payload_at(end, victim->bytes, PM_PAGE);
@@ -276,13 +276,13 @@ static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t cou
 			end = at + pm_align(victim->bytes, PM_GRANULE);
 			written++;
 		}
-		gained += (uint64_t)victim->granules * PM_GRANULE;
+		freed += (uint64_t)victim->granules * PM_GRANULE;
 	}
 	*bytes = written > 0 ? end : 0;
 	return chosen;
 }
 
-/* Tries the next folder if one fails. */
+/* Tries each spill directory in turn until one succeeds. */
 static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t count, uint64_t bytes) {
 	int32_t r = PLASMID_E_SPILL;
 	for (uint32_t i = 0; i < client->plan.spill_folders && r == PLASMID_E_SPILL; i++)
@@ -290,7 +290,8 @@ static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t co
 	return r;
 }
 
-/* Returns 1 if `bytes` more would exceed this client's quota. Then only an eviction of its own objects helps. Otherwise 0; LOCK_TIMEOUT. */
+/* Returns 1 if `bytes` more would exceed this client's quota, in which case only evicting its own objects helps.
+ * Otherwise returns 0 or LOCK_TIMEOUT. */
 static int32_t is_over_quota(pm_client *client, uint64_t bytes) {
 	int32_t r = client->quota == 0 ? 0 : pm_lock(client);
 	if (r != 0 || client->quota == 0)
@@ -300,8 +301,8 @@ static int32_t is_over_quota(pm_client *client, uint64_t bytes) {
 	return r;
 }
 
-/* Evicts the first victims until `wanted` bytes are free. Returns their number. */
-static int32_t evict_some(pm_client *client, pm_victim *victims, uint32_t found, uint64_t wanted) {
+/* Evicts victims in order until `wanted` bytes are freed. Returns the number evicted. */
+static int32_t evict_victims(pm_client *client, pm_victim *victims, uint32_t found, uint64_t wanted) {
 	uint64_t bytes;
 	uint32_t count = choose(client, victims, found, wanted, &bytes);
 	int32_t clean = publish_all(client, victims, count, true, 0);
@@ -311,31 +312,33 @@ static int32_t evict_some(pm_client *client, pm_victim *victims, uint32_t found,
 	return dirty >= 0 ? clean + dirty : clean > 0 ? clean : dirty;
 }
 
-/* Copies of objects that other stores have as well need no disk. Returns how many were dropped. */
+/* Drops replicas of objects that other stores also hold, since those need not be spilled. Returns the number
+ * dropped. */
 static int32_t drop_copies(pm_client *client, bool own, uint64_t wanted) {
 	const pm_heap *heap = &client->super->heap;
-	uint64_t gained = 0;
+	uint64_t freed = 0;
 	int32_t dropped = 0;
-	for (bool more = true; more && gained < wanted;) {
+	for (bool more = true; more && freed < wanted;) {
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
 		uint32_t used = heap->used;
-		for (uint32_t some = 0; more && some < PUBLISH_SOME && gained + (uint64_t)(used - heap->used) * PM_GRANULE < wanted;
-		     some++) {
+		for (uint32_t n = 0; more && n < PUBLISH_BATCH && freed + (uint64_t)(used - heap->used) * PM_GRANULE < wanted;
+		     n++) {
 			more = pm_evict_copy(client, own);
 			dropped += more;
 		}
-		gained += (uint64_t)(used - heap->used) * PM_GRANULE;
+		freed += (uint64_t)(used - heap->used) * PM_GRANULE;
 		pm_unlock(client);
 	}
 	return dropped;
 }
 
-static int32_t pass_with(pm_client *client, pm_victim *victims, uint64_t wanted) {
+static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) {
 	int32_t own = is_over_quota(client, wanted);
 	uint64_t share = own > 0 ? (uint64_t)client->quota * PM_GRANULE : pm_capacity(client);
-	uint64_t least = share / PART < pm_file_table_max_bytes(client) ? share / PART : pm_file_table_max_bytes(client);
+	uint64_t min_bytes = share / MIN_PASS_DIVISOR < pm_file_table_max_bytes(client) ? share / MIN_PASS_DIVISOR
+	                                                                                : pm_file_table_max_bytes(client);
 	int32_t dropped = own < 0 ? own : drop_copies(client, own > 0, wanted);
 	if (dropped != 0)
 		return dropped;
@@ -343,7 +346,7 @@ static int32_t pass_with(pm_client *client, pm_victim *victims, uint64_t wanted)
 	if (found <= 0)
 		return found;
 	pm_store(&client->spill->mark, pm_load(&client->super->clock) + 1);
-	return evict_some(client, victims, (uint32_t)found, wanted > least ? wanted : least);
+	return evict_victims(client, victims, (uint32_t)found, wanted > min_bytes ? wanted : min_bytes);
 }
 
 int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
@@ -353,9 +356,9 @@ int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
 	if (r != 0)
 		return r;
 	PM_FAILPOINT("spill:exclusive");
-	pm_victim *victims = malloc(2 * PM_VICTIMS * sizeof *victims);
-	r = victims == NULL ? pm_fail(PLASMID_E_NO_MEMORY, "no memory to choose objects to spill")
-	                    : pass_with(client, victims, bytes);
+	pm_victim *victims = malloc(2 * PM_MAX_VICTIMS * sizeof *victims);
+	r = victims == NULL ? pm_fail(PLASMID_E_NO_MEMORY, "out of memory while choosing objects to spill")
+	                    : run_pass(client, victims, bytes);
 	free(victims);
 	end_pass(client);
 	if (pm_load_relaxed(&client->spill->needs_compaction) != 0)
@@ -363,37 +366,38 @@ int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
 	return r;
 }
 
-/* Returns 1 with the object as a victim, 0 if it is on disk already, or an error. */
+/* Returns 1 and fills *victim, 0 if the object is already on disk, or an error. */
 static int32_t find_object(pm_client *client, uint32_t slot, const uint32_t id[4], pm_victim *victim) {
 	uint32_t found;
 	int32_t r = pm_lock(client);
 	if (r != 0)
 		return r;
 	r = pm_locate_sealed(client, slot, id, &found);
-	bool is_there = r == 0 && pm_state_of(pm_entry_at(client, found)) == PLASMID_SPILLED;
-	bool may_go = r == 0 && pm_victim_may_go(client, found);
-	if (may_go)
+	bool is_spilled = r == 0 && pm_state_of(pm_entry_at(client, found)) == PLASMID_SPILLED;
+	bool can_spill = r == 0 && pm_victim_may_go(client, found);
+	if (can_spill)
 		*victim = pm_victim_at(client, found);
 	pm_unlock(client);
-	if (r != 0 || is_there || may_go)
-		return r != 0 ? r : may_go;
-	return pm_fail(PLASMID_E_INVALID, "the object stays in memory: a process has views of it, or it is very small");
+	if (r != 0 || is_spilled || can_spill)
+		return r != 0 ? r : can_spill;
+	return pm_fail(PLASMID_E_INVALID,
+	               "the object must stay in memory: a process has views of it, or it is too small to spill");
 }
 
 int32_t pm_spill_object(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	pm_victim victim;
 	int32_t r;
-	do /* A pass of another process may have moved the object, or not. */
+	do /* Another process's pass may not have spilled this object, so wait for our own. */
 		r = begin_pass(client);
 	while (r == 1);
 	if (r != 0)
 		return r;
 	r = find_object(client, slot, id, &victim);
 	if (r == 1)
-		r = evict_some(client, &victim, 1, 1);
+		r = evict_victims(client, &victim, 1, 1);
 	end_pass(client);
 	if (r > 0 && !victim.clean && !pm_sum_fits(victim.known, victim.sum))
-		return pm_fail(PLASMID_E_LOST, "its bytes in memory were damaged, and it is quarantined: put it again");
-	/* A process may have taken a view, or the last one its ref, while the bytes were written. */
+		return pm_fail(PLASMID_E_LOST, "its bytes in memory were damaged, so it was quarantined: put it again");
+	/* Evicting nothing is not an error: the object may have been leased or released during the write. */
 	return r < 0 ? r : 0;
 }

@@ -10,10 +10,10 @@
 #include "platform/file.h"
 #include "spill/directories.h"
 
-#define SWEEP_SOME 64u    /* files per critical section */
-#define RESERVED_PART 16u /* of the limit: a sixteenth is reserved for compaction */
+#define SWEEP_BATCH 64u     /* files per critical section */
+#define RESERVE_DIVISOR 16u /* 1/16 of the limit is reserved for compaction */
 
-/* Returns whether no process writes the file, and no object refers to it. */
+/* Returns whether the file has no live owner and no object references it. */
 static bool is_dead(const pm_client *client, const pm_spill_file *file) {
 	pm_file_verify(file);
 	if (file->state == PM_FILE_FREE || file->live > 0)
@@ -29,7 +29,7 @@ static bool is_reusable(const pm_client *client, const pm_spill_file *file) {
 	return file->state == PM_FILE_COMPLETE && is_dead(client, file) && !pm_file_table_is_mapped(client, file);
 }
 
-/* Returns the row for a new file: that of a dead file if there is one. 0: the table is full. */
+/* Returns the row for a new file, preferring that of a dead file, or 0 if the table is full. */
 static uint32_t choose(const pm_client *client) {
 	uint32_t free = 0;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++) {
@@ -43,7 +43,7 @@ static uint32_t choose(const pm_client *client) {
 }
 
 static uint64_t reserved_bytes(const pm_client *client) {
-	return client->spill_settings.limit / RESERVED_PART;
+	return client->spill_settings.limit / RESERVE_DIVISOR;
 }
 
 uint64_t pm_file_table_max_bytes(const pm_client *client) {
@@ -53,24 +53,25 @@ uint64_t pm_file_table_max_bytes(const pm_client *client) {
 	return heap < bytes ? heap : bytes;
 }
 
-/* Returns the size of all files except the dead one that row `index` would reuse. */
+/* Returns the total size of all files, excluding the dead file in row `index` that is about to be reused. */
 static uint64_t bytes_of_others(const pm_client *client, uint32_t index) {
 	const pm_spill_file *file = &client->spill_files[index];
 	bool dead = index != 0 && file->state != PM_FILE_FREE;
 	return client->spill->disk_bytes - (dead ? file->bytes : 0);
 }
 
-static uint64_t allowed(const pm_client *client, bool compacting) {
+static uint64_t usable_limit(const pm_client *client, bool compacting) {
 	uint64_t limit = client->spill_settings.limit;
 	return limit == 0 ? UINT64_MAX : limit - (compacting ? 0 : reserved_bytes(client));
 }
 
 bool pm_file_table_may_begin(const pm_client *client, uint64_t bytes) {
 	uint32_t index = choose(client);
-	return index != 0 && bytes_of_others(client, index) + bytes <= allowed(client, false);
+	return index != 0 && bytes_of_others(client, index) + bytes <= usable_limit(client, false);
 }
 
-/* Returns a number above those of all rows, because a new file with the number of another would overwrite it. */
+/* Returns an unused file number. Scans all rows rather than trusting the counter, because a duplicate would overwrite
+ * another file. */
 static uint64_t next_number(const pm_client *client) {
 	uint64_t last = client->spill->numbers;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
@@ -82,15 +83,15 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	pm_spill *spill = client->spill;
 	uint32_t index = choose(client);
 	pm_spill_file *file = &client->spill_files[index];
-	uint64_t others = bytes_of_others(client, index), most = allowed(client, compacting);
+	uint64_t others = bytes_of_others(client, index), max_bytes = usable_limit(client, compacting);
 	if (!compacting)
 		pm_store_relaxed(&client->short_of, bytes);
-	if (others + bytes > most)
-		return pm_fail(
-				PLASMID_E_SPILL_LIMIT,
-				"%llu more bytes would exceed the limit on disk use: %llu bytes, %llu of them for rewriting files, %llu in use",
-				(unsigned long long)bytes, (unsigned long long)client->spill_settings.limit,
-				(unsigned long long)(client->spill_settings.limit - most), (unsigned long long)others);
+	if (others + bytes > max_bytes)
+		return pm_fail(PLASMID_E_SPILL_LIMIT,
+		               "%llu more bytes would exceed the limit on disk use: %llu bytes, %llu of them reserved for "
+		               "compaction, %llu in use",
+		               (unsigned long long)bytes, (unsigned long long)client->spill_settings.limit,
+		               (unsigned long long)(client->spill_settings.limit - max_bytes), (unsigned long long)others);
 	if (index == 0)
 		return 0;
 	if (file->state == PM_FILE_FREE)
@@ -122,20 +123,20 @@ void pm_file_table_finish(pm_client *client, uint32_t index) {
 
 static void remove_one(const pm_client *client, const pm_spill_file *file) {
 	char path[PM_SPILL_PATH_MAX];
-	for (int making = 0; making < 2; making++) {
-		pm_directories_file_path(client, file->number, making != 0, path);
+	for (int temporary = 0; temporary < 2; temporary++) {
+		pm_directories_file_path(client, file->number, temporary != 0, path);
 		pm_file_remove(PM_WORKING_DIRECTORY, path);
 	}
 }
 
-/* Removes up to SWEEP_SOME dead files, from row *from on. Returns their number, or LOCK_TIMEOUT. */
-static int32_t sweep_some(pm_client *client, uint32_t *from) {
-	pm_spill_file rows[SWEEP_SOME];
-	uint32_t indexes[SWEEP_SOME], count = 0;
+/* Removes up to SWEEP_BATCH dead files, starting at row *from. Returns the number removed, or LOCK_TIMEOUT. */
+static int32_t sweep_batch(pm_client *client, uint32_t *from) {
+	pm_spill_file rows[SWEEP_BATCH];
+	uint32_t indexes[SWEEP_BATCH], count = 0;
 	int32_t r = pm_lock(client);
 	if (r != 0)
 		return r;
-	for (; *from < PM_SPILL_FILES && count < SWEEP_SOME; ++*from) {
+	for (; *from < PM_SPILL_FILES && count < SWEEP_BATCH; ++*from) {
 		pm_spill_file *file = &client->spill_files[*from];
 		if (!is_dead(client, file))
 			continue;
@@ -167,7 +168,7 @@ static int32_t sweep_some(pm_client *client, uint32_t *from) {
 int32_t pm_file_table_remove_dead(pm_client *client) {
 	int32_t sum = 0;
 	for (uint32_t from = 1; from < PM_SPILL_FILES;) {
-		int32_t r = sweep_some(client, &from);
+		int32_t r = sweep_batch(client, &from);
 		if (r < 0)
 			return r;
 		sum += r;

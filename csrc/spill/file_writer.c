@@ -11,7 +11,7 @@
 #include "platform/file.h"
 #include "spill/directories.h"
 
-#define GATHER_BYTES (1u << 20)
+#define BUFFER_BYTES (1u << 20)
 
 static int32_t failed(const pm_client *client, const pm_file_writer *writer, const char *what) {
 	return pm_directories_failed(client, writer->number, what);
@@ -23,18 +23,18 @@ int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_wri
 	*writer = (pm_file_writer){.number = row->number};
 	pm_directories_file_path(client, writer->number, true, path);
 	pm_directories_file_path(client, writer->number, false, dead);
-	writer->gathered = malloc(GATHER_BYTES);
-	if (writer->gathered == NULL)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory to collect objects to spill");
-	/* A dead file with this number is overwritten. */
+	writer->buffer = malloc(BUFFER_BYTES);
+	if (writer->buffer == NULL)
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while allocating a spill buffer");
+	/* Reuse the dead file with this number, if there is one. */
 	bool reused = pm_file_rename(dead, path) == 0;
 	PM_FAILPOINT("spill:again");
 	writer->fd = reused ? pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW)
 	                    : pm_directories_create_file(client, path);
 	if (writer->fd < 0) {
-		free(writer->gathered);
-		writer->gathered = NULL; /* pm_file_writer_abort frees it too */
-		return failed(client, writer, "making");
+		free(writer->buffer);
+		writer->buffer = NULL; /* prevents a double free in pm_file_writer_abort */
+		return failed(client, writer, "creating");
 	}
 	PM_FAILPOINT("spill:made");
 	const pm_spill_header header = {
@@ -43,19 +43,19 @@ int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_wri
 }
 
 static int32_t flush(const pm_client *client, pm_file_writer *writer) {
-	if (writer->count > 0 && pm_file_write(writer->fd, writer->gathered, writer->count, writer->at) != 0)
+	if (writer->count > 0 && pm_file_write(writer->fd, writer->buffer, writer->count, writer->at) != 0)
 		return failed(client, writer, "writing to");
 	writer->at += writer->count;
 	writer->count = 0;
 	return 0;
 }
 
-/* Writes the gathered bytes and the piece with one call, so that each page is written once, and as a whole. */
+/* Writes the buffered bytes and the new data in one call, so that no page is written partially or twice. */
 static int32_t put_direct(const pm_client *client, pm_file_writer *writer, uint64_t at, const uint8_t *from,
                           uint64_t bytes) {
 	int failure = writer->count == 0
 	                  ? pm_file_write(writer->fd, from, bytes, at)
-	                  : pm_file_write_both(writer->fd, writer->gathered, writer->count, from, bytes, writer->at);
+	                  : pm_file_write_both(writer->fd, writer->buffer, writer->count, from, bytes, writer->at);
 	writer->at = at + bytes;
 	writer->count = 0;
 	return failure == 0 ? 0 : failed(client, writer, "writing to");
@@ -65,7 +65,7 @@ int32_t pm_file_writer_put(const pm_client *client, pm_file_writer *writer, uint
                            uint64_t bytes) {
 	bool direct = bytes >= PM_FILE_WRITER_DIRECT;
 	uint64_t gap = at - (writer->at + writer->count);
-	if (gap + (direct ? 0 : bytes) > GATHER_BYTES - writer->count) {
+	if (gap + (direct ? 0 : bytes) > BUFFER_BYTES - writer->count) {
 		int32_t r = flush(client, writer);
 		if (r != 0)
 			return r;
@@ -74,25 +74,25 @@ int32_t pm_file_writer_put(const pm_client *client, pm_file_writer *writer, uint
 		writer->at = at;
 		gap = 0;
 	}
-	memset(writer->gathered + writer->count, 0, gap);
+	memset(writer->buffer + writer->count, 0, gap);
 	writer->count += (uint32_t)gap;
 	if (direct)
 		return put_direct(client, writer, at, from, bytes);
-	pm_racy_copy(writer->gathered + writer->count, from, bytes);
+	pm_racy_copy(writer->buffer + writer->count, from, bytes);
 	writer->count += (uint32_t)bytes;
 	return 0;
 }
 
 static void close_writer(pm_file_writer *writer) {
 	pm_fd_close(writer->fd);
-	free(writer->gathered);
+	free(writer->buffer);
 	writer->fd = -1;
-	writer->gathered = NULL;
+	writer->buffer = NULL;
 }
 
 void pm_file_writer_abort(const pm_client *client, pm_file_writer *writer) {
 	char path[PM_SPILL_PATH_MAX];
-	if (writer->gathered == NULL)
+	if (writer->buffer == NULL)
 		return;
 	close_writer(writer);
 	pm_directories_file_path(client, writer->number, true, path);
@@ -109,7 +109,7 @@ int32_t pm_file_writer_end(const pm_client *client, pm_file_writer *writer, uint
 	pm_directories_file_path(client, writer->number, true, from);
 	pm_directories_file_path(client, writer->number, false, to);
 	if (r == 0 && pm_file_rename(from, to) != 0)
-		r = failed(client, writer, "naming");
+		r = failed(client, writer, "renaming");
 	PM_FAILPOINT("spill:renamed");
 	if (r != 0)
 		pm_file_writer_abort(client, writer);

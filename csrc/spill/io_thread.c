@@ -16,8 +16,8 @@
 #include "segment/waiters.h"
 #include "segment/view_mapping.h"
 
-#define RESTORE_NS 60000000000ull /* how long another process may take to read the same object */
-#define ATTEMPTS 8u               /* an object may be spilled again this often before it is leased */
+#define RESTORE_TIMEOUT_NS 60000000000ull /* timeout for a restore, including waiting for another process's */
+#define MAX_ATTEMPTS 8u                   /* the object may be spilled again before we can lease it */
 
 enum order_state {
 	FREE,
@@ -30,17 +30,17 @@ enum order_state {
 typedef struct order {
 	uint32_t state;
 	uint32_t store, slot, id[4];
-	uint64_t number; /* orders are processed by number, the oldest first */
+	uint64_t number; /* sequence number; the oldest order runs first */
 	int32_t code;
-	uint32_t token; /* of the lease, after a successful order */
+	uint32_t token; /* lease token, set on success */
 	char detail[512];
 } order;
 
 typedef struct pm_io_thread {
-	pm_mutex mutex; /* for all fields; never held together with the segment's lock */
+	pm_mutex mutex; /* protects all fields; never held together with the segment lock */
 	pm_condition work, ended;
 	pm_thread thread;
-	bool runs, stop, compact, compacting, full; /* full: an order was refused */
+	bool running, stop, compact, compacting, full; /* full: an order was refused */
 	uint64_t count;
 	order orders[PM_IO_ORDERS];
 } pm_io_thread;
@@ -52,13 +52,13 @@ static int32_t lease_locked(pm_client *client, order *it, uint32_t slot, bool *l
 		return pm_oversize_lease(client, slot, it->store, &it->token, locked);
 	it->token = pm_token_take(client, PM_TOKEN_LEASE, slot, it->store);
 	if (it->token == 0)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a lease");
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while creating a lease");
 	pm_token_at(client, it->token)->count = PM_MAPPING_FIXED;
 	pm_lease_add_fixed(client, slot);
 	return 0;
 }
 
-/* Leases the object of an order. SPILLED: it must be restored first. */
+/* Leases an order's object. Returns SPILLED if it must be restored first. */
 static int32_t lease(pm_client *client, order *it) {
 	uint32_t found;
 	bool locked = true;
@@ -78,11 +78,11 @@ static int32_t lease(pm_client *client, order *it) {
 }
 
 static int32_t restore_and_lease(pm_client *client, order *it) {
-	for (uint32_t attempt = 0; attempt < ATTEMPTS; attempt++) {
+	for (uint32_t attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
 		int32_t r = lease(client, it);
 		if (r != PLASMID_E_SPILLED)
 			return r;
-		r = pm_spill_restore(client, it->slot, it->id, RESTORE_NS);
+		r = pm_spill_restore(client, it->slot, it->id, RESTORE_TIMEOUT_NS);
 		if (r != 0)
 			return r;
 	}
@@ -106,7 +106,7 @@ static order *oldest(pm_io_thread *io_thread) {
 	return first;
 }
 
-/* Processes an order. With the mutex, which it releases in between. */
+/* Runs an order. Called with the mutex held; releases it during the restore. */
 static void process(pm_client *client, pm_io_thread *io_thread, order *it) {
 	it->state = READING;
 	pm_mutex_unlock(&io_thread->mutex);
@@ -148,23 +148,24 @@ static void *run(void *argument) {
 	return NULL;
 }
 
-/* With the mutex. */
+/* The caller holds the mutex. */
 static int32_t start(pm_client *client, pm_io_thread *io_thread) {
-	if (io_thread->runs)
+	if (io_thread->running)
 		return 0;
 	if (pm_thread_start(&io_thread->thread, "plasmid disk", run, client) != 0)
-		return pm_fail_errno("starting the thread that reads from disk");
-	io_thread->runs = true;
+		return pm_fail_errno("starting the disk I/O thread");
+	io_thread->running = true;
 	return 0;
 }
 
-/* Returns the client's I/O thread, running and with its mutex locked. NULL: *code is the error. */
+/* Returns the client's I/O thread, started if necessary and with its mutex held. On failure, returns NULL and sets
+ * *code. */
 static pm_io_thread *lock_running(pm_client *client, int32_t *code) {
 	pm_io_thread *io_thread = pm_load(&client->io_thread), *none = NULL;
 	if (io_thread == NULL) {
 		io_thread = calloc(1, sizeof *io_thread);
 		if (io_thread == NULL) {
-			*code = pm_fail(PLASMID_E_NO_MEMORY, "no memory to read from disk");
+			*code = pm_fail(PLASMID_E_NO_MEMORY, "out of memory while starting the disk I/O thread");
 			return NULL;
 		}
 		pm_mutex_init(&io_thread->mutex);
@@ -205,7 +206,7 @@ int32_t pm_io_thread_order(pm_client *client, uint32_t store, uint32_t slot, con
 	return number;
 }
 
-/* Under the mutex. */
+/* The caller holds the mutex. */
 static order *find(pm_io_thread *io_thread, uint32_t store, uint32_t number) {
 	order *it = number - 1 < PM_IO_ORDERS ? &io_thread->orders[number - 1] : NULL;
 	return it != NULL && it->state != FREE && it->state != ABANDONED && it->store == store ? it : NULL;
@@ -218,7 +219,7 @@ int32_t pm_io_thread_poll(pm_client *client, uint32_t store, uint32_t number) {
 		return code;
 	order *it = find(io_thread, store, number);
 	if (it == NULL)
-		code = pm_fail(PLASMID_E_INVALID, "there is no order %u", number);
+		code = pm_fail(PLASMID_E_INVALID, "no restore operation with number %u", number);
 	else if (it->state != ENDED)
 		code = 1;
 	else
@@ -280,9 +281,9 @@ bool pm_io_thread_compacts(pm_client *client) {
 	if (io_thread == NULL)
 		return false;
 	pm_mutex_lock(&io_thread->mutex);
-	bool compacts = io_thread->compact || io_thread->compacting;
+	bool busy = io_thread->compact || io_thread->compacting;
 	pm_mutex_unlock(&io_thread->mutex);
-	return compacts;
+	return busy;
 }
 
 void pm_io_thread_stop(pm_client *client) {
@@ -291,10 +292,10 @@ void pm_io_thread_stop(pm_client *client) {
 		return;
 	pm_mutex_lock(&io_thread->mutex);
 	io_thread->stop = true;
-	bool runs = io_thread->runs;
+	bool running = io_thread->running;
 	pm_condition_signal(&io_thread->work);
 	pm_mutex_unlock(&io_thread->mutex);
-	if (runs)
+	if (running)
 		pm_thread_join(io_thread->thread);
 	client->io_thread = NULL;
 	pm_condition_destroy(&io_thread->work);

@@ -1,12 +1,12 @@
-/* io_thread.h - the thread that waits for the disk, so that no event loop and no notifier thread has to.
+/* io_thread.h - a thread for blocking disk I/O, so that event loops and the notifier thread never wait for the disk.
  *
- * A loop orders an object, and is woken when the order has ended:
+ * An event loop submits an order to restore an object, and is woken when the order finishes:
  *
- *   FREE --order--> WAITING --its turn--> READING --restored, or failed--> ENDED --end--> FREE
- *                      \-----end------> FREE  \---end---> ABANDONED --restored, or failed--^
+ *   FREE --order--> WAITING --> READING --restored or failed--> ENDED --end_order--> FREE
  *
- * After a successful order, a lease keeps the object in place until the caller has read it. Each client has one such thread, which the first
- * order starts and which ends with the client. */
+ * pm_io_thread_end_order frees a WAITING order at once, and marks a READING one as ABANDONED, to be freed by the
+ * thread. A successful order holds a lease, so the object stays in memory until the caller has read it. Each client has
+ * one I/O thread, started on demand and stopped with the client. */
 #ifndef PM_SPILL_IO_THREAD_H
 #define PM_SPILL_IO_THREAD_H
 
@@ -14,26 +14,26 @@
 
 #define PM_IO_ORDERS 64u
 
-/* Orders a SPILLED object for the store with that index. Returns the order's number, from 1 on, or 0 if there are too many orders.
- * NO_MEMORY, SYSTEM. */
+/* Queues a restore of a SPILLED object on behalf of the store with index `store`. Returns the order's number (>= 1), or
+ * 0 if the queue is full. Errors: NO_MEMORY, SYSTEM. */
 int32_t pm_io_thread_order(pm_client *client, uint32_t store, uint32_t slot, const uint32_t id[4]);
 
-/* Returns 1 while the order has not ended, and 0 when the object is leased. Otherwise an error of pm_spill_restore or of the lease. */
+/* Returns 1 while the order is in progress, 0 once the object is leased, or an error from restoring or leasing it. */
 int32_t pm_io_thread_poll(pm_client *client, uint32_t store, uint32_t order);
 
-/* Ends an order, whether it is finished or not. */
+/* Frees an order, abandoning it if it is still running. */
 void pm_io_thread_end_order(pm_client *client, uint32_t store, uint32_t order);
 
-/* Ends all orders of a store. Waits for the one that is being read. */
+/* Frees all of a store's orders, waiting for any that is running. */
 void pm_io_thread_end_orders(pm_client *client, uint32_t store);
 
 /* Requests a compaction (spill/compaction.h). */
 void pm_io_thread_compact(pm_client *client);
 
-/* Returns true while a requested compaction has not ended. It may free space on disk. */
+/* Returns whether a compaction, which may free disk space, is pending or running. */
 bool pm_io_thread_compacts(pm_client *client);
 
-/* Ends the thread, and waits for its end. */
+/* Stops and joins the thread. */
 void pm_io_thread_stop(pm_client *client);
 
 #endif

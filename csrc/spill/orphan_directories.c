@@ -10,16 +10,16 @@
 #include "spill/directory_owners.h"
 
 #define LAST_CLOSE "last-close "
-#define HASH_AT 26u /* from the end of a folder's name: .HASH-GENERATION */
+#define SUFFIX_BYTES 26u /* length of the ".HASH-GENERATION" suffix */
 
-void pm_directories_attach(pm_client *client, bool made) {
+void pm_directories_attach(pm_client *client, bool created) {
 	char path[PM_SPILL_PATH_MAX], text[PATH_MAX];
 	bool last_close = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0;
 	snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->path);
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++) {
 		pm_directories_store_path(client, i, path);
 		if (client->spill_attached[i] == NULL)
-			client->spill_attached[i] = pm_directory_attach(path, made ? text : NULL);
+			client->spill_attached[i] = pm_directory_attach(path, created ? text : NULL);
 	}
 }
 
@@ -30,18 +30,18 @@ void pm_directories_detach(pm_client *client) {
 	}
 }
 
-/* NAME.HASH-GENERATION */
-static bool is_spill_folder(const char *name) {
+/* Returns whether the name has the form NAME.HASH-GENERATION. */
+static bool is_spill_subdirectory(const char *name) {
 	const char *digits = "0123456789abcdef";
 	size_t length = strlen(name);
-	if (length <= HASH_AT)
+	if (length <= SUFFIX_BYTES)
 		return false;
-	const char *end = name + length - HASH_AT;
+	const char *end = name + length - SUFFIX_BYTES;
 	return end[0] == '.' && strspn(end + 1, digits) == 8 && end[9] == '-' && strspn(end + 10, digits) == 16;
 }
 
-/* Removes the folder if its store has ended. The lock keeps out a process that is opening the store: it finds the store abandoned, and
- * creates another. */
+/* Removes the subdirectory if its store is gone. The exclusive lock keeps out a process that is just opening the store;
+ * that process finds the store abandoned and creates a new one. */
 static bool remove_orphan(const char *path) {
 	pm_file_info info;
 	if (pm_file_stat_at(PM_WORKING_DIRECTORY, path, &info) != 0 || info.type != PM_TYPE_DIRECTORY ||
@@ -55,14 +55,14 @@ static bool remove_orphan(const char *path) {
 	return true;
 }
 
-uint32_t pm_orphan_directories_remove(const char *folder, uint32_t most) {
+uint32_t pm_orphan_directories_remove(const char *directory, uint32_t max_entries) {
 	char path[PATH_MAX];
 	uint32_t removed = 0;
-	pm_directory *listing = pm_directory_open(folder, true);
+	pm_directory *listing = pm_directory_open(directory, true);
 	if (listing == NULL)
 		return 0;
-	for (const char *name; most > 0 && (name = pm_directory_next(listing)) != NULL; most--)
-		if (is_spill_folder(name) && snprintf(path, sizeof path, "%s/%s", folder, name) < (int)sizeof path)
+	for (const char *name; max_entries > 0 && (name = pm_directory_next(listing)) != NULL; max_entries--)
+		if (is_spill_subdirectory(name) && snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path)
 			removed += remove_orphan(path);
 	pm_directory_close(listing);
 	return removed;

@@ -1,17 +1,19 @@
-/* orphan_directories.h - spill folders whose store has ended without removing them.
+/* orphan_directories.h - removes spill subdirectories whose store is gone.
  *
- * A store that ends with its last close has ended when no process uses its spill folder (spill/directory_owners.h). A store that lives until it is destroyed
- * leaves no orphans: its file may come back from a backup. */
+ * A last-close store is gone once no process uses its subdirectory (spill/directory_owners.h). The subdirectories of a
+ * store that lives until it is destroyed are never treated as orphans, because its file may be restored from a
+ * backup. */
 #ifndef PM_SPILL_ORPHAN_DIRECTORIES_H
 #define PM_SPILL_ORPHAN_DIRECTORIES_H
 
 #include "segment/client.h"
 
-/* Marks the spill folders of the client's store as used, until pm_directories_detach. `made`: they are new. */
-void pm_directories_attach(pm_client *client, bool made);
+/* Marks the store's spill subdirectories as in use until pm_directories_detach. Set `created` if they are new. */
+void pm_directories_attach(pm_client *client, bool created);
 void pm_directories_detach(pm_client *client);
 
-/* Checks up to `most` entries of a folder to which stores spill. Removes the orphans, and returns their number. */
-uint32_t pm_orphan_directories_remove(const char *folder, uint32_t most);
+/* Scans up to `max_entries` entries of a spill directory, removes the orphans among them, and returns the number
+ * removed. */
+uint32_t pm_orphan_directories_remove(const char *directory, uint32_t max_entries);
 
 #endif

@@ -13,31 +13,31 @@
 #include "spill/file_table.h"
 #include "spill/directories.h"
 
-#define LISTED 8192u /* more than the file table has rows, so a full list contains orphans */
+#define MAX_LISTED 8192u /* exceeds the file table's size, so a full listing always contains orphans */
 
-typedef struct listed {
+typedef struct listed_file {
 	uint64_t number;
-	bool making;
-} listed;
+	bool temporary;
+} listed_file;
 
 /* Parses NUMBER.spill or NUMBER.making. Other files do not belong to the store. */
-static bool read_name(const char *name, listed *out) {
+static bool parse_name(const char *name, listed_file *out) {
 	char end;
 	unsigned long long number;
 	if (strlen(name) < 18 || sscanf(name, "%16llx%c", &number, &end) != 2 || end != '.')
 		return false;
 	out->number = number;
-	out->making = strcmp(name + 16, ".making") == 0;
-	return out->making || strcmp(name + 16, ".spill") == 0;
+	out->temporary = strcmp(name + 16, ".making") == 0;
+	return out->temporary || strcmp(name + 16, ".spill") == 0;
 }
 
-static uint32_t list_folder(const char *path, listed *files) {
+static uint32_t list_directory(const char *path, listed_file *files) {
 	uint32_t count = 0;
 	pm_directory *listing = pm_directory_open(path, true);
 	if (listing == NULL)
 		return 0;
-	for (const char *name; count < LISTED && (name = pm_directory_next(listing)) != NULL;)
-		count += read_name(name, &files[count]);
+	for (const char *name; count < MAX_LISTED && (name = pm_directory_next(listing)) != NULL;)
+		count += parse_name(name, &files[count]);
 	pm_directory_close(listing);
 	return count;
 }
@@ -62,17 +62,17 @@ static int32_t read_rows(pm_client *client, uint64_t *numbers) {
 	return count;
 }
 
-static int32_t clean_folder(pm_client *client, uint32_t folder, listed *files, uint64_t *numbers) {
+static int32_t clean_directory(pm_client *client, uint32_t index, listed_file *files, uint64_t *numbers) {
 	char own[PM_SPILL_PATH_MAX], path[PM_SPILL_PATH_MAX + 32];
 	int32_t removed = 0;
-	pm_directories_store_path(client, folder, own);
-	uint32_t count = list_folder(own, files);
+	pm_directories_store_path(client, index, own);
+	uint32_t count = list_directory(own, files);
 	int32_t rows = count == 0 ? 0 : read_rows(client, numbers);
 	for (uint32_t i = 0; i < count && rows >= 0; i++) {
 		if (bsearch(&files[i].number, numbers, (size_t)rows, sizeof *numbers, by_number) != NULL)
 			continue;
 		snprintf(path, sizeof path, "%s/%016llx.%s", own, (unsigned long long)files[i].number,
-		         files[i].making ? "making" : "spill");
+		         files[i].temporary ? "making" : "spill");
 		removed += pm_file_remove(PM_WORKING_DIRECTORY, path) == 0;
 	}
 	return rows < 0 ? rows : removed;
@@ -83,12 +83,12 @@ int32_t pm_spill_remove_orphan_files(pm_client *client) {
 		return 0;
 	int32_t r = pm_reap_dead(client);
 	int32_t removed = r < 0 ? r : pm_file_table_remove_dead(client);
-	listed *files = malloc(LISTED * sizeof *files);
+	listed_file *files = malloc(MAX_LISTED * sizeof *files);
 	uint64_t *numbers = malloc(PM_SPILL_FILES * sizeof *numbers);
 	if (removed >= 0 && (files == NULL || numbers == NULL))
-		removed = pm_fail(PLASMID_E_NO_MEMORY, "no memory to list the files of a store");
+		removed = pm_fail(PLASMID_E_NO_MEMORY, "out of memory while listing spill files");
 	for (uint32_t i = 0; i < client->plan.spill_folders && removed >= 0; i++) {
-		r = clean_folder(client, i, files, numbers);
+		r = clean_directory(client, i, files, numbers);
 		removed = r < 0 ? r : removed + r;
 	}
 	free(files);

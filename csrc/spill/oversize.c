@@ -62,7 +62,8 @@ int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, con
 
 /* ---- the file -------------------------------------------------------------------------------------- */
 
-/* A damaged disk location cannot be reported without the lock. It leads to some row, and the calls on that row's file fail. */
+/* Corruption cannot be reported without the lock, so a bad index is wrapped into range; operations on the wrong file
+ * then fail. */
 static const pm_spill_file *file_of(const pm_client *client, uint32_t slot) {
 	return &client->spill_files[pm_file_offset_file(client->locations[slot].file_offset) % PM_SPILL_FILES];
 }
@@ -71,30 +72,30 @@ static int32_t failed(const pm_client *client, uint32_t slot, const char *what) 
 	return pm_directories_failed(client, file_of(client, slot)->number, what);
 }
 
-static int open_file(const pm_client *client, uint32_t slot, bool making) {
+static int open_file(const pm_client *client, uint32_t slot, bool temporary) {
 	char path[PM_SPILL_PATH_MAX];
 	const pm_spill_file *file = file_of(client, slot);
-	pm_directories_file_path(client, file->number, making, path);
+	pm_directories_file_path(client, file->number, temporary, path);
 	return pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW);
 }
 
 /* Creates NUMBER.making with its final length, and reserves all of its space. */
-static int32_t make_file(const pm_client *client, uint32_t slot, int *fd) {
+static int32_t create_file(const pm_client *client, uint32_t slot, int *fd) {
 	const pm_spill_file *file = file_of(client, slot);
 	const pm_spill_header header = {
 			.magic = PM_SPILL_FILE_MAGIC, .bytes = file->number, .generation = client->plan.generation};
-	/* The dead file whose row this object took may still exist. */
+	/* If this row was reused, its dead file may still exist. */
 	char path[PM_SPILL_PATH_MAX];
 	pm_directories_file_path(client, file->number, false, path);
 	pm_file_remove(PM_WORKING_DIRECTORY, path);
 	pm_directories_file_path(client, file->number, true, path);
 	*fd = pm_directories_create_file(client, path);
 	if (*fd < 0)
-		return failed(client, slot, "making");
+		return failed(client, slot, "creating");
 	PM_FAILPOINT("oversize:made");
 	if (pm_file_resize(*fd, file->bytes) != 0 || pm_file_write(*fd, &header, sizeof header, 0) != 0)
-		return failed(client, slot, "making");
-	/* If the file system cannot reserve space, the writes fail when it is full. */
+		return failed(client, slot, "creating");
+	/* If the file system cannot preallocate, a full disk shows up as a write error instead. */
 	if (pm_file_allocate(*fd, 0, file->bytes) != 0 && errno != EOPNOTSUPP)
 		return failed(client, slot, "reserving space in");
 	PM_FAILPOINT("oversize:reserved");
@@ -120,9 +121,9 @@ static int32_t close_file(pm_client *client, uint32_t slot, int fd, uint64_t sum
 	PM_FAILPOINT("oversize:written");
 	pm_directories_file_path(client, file->number, true, from);
 	pm_directories_file_path(client, file->number, false, to);
-	/* An earlier seal, which failed later, may have renamed it. */
+	/* An earlier seal attempt may already have renamed it. */
 	if (pm_file_rename(from, to) != 0 && (errno != ENOENT || !pm_file_exists(to)))
-		return failed(client, slot, "naming");
+		return failed(client, slot, "renaming");
 	PM_FAILPOINT("oversize:renamed");
 	return 0;
 }
@@ -130,7 +131,7 @@ static int32_t close_file(pm_client *client, uint32_t slot, int fd, uint64_t sum
 int32_t pm_oversize_write(pm_client *client, uint32_t slot, const plasmid_item *item) {
 	pm_payload_writer writer;
 	int fd;
-	int32_t r = make_file(client, slot, &fd);
+	int32_t r = create_file(client, slot, &fd);
 	if (r == 0) {
 		uint64_t unfilled_at;
 		r = pm_payload_write(&writer, fd, pm_file_offset_bytes(client->locations[slot].file_offset), item, false,
@@ -157,7 +158,7 @@ static int32_t map_draft(pm_client *client, uint32_t slot, int fd, uint64_t unfi
 	*mapping = pm_mapping_add(client, slot, at, bytes, true);
 	if (*mapping == 0) {
 		pm_memory_free(at, bytes);
-		return pm_fail(PLASMID_E_NO_VIEW, "this process has too many objects of stores mapped");
+		return pm_fail(PLASMID_E_NO_VIEW, "this process has too many store objects mapped");
 	}
 	*view = (uint8_t *)at + unfilled_at;
 	return 0;
@@ -169,7 +170,7 @@ int32_t pm_oversize_draft(pm_client *client, uint32_t slot, const plasmid_item *
 	uint64_t at;
 	int fd;
 	*view = NULL;
-	int32_t r = make_file(client, slot, &fd);
+	int32_t r = create_file(client, slot, &fd);
 	if (r == 0 &&
 	    pm_payload_write(&writer, fd, pm_file_offset_bytes(client->locations[slot].file_offset), item, true, &at) != 0)
 		r = failed(client, slot, "writing to");
@@ -194,7 +195,7 @@ int32_t pm_oversize_close(pm_client *client, uint32_t slot) {
 		fd = open_file(client, slot, false);
 	if (fd < 0)
 		return failed(client, slot, "opening");
-	errno = EIO; /* for a file that is too short: that sets no errno */
+	errno = EIO; /* a short read does not set errno */
 	int32_t r = pm_payload_checksum(fd, pm_file_offset_bytes(client->locations[slot].file_offset), entry->bytes, &sum);
 	r = r != 0 ? failed(client, slot, "reading") : close_file(client, slot, fd, sum);
 	pm_fd_close(fd);
@@ -209,39 +210,39 @@ void pm_oversize_finish(pm_client *client, uint32_t slot) {
 
 /* ---- map ------------------------------------------------------------------------------------------- */
 
-/* The expected content of a file, which never changes. */
+/* What the object's file must contain. */
 typedef struct expected {
 	uint64_t bytes, sum, file_offset;
 	uint32_t id[4];
 } expected;
 
-static int32_t lost(const char *path, const char *why) {
-	return pm_fail(PLASMID_E_LOST, "the object was written to %s, %s", path, why);
+static int32_t lost(const char *path, const char *reason) {
+	return pm_fail(PLASMID_E_LOST, "the object was written to %s, %s", path, reason);
 }
 
-static int32_t verify_file(const pm_client *client, int fd, const char *path, const expected *it) {
+static int32_t verify_file(const pm_client *client, int fd, const char *path, const expected *want) {
 	pm_spill_header header;
-	uint64_t sum, at = pm_file_offset_bytes(it->file_offset);
+	uint64_t sum, at = pm_file_offset_bytes(want->file_offset);
 	errno = 0;
 	if (pm_file_read(fd, &header, sizeof header, at - sizeof header) != 0 ||
-	    pm_payload_checksum(fd, at, it->bytes, &sum) != 0)
-		return errno == 0 ? lost(path, "which is shorter than it was")
+	    pm_payload_checksum(fd, at, want->bytes, &sum) != 0)
+		return errno == 0 ? lost(path, "which has been truncated")
 		                  : pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
-	if (header.magic != PM_SPILL_OBJECT_MAGIC || header.bytes != it->bytes ||
-	    header.generation != client->plan.generation || memcmp(header.id, it->id, sizeof it->id) != 0)
-		return lost(path, "where something else stands in its place");
-	return sum == it->sum ? 0 : lost(path, "whose bytes are not what was written (checksum)");
+	if (header.magic != PM_SPILL_OBJECT_MAGIC || header.bytes != want->bytes ||
+	    header.generation != client->plan.generation || memcmp(header.id, want->id, sizeof want->id) != 0)
+		return lost(path, "which now holds different data at its offset");
+	return sum == want->sum ? 0 : lost(path, "whose contents have changed (checksum mismatch)");
 }
 
-static int32_t map_file(const pm_client *client, const expected *it, void **at) {
+static int32_t map_file(const pm_client *client, const expected *want, void **at) {
 	char path[PM_SPILL_PATH_MAX];
-	int fd = pm_file_table_open(client, it->file_offset, path);
+	int fd = pm_file_table_open(client, want->file_offset, path);
 	if (fd < 0)
-		return errno == ENOENT || errno == ELOOP ? lost(path, "which is not there any more")
+		return errno == ENOENT || errno == ELOOP ? lost(path, "which no longer exists")
 		                                         : pm_fail(PLASMID_E_SPILL, "opening %s: %s", path, strerror(errno));
-	int32_t r = verify_file(client, fd, path, it);
+	int32_t r = verify_file(client, fd, path, want);
 	if (r == 0) {
-		*at = pm_memory_map(fd, pm_file_offset_bytes(it->file_offset), pm_align(it->bytes, PM_PAGE), PM_ACCESS_READ,
+		*at = pm_memory_map(fd, pm_file_offset_bytes(want->file_offset), pm_align(want->bytes, PM_PAGE), PM_ACCESS_READ,
 		                    PM_PRIVATE);
 		if (*at == NULL)
 			r = pm_fail(PLASMID_E_NO_VIEW, "mapping %s: %s", path, strerror(errno));
@@ -250,7 +251,8 @@ static int32_t map_file(const pm_client *client, const expected *it, void **at) 
 	return r;
 }
 
-/* Records the mapping. Under the lock again: the object may be gone, or another thread may have mapped it as well. */
+/* Records the mapping, with the lock reacquired. The object may be gone by now, or another thread may have mapped it
+ * too. */
 static int32_t add_mapping(pm_client *client, uint32_t slot, uint64_t word, void *at, uint64_t bytes,
                            uint32_t *mapping) {
 	uint64_t now = pm_load(&pm_entry_at(client, slot)->word);
@@ -261,13 +263,13 @@ static int32_t add_mapping(pm_client *client, uint32_t slot, uint64_t word, void
 		*mapping = pm_mapping_add(client, slot, at, bytes, false);
 		if (*mapping != 0)
 			return 0;
-		r = pm_fail(PLASMID_E_NO_VIEW, "this process has too many objects of stores mapped");
+		r = pm_fail(PLASMID_E_NO_VIEW, "this process has too many store objects mapped");
 	}
 	pm_memory_free(at, bytes);
 	return r;
 }
 
-/* Maps the object for a token with a lease. Releases the lock in between, because the lease keeps the file. */
+/* Maps the object for a lease token. Releases the lock during I/O, which is safe because the lease retains the file. */
 static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool *locked) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t *mapping = &pm_token_at(client, token)->count;
@@ -277,37 +279,38 @@ static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool
 	*mapping = pm_mapping_share(client, slot);
 	if (*mapping != 0)
 		return 0;
-	expected it = {
+	expected want = {
 			.bytes = entry->bytes, .sum = client->locations[slot].sum, .file_offset = client->locations[slot].file_offset};
-	memcpy(it.id, entry->id, sizeof it.id);
+	memcpy(want.id, entry->id, sizeof want.id);
 	pm_unlock(client);
 	PM_FAILPOINT("oversize:reading");
-	int32_t r = map_file(client, &it, &at);
-	int32_t taken = pm_relock(client);
-	*locked = taken == 0;
-	if (r == 0 && taken == 0)
-		return add_mapping(client, slot, word, at, pm_align(it.bytes, PM_PAGE), mapping);
+	int32_t r = map_file(client, &want, &at);
+	int32_t relocked = pm_relock(client);
+	*locked = relocked == 0;
+	if (r == 0 && relocked == 0)
+		return add_mapping(client, slot, word, at, pm_align(want.bytes, PM_PAGE), mapping);
 	if (r == 0)
-		pm_memory_free(at, pm_align(it.bytes, PM_PAGE));
-	else if (r == PLASMID_E_LOST && taken == 0 && pm_load(&entry->word) == word) {
-		/* A damaged row names another file. Then the object is not lost, and this call unwinds. */
+		pm_memory_free(at, pm_align(want.bytes, PM_PAGE));
+	else if (r == PLASMID_E_LOST && relocked == 0 && pm_load(&entry->word) == word) {
+		/* If the file table row is corrupt, we read the wrong file and the object is not lost. pm_file_of unwinds in that
+		 * case. */
 		pm_file_of(client, client->locations[slot].file_offset);
 		pm_quarantine(client, slot);
 	}
-	return taken != 0 ? taken : r;
+	return relocked != 0 ? relocked : r;
 }
 
 int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, uint32_t *token, bool *locked) {
-	uint32_t mine = pm_token_take(client, PM_TOKEN_LEASE, slot, store);
+	uint32_t acquired = pm_token_take(client, PM_TOKEN_LEASE, slot, store);
 	*locked = true;
 	*token = 0;
-	if (mine == 0)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a lease");
+	if (acquired == 0)
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while creating a lease");
 	pm_lease_add(client, slot, 1);
-	int32_t r = map_object(client, slot, mine, locked);
+	int32_t r = map_object(client, slot, acquired, locked);
 	if (r == 0)
-		*token = mine;
+		*token = acquired;
 	else
-		pm_token_drop(client, mine, *locked);
+		pm_token_drop(client, acquired, *locked);
 	return r;
 }

@@ -32,14 +32,14 @@ static bool header_matches(const pm_client *client, const pm_payload_reader *rea
 	       header->generation == client->plan.generation && memcmp(header->id, reader->id, sizeof header->id) == 0;
 }
 
-static int32_t lost(const char *path, const char *why) {
-	return pm_fail(PLASMID_E_LOST, "the object was spilled to %s, %s", path, why);
+static int32_t lost(const char *path, const char *reason) {
+	return pm_fail(PLASMID_E_LOST, "the object was spilled to %s, %s", path, reason);
 }
 
 /* Reports a failed read. `short_file`: no system call failed, but the file ended too early. */
 static int32_t failed(const char *path, bool short_file) {
 	if (short_file || errno == ENOENT || errno == ELOOP)
-		return lost(path, short_file ? "which is shorter than it was" : "which is not there any more");
+		return lost(path, short_file ? "which has been truncated" : "which no longer exists");
 	return pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
 }
 
@@ -51,7 +51,7 @@ static int32_t read_payload(const pm_client *client, const pm_payload_reader *re
 	if (pm_file_read(fd, &header, sizeof header, from - sizeof header) != 0)
 		return failed(path, errno == 0);
 	if (!header_matches(client, reader, &header))
-		return lost(path, "where something else stands in its place");
+		return lost(path, "which now holds different data at its offset");
 	pm_checksum_begin(&sum);
 	for (uint64_t at = 0; at < reader->bytes; at += PM_SPILL_CHUNK) {
 		uint64_t bytes = reader->bytes - at < PM_SPILL_CHUNK ? reader->bytes - at : PM_SPILL_CHUNK;
@@ -61,7 +61,7 @@ static int32_t read_payload(const pm_client *client, const pm_payload_reader *re
 		pm_checksum_add(&sum, reader->to + at, bytes);
 		PM_FAILPOINT("restore:chunk");
 	}
-	return pm_checksum_end(&sum) == reader->sum ? 0 : lost(path, "whose bytes are not what was written (checksum)");
+	return pm_checksum_end(&sum) == reader->sum ? 0 : lost(path, "whose contents have changed (checksum mismatch)");
 }
 
 int32_t pm_payload_read(const pm_client *client, pm_payload_reader *reader) {

@@ -10,11 +10,11 @@ typedef struct pm_payload_reader {
 	uint8_t *to;
 } pm_payload_reader;
 
-/* Returns the read request for a SPILLED object. Under the lock. */
+/* Builds a read request for a SPILLED object. Requires the lock. */
 pm_payload_reader pm_payload_reader_of(const pm_client *client, uint32_t slot, uint8_t *to);
 
-/* Reads the payload, and verifies header and checksum. Without the lock: the object may be in another file by then, or gone. LOST: the file
- * is missing or damaged. SPILL: a system call failed. */
+/* Reads the payload and verifies its header and checksum. Runs without the lock, so the object may move to another file
+ * or be freed meanwhile. Errors: LOST (the file is missing or damaged), SPILL (a system call failed). */
 int32_t pm_payload_read(const pm_client *client, pm_payload_reader *reader);
 
 #endif

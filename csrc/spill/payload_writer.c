@@ -20,18 +20,18 @@ static int32_t flush(pm_payload_writer *writer) {
 	return 0;
 }
 
-/* Adds bytes, or zeros if `from` is NULL. It copies them to the chunk first, because the caller's bytes may change meanwhile, and the
- * checksum must match the written ones. */
+/* Appends bytes, or zeros if `from` is NULL. They are copied to the chunk first, because the caller's memory may change
+ * concurrently and the checksum must match what is written. */
 static int32_t add(pm_payload_writer *writer, const uint8_t *from, uint64_t bytes) {
 	while (bytes > 0) {
-		uint32_t space = PM_SPILL_CHUNK - writer->count, some = bytes < space ? (uint32_t)bytes : space;
+		uint32_t space = PM_SPILL_CHUNK - writer->count, length = bytes < space ? (uint32_t)bytes : space;
 		if (from == NULL)
-			memset(writer->chunk + writer->count, 0, some);
+			memset(writer->chunk + writer->count, 0, length);
 		else
-			pm_racy_copy(writer->chunk + writer->count, from, some);
-		from = from == NULL ? NULL : from + some;
-		bytes -= some;
-		writer->count += some;
+			pm_racy_copy(writer->chunk + writer->count, from, length);
+		from = from == NULL ? NULL : from + length;
+		bytes -= length;
+		writer->count += length;
 		if (writer->count == PM_SPILL_CHUNK && flush(writer) != 0)
 			return -1;
 	}
@@ -95,16 +95,16 @@ int32_t pm_payload_write(pm_payload_writer *writer, int fd, uint64_t at, const p
 
 int32_t pm_payload_checksum(int fd, uint64_t at, uint64_t bytes, uint64_t *sum) {
 	uint8_t *chunk = malloc(PM_SPILL_CHUNK);
-	pm_checksum all;
+	pm_checksum checksum;
 	int32_t r = chunk == NULL ? -1 : 0;
-	pm_checksum_begin(&all);
+	pm_checksum_begin(&checksum);
 	for (uint64_t done = 0; done < bytes && r == 0; done += PM_SPILL_CHUNK) {
-		uint64_t some = bytes - done < PM_SPILL_CHUNK ? bytes - done : PM_SPILL_CHUNK;
-		r = pm_file_read(fd, chunk, some, at + done);
+		uint64_t length = bytes - done < PM_SPILL_CHUNK ? bytes - done : PM_SPILL_CHUNK;
+		r = pm_file_read(fd, chunk, length, at + done);
 		if (r == 0)
-			pm_checksum_add(&all, chunk, some);
+			pm_checksum_add(&checksum, chunk, length);
 	}
 	free(chunk);
-	*sum = pm_checksum_end(&all);
+	*sum = pm_checksum_end(&checksum);
 	return r;
 }

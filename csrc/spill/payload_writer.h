@@ -11,14 +11,14 @@
 typedef struct pm_payload_writer {
 	int fd;
 	uint8_t *chunk;
-	uint64_t begin, at; /* offsets in the file: of the payload, and of the chunk */
+	uint64_t begin, at; /* file offsets of the payload and of the current chunk */
 	uint32_t count;
 	pm_checksum sum;
 } pm_payload_writer;
 
-/* Writes the payload of the item from offset `at` on. A buffer without an address becomes zeros. In a `draft`, its part of the file stays
- * unchanged instead, and the checksum is unusable. *unfilled_at is the offset of the first such buffer in the payload, or 0. Returns 0, or
- * -1 with errno. */
+/* Writes the item's payload at offset `at`. Buffers without an address are written as zeros or, for a `draft`, skipped,
+ * which makes the checksum unusable. *unfilled_at is set to the payload offset of the first such buffer, or 0. Returns
+ * 0, or -1 with errno. */
 int32_t pm_payload_write(pm_payload_writer *writer, int fd, uint64_t at, const plasmid_item *item, bool draft,
                          uint64_t *unfilled_at);
 

@@ -8,17 +8,19 @@
 #include "object/spill_location.h"
 #include "spill/payload_reader.h"
 
-/* Checks the result `r` of a read. Under the lock again: the object cannot have changed, but may be gone. */
+/* Checks the result `r` of a read, with the lock reacquired. The object's bytes cannot have changed, but it may be
+ * gone. */
 static int32_t check_result(pm_client *client, const pm_payload_reader *reader, int32_t r) {
 	uint32_t found;
-	int32_t there = pm_locate_sealed(client, reader->slot, reader->id, &found);
-	if (there != 0)
-		return pm_fail(there, "the object is not in the store any more");
+	int32_t located = pm_locate_sealed(client, reader->slot, reader->id, &found);
+	if (located != 0)
+		return pm_fail(located, "the object is not in the store any more");
 	if (r != PLASMID_E_LOST)
 		return r;
 	if (pm_load(&pm_entry_at(client, found)->word) != reader->word)
 		return PLASMID_E_SPILLED; /* restored meanwhile, so its file may be gone */
-	/* A damaged row names another file. Then the object is not lost, and this call unwinds. */
+	/* If the file table row is corrupt, we read the wrong file and the object is not lost. pm_file_of unwinds in that
+	 * case. */
 	pm_file_of(client, client->locations[found].file_offset);
 	pm_quarantine(client, found);
 	return r;
@@ -30,14 +32,14 @@ int32_t pm_spill_read_private(pm_client *client, uint32_t slot, pm_private_copy 
 	pm_private_copy *fresh = pm_private_copy_new(bytes);
 	*locked = true;
 	if (fresh == NULL)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a copy of %llu bytes", (unsigned long long)bytes);
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory for a copy of %llu bytes", (unsigned long long)bytes);
 	pm_payload_reader reader = pm_payload_reader_of(client, slot, fresh->payload);
 	pm_unlock(client);
 	PM_FAILPOINT("read-private:reading");
 	int32_t r = pm_payload_read(client, &reader);
-	int32_t taken = pm_relock(client);
-	*locked = taken == 0;
-	r = taken != 0 ? taken : check_result(client, &reader, r);
+	int32_t relocked = pm_relock(client);
+	*locked = relocked == 0;
+	r = relocked != 0 ? relocked : check_result(client, &reader, r);
 	if (r == 0)
 		*copy = fresh;
 	else

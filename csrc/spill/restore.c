@@ -23,12 +23,13 @@
 #include "spill/payload_reader.h"
 #include "segment/waiters.h"
 
-#define CHECK_NS 10000000u /* how often a waiter checks whether the reader is alive */
-#define WAIT 1             /* another thread is reading the object */
+#define POLL_NS 10000000u /* how often a waiter checks whether the reader is alive */
+#define WAIT 1            /* another thread is reading the object */
 
 /* ---- claim ----------------------------------------------------------------------------------------- */
 
-/* Returns 0 if the object can be claimed, WAIT, or an error. Under the lock. *sealed: it needs no restore. */
+/* Returns 0 if the object can be claimed, WAIT, or an error. Sets *sealed if no restore is needed. Requires the
+ * lock. */
 static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found, bool *sealed) {
 	int32_t r = pm_locate_sealed(client, slot, id, found);
 	/* Oversize objects are mapped from their files. */
@@ -38,7 +39,7 @@ static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4
 		return pm_fail(r, "the object is not in the store any more");
 	if (*sealed)
 		return 0;
-	/* The check comes before space is reclaimed, because the entry says how much is needed. */
+	/* Verify the entry before reclaiming space, because it determines how much is needed. */
 	PM_VERIFY(pm_disk_location_intact(client, *found) && pm_trailer_in_heap(client, *found));
 	uint32_t restorer = client->locations[*found].restorer;
 	if (restorer == 0)
@@ -49,7 +50,7 @@ static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4
 	return 0;
 }
 
-/* Records the extent and this process in the disk location. Under the lock. */
+/* Records the target extent, and this process as the restorer, in the disk location. Requires the lock. */
 static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_reader *reader) {
 	pm_disk_location *location = &client->locations[slot];
 	const pm_extent *extent = &client->nodes[node];
@@ -61,7 +62,7 @@ static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_re
 	*reader = pm_payload_reader_of(client, slot, client->heap_writable + (uint64_t)extent->start * PM_GRANULE);
 }
 
-/* Tries to claim the object. Returns 0 with a claim or with *sealed, WAIT, or an error. */
+/* Tries to claim the object. Returns 0 (claimed, or *sealed is set), WAIT, or an error. */
 static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4], pm_payload_reader *reader,
                           bool *sealed) {
 	uint32_t found, node = 0;
@@ -77,7 +78,8 @@ static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4]
 		if (!locked)
 			return r;
 	}
-	/* The lock may have been released meanwhile. So the object may be restored, gone, or claimed by another reader. */
+	/* Allocating may have released the lock, so the object may since have been restored, freed or claimed by another
+	 * reader. */
 	if (r == 0 && node != 0) {
 		r = check_claim(client, slot, id, &found, sealed);
 		if (r == 0 && !*sealed)
@@ -97,7 +99,7 @@ static void publish(pm_client *client, const pm_payload_reader *reader) {
 	pm_disk_location *location = &client->locations[slot];
 	uint32_t node = pm_own_node(client, slot, location->target_node), trailer = entry->node;
 	uint8_t *to = client->heap_writable + (uint64_t)pm_packed_extent_start(location->target) * PM_GRANULE;
-	/* The payload was read into the extent that the disk location names, and the object fits there. */
+	/* Verify that the payload was read into the recorded target extent, and that the object fits in it. */
 	PM_VERIFY(to == reader->to &&
 	          pm_packed_extent(client->nodes[node].start, client->nodes[node].size) == location->target &&
 	          pm_packed_extent_granules(location->target) >= entry->granules);
@@ -129,13 +131,13 @@ static void publish(pm_client *client, const pm_payload_reader *reader) {
 	pm_update_retention(client, slot);
 }
 
-/* Ends the claim after a read with the result `r`. */
-static int32_t end_claim(pm_client *client, const pm_payload_reader *reader, int32_t r) {
+/* Releases the claim after a read with result `r`, publishing the object if the read succeeded. */
+static int32_t release_claim(pm_client *client, const pm_payload_reader *reader, int32_t r) {
 	pm_disk_location *location = &client->locations[reader->slot];
 	pm_entry *entry = pm_entry_at(client, reader->slot);
 	int32_t locked = pm_lock(client);
 	if (locked != 0)
-		return locked; /* the claim ends with this process */
+		return locked; /* the claim lapses when this process exits */
 	uint32_t hash = entry->id[0];
 	bool ours = location->restorer == client->lock_word;
 	bool same = pm_load(&entry->word) == reader->word;
@@ -144,13 +146,15 @@ static int32_t end_claim(pm_client *client, const pm_payload_reader *reader, int
 	} else if (ours) {
 		pm_disk_location_cancel_restore(client, reader->slot);
 		if (same && r == PLASMID_E_LOST) {
-			/* A damaged row names another file. Then the object is not lost, and this call unwinds. */
+			/* If the file table row is corrupt, we read the wrong file and the object is not lost. pm_file_of unwinds in that
+			 * case. */
 			pm_file_of(client, location->file_offset);
 			pm_quarantine(client, reader->slot);
 		} else {
 			pm_update_retention(client, reader->slot);
 		}
-		/* Try again if a recovery took the extent, or if the object was freed meanwhile: then its file may be another's, and an error means nothing. */
+		/* Retry if a recovery reclaimed the extent, or if the object was freed meanwhile (its file may have been reused, so
+		 * a read error is meaningless). */
 		r = same && r != 0 ? r : WAIT;
 	} else {
 		r = WAIT;
@@ -168,17 +172,17 @@ static void wait_for_reader(pm_client *client, uint32_t hash) {
 	pm_add(blocked, 1);
 	uint32_t seen = pm_load(wake);
 	pm_wait_register(client, hash);
-	pm_futex_wait(wake, seen, CHECK_NS);
+	pm_futex_wait(wake, seen, POLL_NS);
 	pm_add(blocked, UINT32_MAX);
 }
 
-/* Returns the error after a pass that evicted nothing. `evicted` is its result. */
+/* Maps the result of a pass that evicted nothing to an error. */
 static int32_t no_space(int32_t evicted, uint64_t bytes) {
 	if (evicted == PLASMID_E_SPILL)
-		return PLASMID_E_SPILL_LIMIT; /* a caller that needs space handles a failing disk like a full one */
+		return PLASMID_E_SPILL_LIMIT; /* callers that need space treat a failing disk as a full one */
 	if (evicted < 0)
 		return evicted;
-	return pm_fail(PLASMID_E_STORE_FULL, "there is no space to read a spilled object of %llu bytes back",
+	return pm_fail(PLASMID_E_STORE_FULL, "there is no space to restore a spilled object of %llu bytes",
 	               (unsigned long long)bytes);
 }
 
@@ -193,7 +197,7 @@ int32_t pm_spill_restore(pm_client *client, uint32_t slot, const uint32_t id[4],
 		if (r == 0) {
 			PM_FAILPOINT("restore:claimed");
 			pm_map_for_write(client, (uint64_t)(reader.to - client->heap_writable), reader.bytes);
-			r = end_claim(client, &reader, pm_payload_read(client, &reader));
+			r = release_claim(client, &reader, pm_payload_read(client, &reader));
 			if (r <= 0)
 				return r;
 		} else if (r == PLASMID_E_STORE_FULL || r == PLASMID_E_NO_SPACE) {
@@ -207,7 +211,7 @@ int32_t pm_spill_restore(pm_client *client, uint32_t slot, const uint32_t id[4],
 			return r;
 		}
 		if (pm_monotonic_ns() > deadline)
-			return pm_fail(PLASMID_E_TIMED_OUT, "the object was not read back within %llu ms",
+			return pm_fail(PLASMID_E_TIMED_OUT, "the object was not restored within %llu ms",
 			               (unsigned long long)(timeout_ns / 1000000u));
 	}
 }

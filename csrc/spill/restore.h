@@ -1,12 +1,12 @@
 /* restore.h - reads a spilled object back into the heap.
  *
- *   claim     with the lock: takes an extent, and records it and the reader in the disk location. Other readers wait, or take over if this
- *             one has died
- *   read      without: reads header and payload, and verifies the checksum
- *   publish   with the lock: copies references and name behind the payload, and publishes SEALED by one store. The word gets a new
- *             version, so that a lock-free reader notices the new extent
+ *   claim     locked     allocates an extent and records it and the reader in the disk location. Other readers wait,
+ *                        or take over if this one dies
+ *   read      unlocked   reads the header and payload, and verifies the checksum
+ *   publish   locked     copies the references and name after the payload, and publishes SEALED with one atomic
+ *                        write. The word's version changes, so that lock-free readers notice the new extent
  *
- * The file keeps its copy. The object never changes, so it is not written again when it is next spilled. */
+ * The disk copy is retained. Objects are immutable, so spilling the object again needs no write. */
 #ifndef PM_SPILL_RESTORE_H
 #define PM_SPILL_RESTORE_H
 

@@ -14,16 +14,17 @@
 #include "platform/atomic.h"
 #include "object/quota.h"
 
-#define SCAN 1024u /* slots per critical section */
+#define SCAN_BATCH 1024u /* slots per critical section */
 
 bool pm_victim_may_go(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_state_of(entry) != PLASMID_SEALED || pm_evictable(entry) || entry->node == 0 || pm_leased(client, slot) ||
 	    pm_promise_is_copy(client, slot))
 		return false;
-	/* Its bytes get a new checksum on disk, so the entry that locates them must be intact. */
+	/* The bytes get a fresh checksum on disk, so the entry that locates them must be intact. */
 	PM_VERIFY(pm_entry_intact(client, entry));
-	/* The trailer must fit in front of its old position (spill/evict_to_disk.c), and the eviction must free some granules. */
+	/* Spilling must free at least one granule, and the trailer must fit before its current position (see move_within in
+	 * spill/evict_to_disk.c). */
 	uint32_t rest = pm_trailer_granules(entry);
 	return rest < entry->granules && pm_references_at(entry->bytes) / PM_GRANULE >= rest;
 }
@@ -55,7 +56,7 @@ static int oldest_first(const void *a, const void *b) {
 
 static uint32_t prune(pm_victim *victims, uint32_t count) {
 	qsort(victims, count, sizeof *victims, oldest_first);
-	return count < PM_VICTIMS ? count : PM_VICTIMS;
+	return count < PM_MAX_VICTIMS ? count : PM_MAX_VICTIMS;
 }
 
 int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
@@ -68,11 +69,11 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 		if (r != 0)
 			return r;
 		used = pm_slots_used(client);
-		for (uint32_t steps = 0; slot <= used && steps < SCAN && count < 2 * PM_VICTIMS; slot++, steps++) {
+		for (uint32_t steps = 0; slot <= used && steps < SCAN_BATCH && count < 2 * PM_MAX_VICTIMS; slot++, steps++) {
 			const pm_entry *entry = pm_entry_at(client, slot);
+			/* The object may have outlived its last holder only because its name was awaited. */
 			if (pm_state_of(entry) == PLASMID_SPILLED)
-				pm_update_retention(client,
-				                    slot); /* its last holder may have ended while its name was awaited, which kept it */
+				pm_update_retention(client, slot);
 			if (pm_name_awaited(client, slot))
 				continue;
 			if (!pm_victim_may_go(client, slot) || (own && !pm_charged_to(client, entry)))
@@ -80,7 +81,7 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 			victims[count++] = pm_victim_at(client, slot);
 		}
 		pm_unlock(client);
-		if (count == 2 * PM_VICTIMS)
+		if (count == 2 * PM_MAX_VICTIMS)
 			count = prune(victims, count);
 	} while (slot <= used);
 	return (int32_t)prune(victims, count);

@@ -4,25 +4,25 @@
 
 #include "segment/client.h"
 
-#define PM_VICTIMS 16384u /* the most in a pass */
+#define PM_MAX_VICTIMS 16384u /* per pass */
 
 typedef struct pm_victim {
-	uint64_t age; /* when it was last used */
+	uint64_t age; /* time of last use */
 	uint64_t word, bytes, sum;
 	uint64_t at;    /* offset of its payload in the file */
-	uint64_t known; /* word of its checksum in memory, or 0: see object/payload_sum.h */
+	uint64_t known; /* its in-memory checksum word, or 0; see object/payload_sum.h */
 	uint32_t slot, start, granules;
 	bool clean; /* its copy on disk still exists */
 } pm_victim;
 
-/* Fills `victims` (with space for 2 * PM_VICTIMS), the least recently used first. `own`: only objects that count for this client's quota.
- * Takes the lock in between. Returns their number, or LOCK_TIMEOUT. */
+/* Fills `victims`, which must have room for 2 * PM_MAX_VICTIMS, least recently used first. With `own`, considers only
+ * objects charged to this client's quota. Acquires the lock as needed. Returns the count, or LOCK_TIMEOUT. */
 int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims);
 
-/* Returns an object that may go. Under the lock. */
+/* Builds the victim record for an object that can be spilled. Requires the lock. */
 pm_victim pm_victim_at(const pm_client *client, uint32_t slot);
 
-/* Returns whether the object may be evicted to disk now. Under the lock. */
+/* Returns whether the object can be spilled now. Requires the lock. */
 bool pm_victim_may_go(const pm_client *client, uint32_t slot);
 
 #endif

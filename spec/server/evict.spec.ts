@@ -27,7 +27,7 @@ test("an evicted object moves to disk, or is deleted if nothing keeps it", async
   expect(stateOf("a/pinned")).toBe("spilled");
   using lease = store.lease("a/pinned");
   expect((lease.value as Uint8Array)[99_999]).toBe(2);
-  expect(await evict(server, "a%2Fpinned/evict")).toEqual([400, expect.stringContaining("stays in memory")]);
+  expect(await evict(server, "a%2Fpinned/evict")).toEqual([400, expect.stringContaining("must stay in memory")]);
   expect(await evict(server, "evict?name=nothing")).toEqual([404, expect.any(String)]);
   expect(await evict(server, "evict")).toEqual([400, expect.stringContaining("name the object")]);
 });

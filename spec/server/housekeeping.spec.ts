@@ -117,7 +117,7 @@ test("the server checks its stores periodically, reports a fault, and repairs it
   for (let i = 1; i < 77; i++) store.put(i, { name: `${i}`, pin: true });
   damageCount(server.directory, store, 77);
   await until("the log has the fault", () => faults.length > 0);
-  expect(faults).toEqual([{ store: "main", reason: expect.stringContaining("do not hold the 77 names") }]);
+  expect(faults).toEqual([{ store: "main", reason: expect.stringContaining("does not hold the expected 77 names") }]);
   store.verify();
 }, 60_000);
 

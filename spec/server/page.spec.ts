@@ -395,7 +395,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByText(/The call site is unknown.*callSites: true/).waitFor();
     await page.getByRole("button", { name: "Evict…" }).click();
     await page.getByRole("button", { name: "Evict", exact: true }).click();
-    await page.getByText(/stays in memory: a process has views of it/).waitFor();
+    await page.getByText(/must stay in memory: a process has views of it/).waitFor();
     expect(store.contains("<script>alert(1)</script>")).toBe(false);
     expect(faults).toEqual([]);
   }, 60_000);

@@ -299,7 +299,7 @@ describe("hostile files are refused", () => {
       bytes[at]! ^= 2;
       writeFileSync(file, bytes);
       expect(() => sameStore(store)).toThrow(VersionError);
-      expect(() => freshStore({ capacity: "1MiB" }, store.name)).toThrow("of a build between two releases");
+      expect(() => freshStore({ capacity: "1MiB" }, store.name)).toThrow("from an unreleased build");
       expect(readFileSync(file).equals(bytes)).toBe(true);
       Store.destroy(store.name, { directory });
       expect(existsSync(file)).toBe(false);
@@ -312,7 +312,7 @@ describe("hostile files are refused", () => {
     const file = fileOf(store.name);
     chownSync(file, 65534, 65534);
     expect(() => sameStore(store)).toThrow(BadSegmentError);
-    expect(() => freshStore({ capacity: "1MiB" }, store.name)).toThrow("of this user");
+    expect(() => freshStore({ capacity: "1MiB" }, store.name)).toThrow("private to this user");
     expect(() => Store.destroy(store.name, { directory })).toThrow(BadSegmentError);
     expect(existsSync(file)).toBe(true);
     rmSync(file);

@@ -32,7 +32,7 @@ test("a store name that is too long for a file name is refused, and the error sh
     expect(() => freshStore({}, name)).toThrow(BadNameError);
     expect(() => Store.destroy(name, { directory })).toThrow(BadNameError);
   }
-  expect(() => freshStore({}, "%".repeat(100))).toThrow("has 308 bytes as the name of a file, which may have 255");
+  expect(() => freshStore({}, "%".repeat(100))).toThrow("is 308 bytes long as a file name, and the limit is 255");
   expect(Store.list({ directory })).toEqual([]);
 });
 

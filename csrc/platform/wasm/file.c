@@ -322,7 +322,8 @@ int pm_file_write(int fd, const void *bytes, uint64_t count, uint64_t at) {
 	return 0;
 }
 
-int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes, uint64_t at) {
+int pm_file_write_both(int fd, const void *bytes, uint64_t count, const void *suffix, uint64_t suffix_bytes,
+                       uint64_t at) {
 	return pm_file_write(fd, bytes, count, at) != 0 ? -1 : pm_file_write(fd, suffix, suffix_bytes, at + count);
 }
 

@@ -1,14 +1,15 @@
-/* layout5.h - layout 5 of a segment, as it was released. This file never changes.
+/* layout5.h - segment layout 5, as released. These definitions are frozen.
  *
- * It describes only what a conversion reads. All numbers are in here, so that no change elsewhere reaches it.
+ * Only what the migration reads is described. The file defines all its own constants, so that changes elsewhere cannot
+ * affect it.
  *
- *   0            superblock
- *   clients_at   client[max_clients]
- *   entries_at   entry[max_objects + 1]
- *   files_at     spill_file[4096]              \
- *   places_at    place[max_objects + 1]         | only of stores that spill
- *   spill_at     spill                         /
- *   heap_at      the payload, up to the file's end */
+ *   0              superblock
+ *   clients_at     client[max_clients]
+ *   entries_at     entry[max_objects + 1]
+ *   files_at       spill_file[4096]            \
+ *   locations_at   location[max_objects + 1]    | only in stores that spill
+ *   spill_at       spill                       /
+ *   heap_at        payloads, up to the end of the file */
 #ifndef PM_PROCESS_MIGRATE_LAYOUT5_H
 #define PM_PROCESS_MIGRATE_LAYOUT5_H
 
@@ -21,17 +22,17 @@
 #define PM5_PAGE 4096u
 #define PM5_GRANULE 64u
 #define PM5_MAX_CLIENTS 1024u
-#define PM5_MOST_OBJECTS (1u << 30)
+#define PM5_MAX_OBJECTS (1u << 30)
 #define PM5_MAX_CAPACITY (1ull << 37)
-#define PM5_SPILL_FOLDERS 8u
+#define PM5_SPILL_DIRECTORIES 8u
 #define PM5_SPILL_PATH 256u
 #define PM5_SPILL_FILES 4096u
 #define PM5_TOMBSTONES 1024u
 #define PM5_EVENT_CELLS 16384u
 #define PM5_WAIT_BUCKETS 64u
 #define PM5_LOCK_BYTES_AT (1ull << 40) /* an open client holds the OFD lock of its byte */
-#define PM5_STATE_FREE 0u              /* of a client */
-#define PM5_STATE_SEALED 2u            /* of an entry: the low byte of its word */
+#define PM5_STATE_FREE 0u              /* client state */
+#define PM5_STATE_SEALED 2u            /* entry state: the low byte of its word */
 
 typedef struct pm5_plan {
 	uint64_t magic;
@@ -115,7 +116,7 @@ typedef struct pm5_entry {
 	uint32_t cold;
 } pm5_entry;
 
-typedef struct pm5_place {
+typedef struct pm5_location {
 	uint64_t file_offset;
 	uint64_t sum;
 	uint64_t trailer;
@@ -126,7 +127,7 @@ typedef struct pm5_place {
 	uint32_t used_version;
 	uint64_t used;
 	uint64_t reserved;
-} pm5_place;
+} pm5_location;
 
 typedef struct pm5_spill_file {
 	uint64_t number;
@@ -139,7 +140,7 @@ typedef struct pm5_spill_file {
 } pm5_spill_file;
 
 typedef struct pm5_spill {
-	char folders[PM5_SPILL_FOLDERS][PM5_SPILL_PATH];
+	char folders[PM5_SPILL_DIRECTORIES][PM5_SPILL_PATH];
 	uint64_t limit;
 	uint64_t file_bytes;
 	uint64_t numbers;
@@ -251,17 +252,17 @@ PM5_AT(pm5_entry, in_drop, 117);
 PM5_AT(pm5_entry, reserves, 119);
 PM5_AT(pm5_entry, name_hash, 120);
 PM5_AT(pm5_entry, cold, 124);
-_Static_assert(sizeof(pm5_place) == 64, "layout 5");
-PM5_AT(pm5_place, file_offset, 0);
-PM5_AT(pm5_place, sum, 8);
-PM5_AT(pm5_place, trailer, 16);
-PM5_AT(pm5_place, target, 24);
-PM5_AT(pm5_place, restorer, 32);
-PM5_AT(pm5_place, check, 36);
-PM5_AT(pm5_place, target_node, 40);
-PM5_AT(pm5_place, used_version, 44);
-PM5_AT(pm5_place, used, 48);
-PM5_AT(pm5_place, reserved, 56);
+_Static_assert(sizeof(pm5_location) == 64, "layout 5");
+PM5_AT(pm5_location, file_offset, 0);
+PM5_AT(pm5_location, sum, 8);
+PM5_AT(pm5_location, trailer, 16);
+PM5_AT(pm5_location, target, 24);
+PM5_AT(pm5_location, restorer, 32);
+PM5_AT(pm5_location, check, 36);
+PM5_AT(pm5_location, target_node, 40);
+PM5_AT(pm5_location, used_version, 44);
+PM5_AT(pm5_location, used, 48);
+PM5_AT(pm5_location, reserved, 56);
 _Static_assert(sizeof(pm5_spill_file) == 40, "layout 5");
 PM5_AT(pm5_spill_file, number, 0);
 PM5_AT(pm5_spill_file, bytes, 8);

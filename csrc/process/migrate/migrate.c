@@ -15,20 +15,20 @@
 #include "platform/clock.h"
 #include "platform/file.h"
 
-/* Steps of a conversion, where a plan has the size of a page. */
+/* Conversion steps, stored in the plan's `page` field. */
 #define CONVERTING 1u
 #define MOVING 2u
 
 #define CLAIM_PAUSE_NS 1000000u
-#define CLAIM_NS 1000000000ull /* the longest wait for processes that have the file open only to check it */
+#define CLAIM_NS 1000000000ull /* maximum wait for processes that opened the file only to inspect it */
 
-bool pm_migrate_knows(const pm_plan *plan) {
+bool pm_migrate_supports(const pm_plan *plan) {
 	return plan->magic == PM_MAGIC && (plan->version == PM5_VERSION || plan->page == CONVERTING || plan->page == MOVING);
 }
 
-/* ---- no other process --------------------------------------------------------------------------- */
+/* ---- excluding other processes ------------------------------------------------------------------ */
 
-/* Returns the pid of a client that has its lock byte locked. 0: there is none. */
+/* Returns the pid of a client that holds its byte lock (UINT32_MAX if the pid is unknown), or 0 if there is none. */
 static uint32_t holder_of(int fd, const pm5_plan *plan) {
 	for (uint32_t i = 0; i < plan->max_clients; i++) {
 		pm5_client client;
@@ -44,15 +44,15 @@ static int32_t in_use(const char *path, uint32_t pid) {
 	char who[32] = "a process";
 	if (pid != UINT32_MAX && pid != 0)
 		snprintf(who, sizeof who, "process %u", pid);
-	return pm_fail(
-			PLASMID_E_VERSION,
-			"%s has layout %u and is open in %s, which runs an older version. It is converted to layout %u when it "
-			"is opened and no such process has it open",
-			path, PM5_VERSION, who, PM_LAYOUT_VERSION);
+	return pm_fail(PLASMID_E_VERSION,
+	               "%s has layout %u and is open in %s, which runs an older version. It will be converted to layout %u "
+	               "when it is next opened with no such process using it",
+	               path, PM5_VERSION, who, PM_LAYOUT_VERSION);
 }
 
-/* Excludes clients of the old build by their lock bytes. The lease on the file also detects a process that has opened it but has no byte yet,
- * and would continue with the old tables. If the system has no such leases, the bytes must suffice. */
+/* Locks out clients of the old build by taking all their byte locks. The file lease additionally detects a process that
+ * has opened the file but not yet locked its byte, and would go on to use the old tables. Where leases are unsupported,
+ * only the byte locks are used. */
 static int32_t exclude_others(int fd, const pm5_plan *plan, const char *path, uint64_t timeout_ns) {
 	uint64_t deadline = pm_monotonic_ns() + (timeout_ns < CLAIM_NS ? timeout_ns : CLAIM_NS);
 	for (;;) {
@@ -72,8 +72,8 @@ static int32_t exclude_others(int fd, const pm5_plan *plan, const char *path, ui
 
 /* ---- the steps ---------------------------------------------------------------------------------- */
 
-/* Marks a step by one aligned write of 8 bytes, which is atomic. */
-static int mark(int fd, uint32_t version, uint32_t page) {
+/* Commits a step with a single aligned 8-byte write, which is atomic. */
+static int commit_step(int fd, uint32_t version, uint32_t page) {
 	const uint32_t both[2] = {version, page};
 	return pm_file_write(fd, both, sizeof both, offsetof(pm_plan, version));
 }
@@ -82,9 +82,10 @@ typedef struct range {
 	uint64_t from, to;
 } range;
 
-/* Reserves the ranges that the conversion writes, and those that the first client needs for the rebuild. `how`: pm_file_allocate or
- * pm_file_reserve. */
-static int reserve(int fd, const pm5_superblock *old, const pm_plan *plan, int (*how)(int, uint64_t, uint64_t)) {
+/* Reserves the ranges that the conversion writes and those that the first client's rebuild needs. `reserve_range` is
+ * pm_file_allocate or pm_file_reserve. */
+static int reserve(int fd, const pm5_superblock *old, const pm_plan *plan,
+                   int (*reserve_range)(int, uint64_t, uint64_t)) {
 	uint64_t slots = (uint64_t)old->entries_reserved + 1;
 	const range ranges[] = {
 			{plan->tables_at, plan->names_at},
@@ -97,20 +98,21 @@ static int reserve(int fd, const pm5_superblock *old, const pm_plan *plan, int (
 			{plan->file_bytes - PM_MOVE_BYTES, plan->file_bytes},
 	};
 	for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++)
-		if (how(fd, ranges[i].from & ~(uint64_t)(PM_PAGE - 1), pm_align(ranges[i].to, PM_PAGE)) != 0)
+		if (reserve_range(fd, ranges[i].from & ~(uint64_t)(PM_PAGE - 1), pm_align(ranges[i].to, PM_PAGE)) != 0)
 			return -1;
 	return 0;
 }
 
-/* Restores the old store, with its length. */
+/* Rolls back to the old store, restoring its file length and version. */
 static void undo(int fd, const pm5_plan *old) {
-	int why = errno;
+	int error = errno;
 	if (pm_file_resize(fd, old->file_bytes) == 0)
-		mark(fd, PM5_VERSION, PM5_PAGE);
-	errno = why;
+		commit_step(fd, PM5_VERSION, PM5_PAGE);
+	errno = error;
 }
 
-/* The new superblock replaces the old one. No step writes to the bytes that are read here, so each step can be repeated. */
+/* Copies the new superblock over the old one. The source is never modified, so this can safely be repeated after a
+ * crash. */
 static int move(int fd) {
 	pm_file_info info;
 	uint8_t *bytes = malloc(PM_MOVE_BYTES);
@@ -119,18 +121,19 @@ static int move(int fd) {
 	if (r == 0)
 		r = pm_file_read(fd, bytes, PM_MOVE_BYTES, from);
 	const pm_plan *plan = (const pm_plan *)(const void *)bytes;
-	const size_t behind = offsetof(pm_plan, fingerprint);
-	/* If the file system has no holes, the old tables stay. They only take space. */
+	const size_t header_bytes = offsetof(pm_plan, fingerprint);
+	/* If the file system cannot punch holes, the old tables remain and merely waste space. */
 	if (r == 0)
 		pm_file_punch(fd, PM_MOVE_BYTES, plan->heap_at);
 	if (r == 0)
-		r = pm_file_write(fd, bytes + behind, PM_MOVE_BYTES - behind, behind);
+		r = pm_file_write(fd, bytes + header_bytes, PM_MOVE_BYTES - header_bytes, header_bytes);
 	PM_FAILPOINT("migrate:moved");
-	/* The next write admits clients of this layout, which need these lock bytes. Clients of the old layout are excluded by its number. */
+	/* The next write admits clients of the new layout, which need these byte locks. Old clients are kept out by the
+	 * version number. */
 	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 	if (r == 0)
-		r = mark(fd, plan->version, plan->page);
-	/* The last page stays allocated, see pm_lock. The rest only takes space. */
+		r = commit_step(fd, plan->version, plan->page);
+	/* Free the staging copy, except for the last page, which must stay allocated (see pm_lock). */
 	if (r == 0)
 		pm_file_punch(fd, from, from + PM_MOVE_BYTES - PM_PAGE);
 	free(bytes);
@@ -140,8 +143,8 @@ static int move(int fd) {
 static int32_t failed(const char *path, const char *what, uint64_t bytes) {
 	if (errno == ENOSPC || errno == EDQUOT)
 		return pm_fail(PLASMID_E_NO_SPACE,
-		               "the file system of %s has no space to convert the store from layout %u: its new tables take up to "
-		               "%llu KiB until the old ones are given back. The store is unchanged",
+		               "the file system of %s has no space to convert the store from layout %u: the new tables need up "
+		               "to %llu KiB until the old ones are freed. The store is unchanged",
 		               path, PM5_VERSION, (unsigned long long)(bytes >> 10));
 	return pm_fail_errno(what);
 }
@@ -157,14 +160,15 @@ static uint64_t bytes_of_tables(const pm5_superblock *old, const pm_plan *plan) 
 static int32_t convert(int fd, const char *path, const pm5_superblock *old) {
 	pm_plan plan;
 	pm_migrate_plan(&old->plan, &plan);
-	/* Some file systems cannot reserve space behind the end of a file. There, the space is reserved after the file has grown. */
+	/* Some file systems cannot reserve space past the end of a file. For those, it is reserved below, after the
+	 * resize. */
 	if (reserve(fd, old, &plan, pm_file_allocate) != 0 && errno != EOPNOTSUPP) {
 		int32_t r = failed(path, "reserving space for the store's new tables", bytes_of_tables(old, &plan));
 		(void)!pm_file_resize(fd, old->plan.file_bytes);
 		return r;
 	}
 	PM_FAILPOINT("migrate:reserved");
-	int r = mark(fd, PM_LAYOUT_VERSION, CONVERTING);
+	int r = commit_step(fd, PM_LAYOUT_VERSION, CONVERTING);
 	PM_FAILPOINT("migrate:marked");
 	if (r == 0)
 		r = pm_file_resize(fd, plan.file_bytes);
@@ -178,7 +182,7 @@ static int32_t convert(int fd, const char *path, const pm5_superblock *old) {
 		undo(fd, &old->plan);
 		return failed(path, "writing the store's new tables", bytes_of_tables(old, &plan));
 	}
-	if (mark(fd, PM_LAYOUT_VERSION, MOVING) != 0 || move(fd) != 0)
+	if (commit_step(fd, PM_LAYOUT_VERSION, MOVING) != 0 || move(fd) != 0)
 		return failed(path, "replacing the store's superblock", 0);
 	return 0;
 }
@@ -189,10 +193,10 @@ static int32_t verify(int fd, const char *path, const pm5_superblock *old) {
 	const pm5_plan *plan = &old->plan;
 	pm_file_info info;
 	if (pm_file_stat(fd, &info) != 0)
-		return pm_fail_errno("reading the state of the store's file");
+		return pm_fail_errno("checking the store's file");
 	if (plan->fingerprint != PM5_FINGERPRINT)
 		return pm_fail(PLASMID_E_VERSION, "%s has layout %u of a build that was never released", path, plan->version);
-	if (!pm5_plan_good(plan))
+	if (!pm5_plan_is_valid(plan))
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the superblock of %s is wrong (layout %u)", path,
 		               plan->version);
 	if (info.bytes < plan->file_bytes)
@@ -200,18 +204,19 @@ static int32_t verify(int fd, const char *path, const pm5_superblock *old) {
 		               (unsigned long long)plan->file_bytes);
 	if (old->entries_reserved > plan->max_objects || old->nodes_reserved > 2 * plan->max_objects + 8 ||
 	    (uint64_t)old->committed * PM5_GRANULE > plan->capacity)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the marks in the superblock of %s are out of bounds", path);
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the table sizes in the superblock of %s are out of bounds", path);
 	if (plan->spill_at == 0)
 		return 0;
 	pm5_spill spill;
 	if (pm_file_read(fd, &spill, sizeof spill, plan->spill_at) != 0)
 		return pm_fail_errno("reading the store's file");
 	if (pm5_spill_sum(&spill) != plan->spill_sum)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill folders of %s is wrong", path);
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill settings of %s is wrong", path);
 	return 0;
 }
 
-/* Reads the old superblock, without the marks of an interrupted conversion. */
+/* Reads the old superblock. If a conversion was interrupted, stores its step in *step and restores the original version
+ * and page in the copy. */
 static int32_t read_old(int fd, pm5_superblock *old, uint32_t *step) {
 	if (pm_file_read(fd, old, sizeof *old, 0) != 0)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store");
@@ -233,7 +238,7 @@ static int32_t migrate(int fd, const char *path, uint64_t timeout_ns, pm5_superb
 	r = verify(fd, path, old);
 	if (r == 0)
 		r = exclude_others(fd, &old->plan, path, timeout_ns);
-	/* Clients of the older build may have changed it until now. */
+	/* Old clients could still write until they were excluded, so read the superblock again. */
 	if (r == 0)
 		r = read_old(fd, old, &step);
 	if (r == 0)
@@ -248,7 +253,7 @@ static int32_t migrate(int fd, const char *path, uint64_t timeout_ns, pm5_superb
 int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns) {
 	pm5_superblock *old = malloc(sizeof *old);
 	if (old == NULL)
-		return pm_fail(PLASMID_E_NO_MEMORY, "no memory to convert a store");
+		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while converting a store");
 	int32_t r = migrate(fd, path, timeout_ns, old);
 	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 	pm_file_unclaim(fd);
@@ -256,13 +261,13 @@ int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns) {
 	return r;
 }
 
-/* ---- the end of a store that is not converted --------------------------------------------------- */
+/* ---- destroying an unconverted store ------------------------------------------------------------ */
 
-bool pm_migrate_end(int fd, pm_plan *plan, pm_spill *spill) {
+bool pm_migrate_destroy(int fd, pm_plan *plan, pm_spill *spill) {
 	const uint32_t destroyed = PM_DESTROYED;
 	pm5_plan old;
 	pm5_spill from;
-	if (pm_file_read(fd, &old, sizeof old, 0) != 0 || !pm5_plan_good(&old))
+	if (pm_file_read(fd, &old, sizeof old, 0) != 0 || !pm5_plan_is_valid(&old))
 		return false;
 	pm_file_write(fd, &destroyed, sizeof destroyed, offsetof(pm5_superblock, destroyed));
 	if (old.spill_at == 0 || pm_file_read(fd, &from, sizeof from, old.spill_at) != 0 ||

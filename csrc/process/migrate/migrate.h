@@ -1,20 +1,21 @@
-/* migrate.h - converts a store of a released layout to this layout, in its file.
+/* migrate.h - converts a store in place from a released layout to the current one.
  *
  *   layout 5    superblock | tables | heap
- *   converted   superblock | (a hole) | heap | (a hole) | tables
+ *   converted   superblock | (hole) | heap | (hole) | tables
  *
- * The heap is by far the largest part and stays where it is, and so do slots, extents and spill files. It can grow into the hole behind it.
- * The new tables follow that hole. They take as much memory as the old ones, which are released at the end. The first client finds the store marked as damaged, and
- * rebuilds the derived tables.
+ * The heap is by far the largest part, so it is not moved; slots, extents and spill files are unchanged too. The heap
+ * can grow into the hole after it, and the new tables follow that hole. They need about as much memory as the old
+ * tables, which are freed at the end. The store is marked as damaged so that the first client rebuilds the derived
+ * tables.
  *
- * The bytes behind the magic number say how far a conversion got; one 8-byte write makes each step:
+ * The {version, page} pair after the magic number records progress. Each step is committed by one 8-byte write:
  *
- *   {5, page}         the old store. Space for the new tables may be reserved behind its end already.
- *   {N, CONVERTING}   the old store is complete, and no old build opens it any more. The next open starts again.
- *   {N, MOVING}       the new tables are complete. The file's last 64 KiB replace its first. This step can be repeated.
- *   {N, page}         the new store
+ *   {5, page}         The old store. Space for the new tables may already be reserved past its end.
+ *   {N, CONVERTING}   The old data is intact, but old builds refuse to open it. The next open starts over.
+ *   {N, MOVING}       The new tables are complete. The file's last 64 KiB are copied over its first (idempotent).
+ *   {N, page}         The new store.
  *
- * All writes are system calls, never accesses to a mapping, so a death can only be between two of them. */
+ * All writes use system calls rather than a mapping, so a crash can only fall between two of them. */
 #ifndef PM_PROCESS_MIGRATE_MIGRATE_H
 #define PM_PROCESS_MIGRATE_MIGRATE_H
 
@@ -22,15 +23,16 @@
 
 #include "segment/layout.h"
 
-/* Returns whether the store has a layout that can be converted, or its conversion was interrupted. `plan` is the begin of the file. */
-bool pm_migrate_knows(const pm_plan *plan);
+/* Returns whether the store has a convertible layout or an interrupted conversion. `plan` is the start of the file. */
+bool pm_migrate_supports(const pm_plan *plan);
 
-/* Converts the store in `fd`, this process's only descriptor of the file. The caller has the lock of the folder, and opens the file again
- * afterwards. Returns 0 also if the store has this layout already. VERSION: a client of the older build has it open. After BAD_SEGMENT,
- * NO_SPACE, NO_MEMORY or SYSTEM, the old store is unchanged. */
+/* Converts the store in `fd`, which must be this process's only descriptor for the file. The caller holds the directory
+ * lock and must reopen the file afterwards. Returns 0 on success or if the store is already converted, and VERSION if a
+ * client of the older build has it open. BAD_SEGMENT, NO_SPACE, NO_MEMORY and SYSTEM leave the old store unchanged. */
 int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns);
 
-/* Marks a store of an older layout as destroyed, for its clients. Returns whether it spills: then `plan` and `spill` describe its folders. */
-bool pm_migrate_end(int fd, pm_plan *plan, pm_spill *spill);
+/* Marks a store with an older layout as destroyed, so that its clients notice. Returns whether it spills; if so, `plan`
+ * and `spill` describe its spill directories. */
+bool pm_migrate_destroy(int fd, pm_plan *plan, pm_spill *spill);
 
 #endif

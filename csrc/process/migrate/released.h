@@ -1,4 +1,4 @@
-/* released.h - computes the offsets and checksums of released layouts. This file and process/migrate/released.c never change. */
+/* released.h - offsets and checksums of released layouts. The algorithms here and in released.c are frozen. */
 #ifndef PM_PROCESS_MIGRATE_RELEASED_H
 #define PM_PROCESS_MIGRATE_RELEASED_H
 
@@ -6,12 +6,12 @@
 
 #include "process/migrate/layout5.h"
 
-/* Returns whether this is the plan of a store of layout 5. It verifies all fields. */
-bool pm5_plan_good(const pm5_plan *plan);
+/* Returns whether this is a valid layout 5 plan. Checks every field. */
+bool pm5_plan_is_valid(const pm5_plan *plan);
 
 /* Checksums of a sealed entry, of its disk location, and of a store's spill settings. */
 uint32_t pm5_entry_check(const pm5_entry *entry);
-uint32_t pm5_place_check(const pm5_entry *entry, const pm5_place *location);
+uint32_t pm5_location_check(const pm5_entry *entry, const pm5_location *location);
 uint32_t pm5_spill_sum(const pm5_spill *spill);
 
 #endif

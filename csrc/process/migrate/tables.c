@@ -15,7 +15,7 @@
 #include "object/spill_location.h"
 #include "spill/directories.h"
 
-#define BATCH 512u /* records that are converted at a time: bounds the memory */
+#define BATCH 512u /* records converted at a time, to bound memory use */
 #define GROWTH 16u /* a converted store can grow to this many times its capacity */
 
 _Static_assert(PLASMID_ABSENT == 0 && PLASMID_CREATED == 1 && PLASMID_SEALED == 2 && PLASMID_FREED == 3 &&
@@ -29,14 +29,13 @@ void pm_migrate_plan(const pm5_plan *from, pm_plan *to) {
 	to->page = PM_PAGE;
 	to->fingerprint = pm_fingerprint();
 	to->capacity = from->capacity;
-	/* The hole before the tables makes the file longer for every program that shows its length, so it is not the largest
-	 * possible one. */
+	/* The hole before the tables counts towards the file's apparent size, so don't make it as large as possible. */
 	to->capacity_limit = from->capacity * GROWTH < PM_MAX_CAPACITY ? from->capacity * GROWTH : PM_MAX_CAPACITY;
 	to->first_objects = from->max_objects;
 	to->max_objects = pm_plan_slots(to, from->max_objects);
 	to->max_clients = from->max_clients;
 	to->holder_words = from->holder_words;
-	to->flags = from->flags | PLASMID_OPEN_LRU; /* the order that a store of that layout promised */
+	to->flags = from->flags | PLASMID_OPEN_LRU; /* layout 5 stores guaranteed LRU eviction order */
 	to->spill_folders = from->spill_folders;
 	to->generation = from->generation;
 	to->heap_at = from->heap_at;
@@ -66,12 +65,13 @@ static void convert_entry(const pm5_plan *plan, const pm5_entry *from, pm_entry 
 	to->made_s = from->made_s;
 	to->reserves = from->reserves;
 	to->cold = from->cold;
-	/* An entry with a wrong checksum gets a wrong one again, so that the rebuild quarantines it. */
+	/* Carry a bad checksum over as a bad checksum, so that the rebuild quarantines the entry. */
 	uint32_t check = pm_entry_checksum(to);
 	to->check = from->check == pm5_entry_check(from) ? check : ~check;
 }
 
-static void convert_place(const pm5_entry *of, const pm5_place *from, const pm_entry *entry, pm_disk_location *to) {
+static void convert_location(const pm5_entry *old_entry, const pm5_location *from, const pm_entry *entry,
+                             pm_disk_location *to) {
 	memset(to, 0, sizeof *to);
 	to->file_offset = from->file_offset;
 	to->sum = from->sum;
@@ -79,7 +79,7 @@ static void convert_place(const pm5_entry *of, const pm5_place *from, const pm_e
 	to->used_version = from->used_version;
 	to->used = from->used;
 	uint32_t check = pm_disk_location_checksum(entry, to);
-	to->check = from->check == pm5_place_check(of, from) ? check : ~check;
+	to->check = from->check == pm5_location_check(old_entry, from) ? check : ~check;
 }
 
 void pm_migrate_spill(const pm5_spill *from, pm_spill *to) {
@@ -95,7 +95,7 @@ void pm_migrate_spill(const pm5_spill *from, pm_spill *to) {
 	to->path_hash = from->path_hash;
 }
 
-/* The epochs continue, so that {slot, epoch} never identifies two processes. */
+/* Epochs are preserved, so that a {slot, epoch} pair never identifies two processes. */
 static void convert_client(const pm5_client *from, pm_client_record *to) {
 	memset(to, 0, sizeof *to);
 	to->epoch = from->epoch;
@@ -119,14 +119,14 @@ typedef struct batch {
 		pm5_spill_file files[BATCH];
 		pm5_spill spill;
 	} from;
-	pm5_place places_from[BATCH];
+	pm5_location locations_from[BATCH];
 	union {
 		pm_entry entries[BATCH];
 		pm_client_record clients[BATCH];
 		pm_spill_file files[BATCH];
 		pm_spill spill;
 	} to;
-	pm_disk_location places_to[BATCH];
+	pm_disk_location locations_to[BATCH];
 } batch;
 
 static int convert_clients(int fd, const pm5_plan *old, const pm_plan *plan, batch *b) {
@@ -143,14 +143,15 @@ static int convert_clients(int fd, const pm5_plan *old, const pm_plan *plan, bat
 	return 0;
 }
 
-static int convert_places(int fd, const pm5_plan *old, const pm_plan *plan, batch *b, uint64_t at, uint32_t count) {
+static int convert_locations(int fd, const pm5_plan *old, const pm_plan *plan, batch *b, uint64_t at, uint32_t count) {
 	if (plan->locations_at == 0)
 		return 0;
-	if (pm_file_read(fd, b->places_from, count * sizeof(pm5_place), old->locations_at + at * sizeof(pm5_place)) != 0)
+	if (pm_file_read(fd, b->locations_from, count * sizeof(pm5_location),
+	                 old->locations_at + at * sizeof(pm5_location)) != 0)
 		return -1;
 	for (uint32_t i = 0; i < count; i++)
-		convert_place(&b->from.entries[i], &b->places_from[i], &b->to.entries[i], &b->places_to[i]);
-	return pm_file_write(fd, b->places_to, count * sizeof(pm_disk_location),
+		convert_location(&b->from.entries[i], &b->locations_from[i], &b->to.entries[i], &b->locations_to[i]);
+	return pm_file_write(fd, b->locations_to, count * sizeof(pm_disk_location),
 	                     plan->locations_at + at * sizeof(pm_disk_location));
 }
 
@@ -164,7 +165,7 @@ static int convert_entries(int fd, const pm5_superblock *from, const pm_plan *pl
 		for (uint32_t i = 0; i < count; i++)
 			convert_entry(old, &b->from.entries[i], &b->to.entries[i]);
 		if (pm_file_write(fd, b->to.entries, count * sizeof(pm_entry), plan->entries_at + at * sizeof(pm_entry)) != 0 ||
-		    convert_places(fd, old, plan, b, at, (uint32_t)count) != 0)
+		    convert_locations(fd, old, plan, b, at, (uint32_t)count) != 0)
 			return -1;
 		PM_FAILPOINT("migrate:batch");
 	}
@@ -196,7 +197,7 @@ static int convert_spill(int fd, const pm5_plan *old, pm_plan *plan, batch *b) {
 	return convert_files(fd, old, plan, b);
 }
 
-/* With `damaged`, the first client rebuilds all derived data. */
+/* Sets `damaged`, so that the first client rebuilds all derived data. */
 static int convert_superblock(int fd, const pm5_superblock *from, pm_plan *plan) {
 	_Static_assert(PM_TOMBSTONES == PM5_TOMBSTONES, "tombstones");
 	pm_superblock *to = aligned_alloc(64, sizeof *to);
