@@ -16,7 +16,7 @@ pm_client *pm_client_new(void);
 /* Queues a detached (or never attached) client for reuse. */
 void pm_client_recycle(pm_client *client);
 
-/* Marks the stores that were dropped since the last call, and frees the stores and clients that are no longer needed. */
+/* Processes the stores dropped since the last call, and frees the stores and clients that are no longer needed. */
 void pm_closed_stores_free(void);
 
 /* Called once a store is fully closed. Frees it now if it has been dropped, and otherwise after it is. */

@@ -22,7 +22,8 @@ typedef struct pm_payload_writer {
 int32_t pm_payload_write(pm_payload_writer *writer, int fd, uint64_t at, const plasmid_item *item, bool draft,
                          uint64_t *unfilled_at);
 
-/* Computes the checksum of [at, at + bytes) of a file. Returns 0, or -1 with errno. A file that is too short leaves errno unchanged. */
+/* Computes the checksum of the file range [at, at + bytes). Returns 0, or -1 with errno; errno is unchanged if the file
+ * is too short. */
 int32_t pm_payload_checksum(int fd, uint64_t at, uint64_t bytes, uint64_t *sum);
 
 #endif

@@ -94,6 +94,6 @@ test("an error response is reported with its status and body", async () => {
 });
 
 test("a transfer with an invalid offset or host is refused", async () => {
-  await expect(receive("/length", { offset: 5 })).rejects.toThrow("invalid transfer offset 5");
+  await expect(receive("/length", { offset: 5 })).rejects.toThrow("Invalid transfer offset 5");
   await expect(receive("/length", { host: "" })).rejects.toThrow("host");
 });
