@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from "./errors.ts";
+import { type FailureContext, InvalidArgumentError } from "./errors.ts";
 import type { OptionNames } from "./option-names.ts";
 
 const LONGEST = 80;
@@ -10,6 +10,28 @@ export function shown(value: unknown): string {
   } catch {
     return `a value of type ${typeof value}`;
   }
+}
+
+/**
+ * Returns `value` if it is an integer from `min` to `max`, inclusive.
+ *
+ * @throws InvalidArgumentError otherwise
+ */
+export function checkInteger(
+  value: number,
+  name: string,
+  min: number,
+  max = Infinity,
+  context?: FailureContext,
+): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
+  throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use an integer ${range}`);
+}
+
+/** Whether `value` is a non-negative safe integer. */
+export function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 const warned = new Set<string>();

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { checkInteger, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
@@ -211,9 +211,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     checkOnlyOptions(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
     const { concurrency = 1, signal, onError = warn } = options ?? {};
     if (typeof work !== "function") throw this.#invalid(`the work is ${shown(work)}`, "give a function");
-    if (!(Number.isInteger(concurrency) || concurrency === Infinity) || concurrency < 1) {
-      throw this.#invalid(`concurrency is ${shown(concurrency)}`, "give a number of messages, at least 1");
-    }
+    if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
     if (typeof onError !== "function") throw this.#invalid(`onError is ${shown(onError)}`, "give a function");
     checkSignal(options, this.#store.name);
     const inbox = this.#receive(true);

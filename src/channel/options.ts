@@ -1,4 +1,4 @@
-import { checkOnlyOptions, shown } from "../base/arguments.ts";
+import { checkInteger, checkOnlyOptions, shown } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
@@ -43,9 +43,7 @@ export function checkSendOptions(options: WaitOptions | undefined): void {
 export function wordsOf(options: ChannelOptions | undefined): [capacity: number, mode: number, overflow: number] {
   checkOnlyOptions(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
   const { capacity = DEFAULT_CAPACITY, mode = "queue", overflow = "wait" } = options ?? {};
-  if (!Number.isInteger(capacity) || capacity < 1 || capacity > MOST) {
-    throw new InvalidArgumentError(`capacity is ${shown(capacity)}`, {}, `give a number of messages from 1 to ${MOST}`);
-  }
+  checkInteger(capacity, "capacity", 1, MOST);
   return [capacity, indexOf(MODES, mode, "mode"), indexOf(OVERFLOWS, overflow, "overflow")];
 }
 

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { shown } from "../base/arguments.ts";
+import { checkInteger, shown } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isInProcess } from "../native/backend.ts";
@@ -259,9 +259,7 @@ type Whole = "maxObjects" | "maxClients" | "lockTimeoutMs" | "fullTimeoutMs";
 
 function whole(options: OpenOptions, name: Whole, least: number, most: number): number {
   const value = options[name];
-  if (value === undefined) return 0;
-  if (Number.isInteger(value) && value >= least && value <= most) return value;
-  throw new InvalidArgumentError(`${name} is ${shown(value)}`, {}, `give a whole number from ${least} to ${most}`);
+  return value === undefined ? 0 : checkInteger(value, name, least, most);
 }
 
 /**

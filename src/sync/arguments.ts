@@ -1,5 +1,4 @@
-import { checkOnlyOptions, shown } from "../base/arguments.ts";
-import { InvalidArgumentError } from "../base/errors.ts";
+import { checkInteger, checkOnlyOptions } from "../base/arguments.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 
@@ -18,6 +17,5 @@ export function checkAcquireOptions(options: unknown): void {
 
 /** @throws InvalidArgumentError if it is not a whole number from 1 to 1,000,000,000. */
 export function wholeNumber(value: number, what: string): number {
-  if (Number.isInteger(value) && value >= 1 && value <= MOST) return value;
-  throw new InvalidArgumentError(`${what} is ${shown(value)}`, {}, "give a whole number from 1 to 1,000,000,000");
+  return checkInteger(value, what, 1, MOST);
 }

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { checkOnlyOptions } from "../base/arguments.ts";
+import { checkInteger, checkOnlyOptions } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
@@ -142,8 +142,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       ...opening
     } = options;
     checkMain(name);
-    if (!(Number.isInteger(asked) && asked >= 0 && asked <= 1000))
-      throw new InvalidArgumentError(`workers is ${asked}`, { store: name }, "give a whole number from 0 to 1000");
+    checkInteger(asked, "workers", 0, 1000, { store: name });
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
     if (resources !== undefined) checkResources(resources);
     for (const [resource, amount] of Object.entries(resources ?? {}))
@@ -290,8 +289,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 
 function checkLimits(store: string, limits: Readonly<Record<string, number | undefined>>): void {
   for (const [option, value] of Object.entries(limits))
-    if (value !== undefined && !(Number.isInteger(value) && value >= 1))
-      throw new InvalidArgumentError(`${option} is ${value}`, { store }, "give a whole number from 1 on");
+    if (value !== undefined) checkInteger(value, option, 1, Infinity, { store });
 }
 
 function checkMain(store: string): void {

@@ -1,4 +1,4 @@
-import { shown } from "../base/arguments.ts";
+import { isCount, shown } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 
 /** The most dimensions, as in numpy. */
@@ -37,7 +37,7 @@ export function spanOf(shape: readonly number[], strides: readonly number[]): nu
 
 /** Returns a copy of a shape that nobody can change. */
 export function checkShape(shape: readonly number[]): readonly number[] {
-  const valid = Array.isArray(shape) && shape.length <= MAX_DIMENSIONS && shape.every(isLength);
+  const valid = Array.isArray(shape) && shape.length <= MAX_DIMENSIONS && shape.every(isCount);
   if (valid && Number.isSafeInteger(sizeOf(shape))) return Object.freeze([...shape]);
   throw new InvalidArgumentError(
     `the shape is ${show(shape)}`,
@@ -52,7 +52,7 @@ export function checkStrides(
   shape: readonly number[],
   available: number,
 ): readonly number[] {
-  if (!Array.isArray(strides) || strides.length !== shape.length || !strides.every(isLength)) {
+  if (!Array.isArray(strides) || strides.length !== shape.length || !strides.every(isCount)) {
     throw new InvalidArgumentError(
       `the strides are ${show(strides)} for the shape ${show(shape)}`,
       {},
@@ -102,8 +102,4 @@ export function reshaped(
 /** A shape, strides or an index, for messages. */
 export function show(numbers: unknown): string {
   return Array.isArray(numbers) ? `[${numbers.slice(0, MAX_DIMENSIONS).map(shown).join(", ")}]` : shown(numbers);
-}
-
-function isLength(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -4,7 +4,9 @@
  *   START | record | record | ...
  *   record: length of the header (4 bytes) | header | in-band bytes | buffers | CRC-32 of the record so far (4 bytes)
  */
+
 import { crc32 } from "node:zlib";
+import { isCount } from "../base/arguments.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { decode, encode } from "../codec/index.ts";
 
@@ -81,8 +83,7 @@ export function encodeHeader(header: StoreHeader | ObjectHeader | EndHeader): Ui
   return encode(header, { standard: true });
 }
 
-const isLength = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0;
-const isLengths = (value: unknown) => Array.isArray(value) && value.every(isLength);
+const isCountArray = (value: unknown) => Array.isArray(value) && value.every(isCount);
 
 /** @throws SaveFileError */
 export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | ObjectHeader | EndHeader {
@@ -94,11 +95,10 @@ export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | Objec
   }
   if (typeof header === "object" && header !== null) {
     const { store, capacity, maxObjects, inband, buffers, contains = [], pins = 0, name = "", objects } = header;
-    if (typeof store === "string" && isLength(capacity) && isLength(maxObjects))
-      return header as unknown as StoreHeader;
-    const isObject = isLength(inband) && isLengths(buffers) && isLengths(contains);
-    if (isObject && isLength(pins) && typeof name === "string") return header as unknown as ObjectHeader;
-    if (isLength(objects)) return header as unknown as EndHeader;
+    if (typeof store === "string" && isCount(capacity) && isCount(maxObjects)) return header as unknown as StoreHeader;
+    const isObject = isCount(inband) && isCountArray(buffers) && isCountArray(contains);
+    if (isObject && isCount(pins) && typeof name === "string") return header as unknown as ObjectHeader;
+    if (isCount(objects)) return header as unknown as EndHeader;
   }
   throw new SaveFileError(`the record at byte ${at} is of no known kind: a newer version may have written it`);
 }

@@ -1,3 +1,4 @@
+import { isCount } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 
 /** A node of the cluster, as it describes itself to the others. */
@@ -17,8 +18,6 @@ export interface ClusterNode {
   /** The bytes of it that objects take. */
   readonly used: number;
 }
-
-const isCount = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0;
 
 /** Returns the field of a node that is wrong, or undefined. */
 function wrongField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof ClusterNode | undefined {

@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { checkInteger, shown } from "../../base/arguments.ts";
 import { InvalidArgumentError, type PlasmidError } from "../../base/errors.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
@@ -190,8 +190,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
 }
 
 function bufferOf({ buffer = BUFFER }: SubscribeOptions): number {
-  if (Number.isInteger(buffer) && buffer >= 1 && buffer <= LARGEST_BUFFER) return buffer;
-  throw new InvalidArgumentError(`buffer is ${shown(buffer)}`, {}, `give a whole number from 1 to ${LARGEST_BUFFER}`);
+  return checkInteger(buffer, "buffer", 1, LARGEST_BUFFER);
 }
 
 function kindsOf({ kinds }: SubscribeOptions): number {

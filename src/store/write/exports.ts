@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { checkInteger, shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { ExportFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -28,9 +28,7 @@ export class Exports {
   /** See `ObjectRef.export`. */
   pin(target: ObjectRef, options: ExportOptions): PinName {
     const { ttlMs = 0, owner } = options;
-    if (options.ttlMs !== undefined && !(Number.isInteger(ttlMs) && ttlMs > 0 && ttlMs <= LONGEST_TTL_MS)) {
-      throw new InvalidArgumentError(`ttlMs is ${shown(ttlMs)}`, {}, `give a whole number from 1 to ${LONGEST_TTL_MS}`);
-    }
+    if (options.ttlMs !== undefined) checkInteger(ttlMs, "ttlMs", 1, LONGEST_TTL_MS);
     if (owner !== undefined && owner !== "process") {
       throw new InvalidArgumentError(`owner is ${shown(owner)}`, {}, 'give "process", or leave it out');
     }

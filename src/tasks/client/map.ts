@@ -1,4 +1,4 @@
-import { checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -104,6 +104,5 @@ export function checkMap(task: unknown, items: unknown, options: MapOptions | un
     throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "give an array, or another iterable");
   checkOnlyOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
   const chunk = options?.chunk ?? 1;
-  if (chunk >= 1 && (Number.isInteger(chunk) || chunk === Infinity)) return chunk;
-  throw new InvalidArgumentError(`chunk is ${shown(chunk)}`, {}, "give a whole number of items, at least 1");
+  return chunk === Infinity ? chunk : checkInteger(chunk, "chunk", 1);
 }

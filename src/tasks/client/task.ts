@@ -1,4 +1,4 @@
-import { checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
@@ -279,8 +279,7 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
     ["cpus", 0],
   ] as const) {
     const value = options[option];
-    if (value !== undefined && !(Number.isInteger(value) && value >= least))
-      throw new InvalidArgumentError(`${option} is ${value}`, {}, `give a whole number from ${least} on`);
+    if (value !== undefined) checkInteger(value, option, least);
   }
   if ((options.returns ?? 0) > MOST_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `give at most ${MOST_RESULTS}`);

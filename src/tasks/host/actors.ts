@@ -1,3 +1,4 @@
+import { checkInteger } from "../../base/arguments.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -108,8 +109,8 @@ export class Actors {
   async create(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;
     if (name !== undefined && typeof name !== "string") throw this.#invalid("the name is no text", "give a text");
-    if (!isCount(restarts, 0)) throw this.#invalid(`restarts is ${restarts}`, "give a whole number from 0 on");
-    if (!isCount(concurrency, 1)) throw this.#invalid(`concurrency is ${concurrency}`, "give a whole number from 1 on");
+    checkInteger(restarts, "restarts", 0, Infinity, { store: this.#store.name });
+    checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
     if (detached && name === undefined) throw this.#invalid("a detached actor has no name", "give it one");
     if (name !== undefined && this.#isUsed(name)) throw this.#taken(name);
     const versionError = workerVersionError(this.#workers.program);
@@ -314,8 +315,4 @@ export class Actors {
 // A call may outlive the proxy that made it.
 function isKeptByCall({ host, isOrphan }: Row): boolean {
   return !isOrphan && host.report.calls > 0;
-}
-
-function isCount(value: unknown, least: number): boolean {
-  return Number.isInteger(value) && (value as number) >= least;
 }

@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { checkInteger, shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "../client/task.ts";
 import { checkRef } from "./ref-words.ts";
@@ -46,8 +46,7 @@ export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions
   const resources = call.resources ?? task.resources;
   if (timeoutMs === undefined && cpus === undefined && resources === undefined)
     return !idempotent && retries === 0 ? PLAIN : { idempotent, retries };
-  if (cpus !== undefined && !(Number.isInteger(cpus) && cpus >= 0))
-    throw new InvalidArgumentError(`cpus is ${cpus}`, {}, "give a whole number from 0 on");
+  if (cpus !== undefined) checkInteger(cpus, "cpus", 0);
   if (resources !== undefined) checkResources(resources);
   for (const [name, amount] of Object.entries(resources ?? {}))
     if (!(Number.isFinite(amount) && amount > 0))
