@@ -22,12 +22,15 @@ function plant(files: Record<string, string>): string {
 }
 
 /** Trees in which type imports count towards cycles. */
-const treesWithoutTypeCycles = new Set<string>([]);
+const treesWithoutTypeCycles = new Set(["src/tasks", "src/cluster", "src/server"]);
 
 describe("this repository", () => {
   for (const [tree, sources] of [
     ["src", typeScriptSources],
     ["src/store", typeScriptSources],
+    ["src/tasks", typeScriptSources],
+    ["src/cluster", typeScriptSources],
+    ["src/server", typeScriptSources],
     ["csrc", cSources],
     ["perf", typeScriptSources],
   ] as const) {

@@ -6,7 +6,7 @@ import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { OpenFlag } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
-import type { Order, Report } from "../../src/server/housekeeping.ts";
+import type { Order, Report } from "../../src/server/housekeeping-messages.ts";
 import { Log } from "../../src/server/log.ts";
 import { damageCount, damagePayload } from "../store/damage.ts";
 import { TestServer } from "./client.ts";

@@ -5,7 +5,7 @@ import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Household, Housekeeper, type Listener } from "./housekeeper.ts";
-import type { Job, Order, Report, Sweep } from "./housekeeping.ts";
+import type { Job, Order, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL } from "./http/send.ts";
 import { listObjects } from "./list-objects.ts";

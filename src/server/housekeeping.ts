@@ -1,6 +1,7 @@
 import { directoryOf } from "../store/admin/directory.ts";
 import { Budget } from "./budget.ts";
-import type { Household, Shares } from "./housekeeper.ts";
+import type { Household } from "./housekeeper.ts";
+import type { Body, Job, Listing, Order, Report } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -13,44 +14,6 @@ const SWEEP_MS = 60_000;
 const MOST_LISTINGS = 4;
 /** Enough for the longest page, unless its names are long. */
 const PAGE_BYTES = 2 ** 23;
-
-/** The folders in which the thread removes what killed programs left, and the time between two rounds. */
-export interface Sweep {
-  directory: string;
-  spill: string[];
-  everyMs: number;
-}
-
-/** The query of a page of objects, and memory for a long one. */
-export interface Listing {
-  store: string;
-  list: string;
-  memory: SharedArrayBuffer | undefined;
-}
-
-/** The work of a request: an object that is to leave the memory, by its name or ref, a listing, or a probe of the lock. */
-export type Job = { store: string; evict: string } | Listing | { store: string };
-
-/** What the server sends to the thread: first the stores and the folders, then new shares, jobs, and the ids of jobs that nobody needs. */
-export type Order =
-  | { households: Household[] }
-  | { sweep: Sweep }
-  | { shares: Shares }
-  | { id: number; job: Job }
-  | { cancel: number };
-
-/** The bytes of a page, or their number if they are in the memory of the job. */
-type Body = Uint8Array | number;
-
-/**
- * What the thread sends: a check that failed, a store whose housekeeping cannot begin yet, one that somebody has destroyed, or the end of a
- * job.
- */
-export type Report =
-  | { delayed: { store: string; reason: string } }
-  | { failedCheck: { store: string; reason: string } }
-  | { destroyedStore: string }
-  | { id: number; body?: Body; error?: { status: number; code: string; message: string } };
 
 /** A thread that keeps the server's stores in order. It also does the other work that would block the server's event loop. */
 export class Housekeeping {

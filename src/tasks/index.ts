@@ -28,7 +28,6 @@ export {
   type TaskOptions,
   task,
 } from "./client/task.ts";
-export type { TraceEvent } from "./host/trace.ts";
 export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 export { LinkedPool } from "./link/linked-pool.ts";
 export { Pool, type PoolOptions } from "./pool.ts";
@@ -42,3 +41,4 @@ export {
   WorkerDiedError,
 } from "./protocol/errors.ts";
 export { failedTask } from "./protocol/failure.ts";
+export type { TraceEvent } from "./protocol/trace.ts";

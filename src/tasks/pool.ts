@@ -13,17 +13,17 @@ import { beforeBlocking } from "./client/before-blocking.ts";
 import { PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
+import { checkResources } from "./client/submit-options.ts";
 import { InlineRunner } from "./host/inline-runner.ts";
 import { notePool } from "./host/reloads.ts";
 import { TaskHost } from "./host/task-host.ts";
-import { type TraceEvent, traceOf } from "./host/trace.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 import { checkProgram, POOL_CLIENTS, WORKER_VARIABLE } from "./process/child.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
-import { checkResources } from "./protocol/job-options.ts";
 import type { ActorAddress } from "./protocol/messages.ts";
 import { checkRef } from "./protocol/ref-words.ts";
 import type { TaskCall } from "./protocol/task-call.ts";
+import { type TraceEvent, traceOf } from "./protocol/trace.ts";
 
 /**
  * How a pool is opened: the options of `Store.open`, and those of the workers.

@@ -1,4 +1,4 @@
-import { traceOf } from "../../tasks/host/trace.ts";
+import { traceOf } from "../../tasks/protocol/trace.ts";
 import type { ServerContext } from "../context.ts";
 import type { Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";

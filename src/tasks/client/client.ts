@@ -3,18 +3,17 @@ import { now, sleep } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
-import { jobOptionsOf } from "../protocol/job-options.ts";
 import type { ActorAddress } from "../protocol/messages.ts";
 import { freeParameters } from "../protocol/parameters.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import type { RefsOfCall, TaskPool } from "./current.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { SentFunctions } from "./sent-functions.ts";
 import { Signals } from "./signals.ts";
 import { openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
-import { isGenerator, type OrRef, type SubmitOptions, type Task } from "./task.ts";
+import { jobOptionsOf } from "./submit-options.ts";
+import { isGenerator, type OrRef, type RefsOfCall, type SubmitOptions, type Task, type TaskPool } from "./task.ts";
 import { endWhenDropped } from "./unread-streams.ts";
 
 /** Refs whose objects are there, the last one first, and others. */

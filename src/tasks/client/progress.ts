@@ -1,5 +1,3 @@
-import type { HostReport } from "../host/task-host.ts";
-
 /**
  * The numbers of a pool's tasks.
  *
@@ -15,7 +13,7 @@ export interface Progress {
   readonly failed: number;
 }
 
-export function progressOf({ waiting, running, done, failed }: Progress | HostReport): Progress {
+export function progressOf({ waiting, running, done, failed }: Progress): Progress {
   return { waiting, running, done, failed };
 }
 

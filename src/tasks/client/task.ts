@@ -5,8 +5,21 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { startTimeout } from "../../store/real-time.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
-import { currentPool, type TaskPool } from "./current.ts";
+import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
+
+/** The ref to the result of a task, the refs to its results, or those of a generator. */
+export type RefsOfCall = ObjectRef | ObjectRef[] | RefStream;
+
+/** Accepts calls of tasks: a pool, or a worker of one. */
+export interface TaskPool extends OpenPool {
+  /** @internal See `Task.submit`. */
+  submit(task: Task, args: readonly unknown[], options?: SubmitOptions): RefsOfCall;
+  /** @internal See `Task.submitAsync`. */
+  submitAsync(task: Task, args: readonly unknown[], options?: SubmitOptions): Promise<RefsOfCall>;
+}
+
+const taskPool = (): TaskPool => currentPool() as TaskPool;
 
 /**
  * A parameter, or a ref to it.
@@ -179,7 +192,7 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
    * ```
    */
   submit(...args: Submitted<A>): Results<R, N> {
-    return currentPool().submit(this as unknown as Task, args) as Results<R, N>;
+    return taskPool().submit(this as unknown as Task, args) as Results<R, N>;
   }
 
   /**
@@ -192,7 +205,7 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
    * ```
    */
   async submitAsync(...args: Submitted<A>): Promise<Results<R, N>> {
-    return (await currentPool().submitAsync(this as unknown as Task, args)) as Results<R, N>;
+    return (await taskPool().submitAsync(this as unknown as Task, args)) as Results<R, N>;
   }
 
   /** @internal A task can be a parameter. The other process finds it by its name, or can only submit it. */
@@ -220,7 +233,7 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
     if (options?.pool !== undefined && typeof options.pool?.submit !== "function")
       throw new InvalidArgumentError(`pool is ${shown(options.pool)}`, {}, "give the result of await Pool.open(name)");
     const self = this as unknown as Task;
-    const pool = () => options?.pool ?? currentPool();
+    const pool = () => options?.pool ?? taskPool();
     return {
       submit: (...args) => pool().submit(self, args, options) as Results<R, N>,
       submitAsync: async (...args) => (await pool().submitAsync(self, args, options)) as Results<R, N>,

@@ -20,15 +20,16 @@ import type {
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import type { FinishedTask } from "../protocol/trace.ts";
+import { traceOf } from "../protocol/trace.ts";
 import type { Job } from "../scheduler/job.ts";
 import { Scheduler } from "../scheduler/scheduler.ts";
-import { type FinishedTask, TaskHistory } from "../scheduler/task-history.ts";
+import { TaskHistory } from "../scheduler/task-history.ts";
 import type { WorkerLimits } from "../scheduler/worker-set.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
 import type { ModuleRules } from "./module-rules.ts";
-import { traceOf } from "./trace.ts";
 
 /** Rows of a report. */
 const MOST_ROWS = 1000;

@@ -9,10 +9,10 @@ import { Store } from "../../store/store.ts";
 import { beforeBlocking } from "../client/before-blocking.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
-import type { TraceEvent } from "../host/trace.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import type { ActorAddress, FromClient, ToClient } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import type { TraceEvent } from "../protocol/trace.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { openServerLink, type ServerLink } from "./server-link.ts";
 

@@ -1,8 +1,3 @@
-import { checkInteger, shown } from "../../base/arguments.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
-import { retriesOf, type SubmitOptions, type TaskOptions } from "../client/task.ts";
-import { checkRef } from "./ref-words.ts";
-
 /** The rules by which a host runs one call of a task. */
 export interface JobOptions {
   readonly idempotent: boolean;
@@ -13,49 +8,4 @@ export interface JobOptions {
   readonly cpus?: number;
   /** The amounts of named resources that it takes. */
   readonly resources?: Readonly<Record<string, number>>;
-}
-
-/** The longest time of a timer. A longer one means no limit. */
-const LONGEST_MS = 2 ** 31 - 1;
-
-/** A time limit in whole milliseconds. @throws InvalidArgumentError */
-function limitOf(timeoutMs: number | undefined): number | undefined {
-  if (timeoutMs === undefined || timeoutMs > LONGEST_MS) return undefined;
-  if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
-  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give a number of milliseconds");
-}
-
-/** @throws InvalidArgumentError if the amounts have no names */
-export function checkResources(resources: unknown): void {
-  if (typeof resources === "object" && resources !== null && !(Symbol.iterator in resources)) return;
-  throw new InvalidArgumentError(`resources is ${shown(resources)}`, {}, "give an object, such as { gpu: 1 }");
-}
-
-/** One object for most calls, because each of 100,000 waiting tasks has its options. */
-const PLAIN: JobOptions = { idempotent: false, retries: 0 };
-
-/** @throws InvalidArgumentError */
-export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions {
-  const { idempotent = false } = task;
-  if (call.near !== undefined) checkRef(call.near, "near");
-  if (call.signal !== undefined && !(call.signal instanceof AbortSignal))
-    throw new InvalidArgumentError("signal is no AbortSignal", {}, "give the `signal` of an AbortController");
-  const retries = retriesOf(task);
-  const timeoutMs = limitOf(call.timeoutMs);
-  const cpus = call.cpus ?? task.cpus;
-  const resources = call.resources ?? task.resources;
-  if (timeoutMs === undefined && cpus === undefined && resources === undefined)
-    return !idempotent && retries === 0 ? PLAIN : { idempotent, retries };
-  if (cpus !== undefined) checkInteger(cpus, "cpus", 0);
-  if (resources !== undefined) checkResources(resources);
-  for (const [name, amount] of Object.entries(resources ?? {}))
-    if (!(Number.isFinite(amount) && amount > 0))
-      throw new InvalidArgumentError(`the task needs ${amount} of "${name}"`, {}, "give a number above 0");
-  return {
-    idempotent,
-    retries,
-    ...(timeoutMs !== undefined && { timeoutMs }),
-    ...(cpus !== undefined && cpus !== 1 && { cpus }),
-    ...(resources !== undefined && { resources: { ...resources } }),
-  };
 }

@@ -1,6 +1,15 @@
 import type { Timeout } from "../../store/real-time.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import type { WorkerProcess } from "./worker-process.ts";
+
+/** The worker that a job was sent to: see `WorkerProcess`. */
+export interface JobWorker {
+  readonly pid: number;
+  readonly blocked: number;
+  takeBack(job: Job): boolean;
+  isBusyWith(job: Job): boolean;
+  cancel(job: Job): void;
+  kill(): void;
+}
 
 /** One call of a task, from its submission to its result. */
 export interface Job {
@@ -17,7 +26,7 @@ export interface Job {
   /** The workers that died with it before it began. */
   deaths: number;
   state: "queued" | "running" | "away" | "cancelled" | "done";
-  worker: WorkerProcess | undefined;
+  worker: JobWorker | undefined;
   /** See `WorkerState`. */
   claim: number;
   timer: Timeout | undefined;

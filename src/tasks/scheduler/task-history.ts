@@ -1,18 +1,8 @@
 import type { PackedReports } from "../protocol/messages.ts";
+import type { FinishedTask } from "../protocol/trace.ts";
 
 /** The finished tasks that a host remembers. */
 const MOST = 10_000;
-
-/** A task that has run. */
-export interface FinishedTask {
-  readonly task: string;
-  readonly pid: number;
-  /** Microseconds since the host began. */
-  readonly start: number;
-  /** Microseconds. */
-  readonly duration: number;
-  readonly hasFailed: boolean;
-}
 
 /** Counts finished tasks, and remembers the last ones. */
 export class TaskHistory {

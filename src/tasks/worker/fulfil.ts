@@ -20,6 +20,14 @@ export interface UsedParameters {
   readonly isNeeded: boolean;
 }
 
+/** The promised results of a call, and who makes them. */
+export interface ResultsOf {
+  readonly task: string;
+  readonly results: readonly ObjectRef[];
+  readonly cancellation: { readonly signal: AbortSignal };
+  readonly used: UsedParameters;
+}
+
 let waiting = 0;
 let unstored = 0;
 let react: (isFull: boolean) => void = () => undefined;

@@ -2,16 +2,8 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { failureOf } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
-import { fulfilWhenFits, type UsedParameters } from "./fulfil.ts";
+import { fulfilWhenFits, type ResultsOf, type UsedParameters } from "./fulfil.ts";
 import { isIterator, sendStream } from "./send-stream.ts";
-
-/** The promised results of a call, and who makes them. */
-export interface ResultsOf {
-  readonly task: string;
-  readonly results: readonly ObjectRef[];
-  readonly cancellation: { readonly signal: AbortSignal };
-  readonly used: UsedParameters;
-}
 
 /**
  * Makes the results of a task from what its function returned, which it captures before its first `await`. `isList`: that has a value for

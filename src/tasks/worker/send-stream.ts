@@ -6,8 +6,7 @@ import { MOST_IN_GROUP, type StreamCell } from "../client/stream.ts";
 import { failureOf } from "../protocol/failure.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
-import { fulfilWhenFits, putWhenFits } from "./fulfil.ts";
-import type { ResultsOf } from "./results.ts";
+import { fulfilWhenFits, putWhenFits, type ResultsOf } from "./fulfil.ts";
 
 /** The part of the store that a group of several values may take. Otherwise the steps of a pipeline would fill it, and wait for each other. */
 const GROUP_SHARE = 1 / 32;

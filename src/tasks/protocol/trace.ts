@@ -1,4 +1,13 @@
-import type { FinishedTask } from "../scheduler/task-history.ts";
+/** A task that has run. */
+export interface FinishedTask {
+  readonly task: string;
+  readonly pid: number;
+  /** Microseconds since the host began. */
+  readonly start: number;
+  /** Microseconds. */
+  readonly duration: number;
+  readonly hasFailed: boolean;
+}
 
 /**
  * A task in a trace that Chrome (`chrome://tracing`) and Perfetto show.
