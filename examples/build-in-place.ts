@@ -1,4 +1,4 @@
-// Build a large array where it will stay, instead of copying it there.
+// Build a large array directly in shared memory, instead of copying it in.
 // Run: bun examples/build-in-place.ts
 import { Store } from "plasmid-store";
 import { startPart } from "./support/start-part.ts";
@@ -8,7 +8,7 @@ const [width, height] = [2048, 1024];
 /** Runs in another process. */
 export async function view(name: string): Promise<void> {
   using store = Store.open(name);
-  const picture = await store.get<Uint8Array>("picture"); // waits for the seal
+  const picture = await store.get<Uint8Array>("picture"); // waits until the draft is sealed
   for (let y = 0; y < height; y += 64) {
     let line = "";
     for (let x = 0; x < width; x += 32) line += " .:-=+*#%@"[Math.min(9, Math.floor(picture[y * width + x]! / 2))];
@@ -19,18 +19,18 @@ export async function view(name: string): Promise<void> {
 if (import.meta.main) {
   using store = Store.open(`build-in-place-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
   const viewer = startPart(store, import.meta, view);
-  // Unsafe: it holds whatever was there before, so every element must be written. `allocate` gives zeros.
-  // Left without a seal, by an error say, `using` takes the draft back.
+  // `allocateUnsafe` returns uninitialized memory, so every element must be written; `allocate` zero-fills it. If the
+  // draft is never sealed (after an exception, for example), `using` aborts it.
   using draft = store.allocateUnsafe(Uint8Array, width * height, { name: "picture" });
   for (let i = 0; i < width * height; i++) {
     draft.view[i] = escapeTime(((i % width) / width) * 3 - 2.1, (Math.floor(i / width) / height) * 2.4 - 1.2);
   }
-  draft.seal(); // from now on everyone can read it, and no one can change it
+  draft.seal(); // the object is now immutable and visible to every process
   console.log(`sealed; the builder's own view now has length ${draft.view.length}`);
   await viewer;
 }
 
-/** How many steps z² + c takes to leave the circle of radius 2: the Mandelbrot set. */
+/** Mandelbrot set: the number of iterations of z² + c before z leaves the circle of radius 2. */
 function escapeTime(re: number, im: number): number {
   let [x, y, steps] = [0, 0, 0];
   while (steps < 99 && x * x + y * y < 4) [x, y, steps] = [x * x - y * y + re, 2 * x * y + im, steps + 1];

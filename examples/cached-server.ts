@@ -1,14 +1,14 @@
-// A web server of four processes: they compute each page once, and count the requests of a client together.
+// Four web server processes share a page cache and a rate limiter, so each page is computed only once.
 // Run: bun examples/cached-server.ts
 // Output:
-//   50 answers, 10 refusals
+//   50 requests served, 10 rejected
 //   the page was computed 1 time
 import { Store } from "plasmid-store";
 import { Cache } from "plasmid-store/cache";
 import { Counter, RateLimiter } from "plasmid-store/sync";
 import { startPart } from "./support/start-part.ts";
 
-/** One of the servers, in a process of its own. */
+/** Runs one server in its own process. */
 export async function serve(name: string, id: string): Promise<void> {
   using store = Store.open(name);
   using pages = Cache.open<string>(`${name}-pages`, { capacity: "16MiB", ttl: "1m", lifetime: "last-close" });
@@ -16,12 +16,12 @@ export async function serve(name: string, id: string): Promise<void> {
   const limiter = new RateLimiter(store, "clients", { limit: 50, window: "1m" });
   const loadUsers = async () => {
     computed.add(1n);
-    await Bun.sleep(50); // a query
+    await Bun.sleep(50); // simulates a database query
     return JSON.stringify([{ name: "Ada" }, { name: "Grace" }]);
   };
   await using server = Bun.serve({
     hostname: "127.0.0.1",
-    port: 0, // any free one; on Linux, `reusePort: true` lets all processes have the same
+    port: 0, // any free port; on Linux, `reusePort: true` lets all processes share one
     async fetch(request, server) {
       const { ok, retryAfterMs } = limiter.take(server.requestIP(request)!.address);
       if (!ok)
@@ -33,21 +33,21 @@ export async function serve(name: string, id: string): Promise<void> {
     },
   });
   store.put(server.url.href, { name: `server/${id}`, pin: "name" });
-  await store.get("end");
+  await store.get("stop");
 }
 
 if (import.meta.main) {
   using store = Store.open(`cached-server-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
   const ids = ["1", "2", "3", "4"];
   const servers = ids.map(id => startPart(store, import.meta, serve, id));
-  const urls = await store.get<string>(ids.map(id => `server/${id}`)); // waits until all of them listen
+  const urls = await store.get<string>(ids.map(id => `server/${id}`)); // waits until every server is listening
 
-  const ask = async (_: unknown, i: number) => (await fetch(new URL("/users", urls[i % urls.length]))).status;
-  const statuses = await Promise.all(Array.from({ length: 60 }, ask));
+  const fetchStatus = async (_: unknown, i: number) => (await fetch(new URL("/users", urls[i % urls.length]))).status;
+  const statuses = await Promise.all(Array.from({ length: 60 }, fetchStatus));
   const count = (status: number) => statuses.filter(other => other === status).length;
-  console.log(`${count(200)} answers, ${count(429)} refusals`);
+  console.log(`${count(200)} requests served, ${count(429)} rejected`);
   console.log(`the page was computed ${new Counter(store, "computed").value} time`);
 
-  store.put(true, { name: "end", pin: "name" });
+  store.put(true, { name: "stop", pin: "name" });
   await Promise.all(servers);
 }

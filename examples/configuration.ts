@@ -1,4 +1,4 @@
-// Two servers follow a configuration that another process replaces. They never see a half of it.
+// Two servers follow a configuration that another process replaces atomically: they never see a partial update.
 // Run: bun examples/configuration.ts
 // Output:
 //   server 1: blue, 100 users
@@ -10,14 +10,14 @@ import { startPart } from "./support/start-part.ts";
 
 interface Configuration {
   theme: string;
-  mostUsers: number;
+  maxUsers: number;
 }
 
-/** One of the servers, in a process of its own. It says which configuration it has. */
+/** Runs one server in its own process, and reports each configuration it receives. */
 export async function serve(name: string, id: string): Promise<void> {
   using store = Store.open(name);
-  for await (const { theme, mostUsers } of store.follow<Configuration>("configuration", { whenUnbound: "end" })) {
-    store.put(`server ${id}: ${theme}, ${mostUsers} users`, { name: `${theme}/${id}`, pin: "name" });
+  for await (const { theme, maxUsers } of store.follow<Configuration>("configuration", { whenUnbound: "end" })) {
+    store.put(`server ${id}: ${theme}, ${maxUsers} users`, { name: `${theme}/${id}`, pin: "name" });
   }
 }
 
@@ -28,8 +28,8 @@ if (import.meta.main) {
     for (const line of await store.get([`${next.theme}/1`, `${next.theme}/2`])) console.log(line);
   };
   const servers = ["1", "2"].map(id => startPart(store, import.meta, serve, id));
-  await publish({ theme: "blue", mostUsers: 100 });
-  await publish({ theme: "green", mostUsers: 250 });
-  store.free("configuration"); // ends the loops of the servers
+  await publish({ theme: "blue", maxUsers: 100 });
+  await publish({ theme: "green", maxUsers: 250 });
+  store.free("configuration"); // ends the servers' loops
   await Promise.all(servers);
 }

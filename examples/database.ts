@@ -1,8 +1,8 @@
-// An actor has a database connection, which cannot be stored or sent. Tasks in other processes use it by its name.
+// An actor owns a database connection, which cannot be serialized. Tasks in other processes look the actor up by name.
 // Run: bun examples/database.ts
 // Output:
-//   4 orders, 1200 in all
-//   the largest one is by Cleo
+//   4 orders, 1200 in total
+//   the largest order is from Cleo
 import { Database } from "bun:sqlite";
 import { actor, Pool, task } from "plasmid-store/tasks";
 
@@ -29,7 +29,7 @@ const Orders = actor(
   },
 );
 
-/** Reads a line such as "Ada 100", and adds the order. */
+/** Parses a line such as "Ada 100" and adds the order. */
 const addOrder = task(import.meta, "addOrder", async (line: string) => {
   const orders = await Orders.lookup("orders");
   const [customer, amount] = line.split(" ") as [string, string];
@@ -38,10 +38,10 @@ const addOrder = task(import.meta, "addOrder", async (line: string) => {
 
 if (import.meta.main) {
   await using pool = await Pool.open("shop", { workers: 2, capacity: "16MiB", lifetime: "last-close" });
-  // With a file instead of ":memory:", a restarted actor finds its orders again: add `restarts: 3`.
+  // To survive crashes, use a file instead of ":memory:" and add `restarts: 3`.
   await using orders = await Orders.create({ name: "orders", args: [":memory:"] });
   await pool.map(addOrder, ["Ada 100", "Ben 250", "Cleo 700", "Ada 150"]);
   const all = await orders.largestFirst();
-  console.log(`${all.length} orders, ${all.reduce((sum, { amount }) => sum + amount, 0)} in all`);
-  console.log(`the largest one is by ${all[0]!.customer}`);
+  console.log(`${all.length} orders, ${all.reduce((sum, { amount }) => sum + amount, 0)} in total`);
+  console.log(`the largest order is from ${all[0]!.customer}`);
 }

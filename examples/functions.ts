@@ -1,9 +1,9 @@
-// Functions and classes travel as text, with what they close over, where both sides allow it.
+// Functions and classes are serialized as source code, with their captured variables. Both sides must opt in.
 // Run: bun examples/functions.ts
 import { capture, inspectSerializability, Store } from "plasmid-store";
 import { startPart } from "./support/start-part.ts";
 
-/** Runs in another process, which has neither the function nor its class. */
+/** Runs in another process, which does not define the function or its class. */
 export async function work(name: string): Promise<void> {
   using store = Store.open(name, { code: true });
   const { summarise } = await store.get<{ summarise(width: number): unknown }>("job");
@@ -23,7 +23,7 @@ if (import.meta.main) {
 
   using store = Store.open(`functions-${process.pid}`, { capacity: "16MiB", lifetime: "last-close", code: true });
   const samples = Float64Array.from({ length: 100_000 }, () => Math.random() + Math.random());
-  // capture() declares the variables that the function uses. The samples go as one shared buffer.
+  // capture() declares the variables that the function closes over. The samples are stored as one shared buffer.
   const summarise = capture(
     (width: number) => samples.reduce((histogram, value) => histogram.add(value), new Histogram(width)),
     () => ({ samples, Histogram }),
@@ -34,7 +34,7 @@ if (import.meta.main) {
   const answer = await store.get<Histogram>("answer", { timeoutMs: 5_000 });
   console.log(answer instanceof Histogram, [...answer.counts].sort());
 
-  // What can't travel is found before it fails elsewhere.
+  // Find unserializable values up front, instead of failing later.
   const { failures } = inspectSerializability({ summarise, cache: new WeakMap() }, { stream: null });
   console.log(String(failures[0]));
 }

@@ -13,11 +13,11 @@ export async function read(name: string): Promise<void> {
   using store = Store.open(name);
   // The 8 MB of `squares` are not copied: this array is the shared memory itself.
   const { from, squares } = await store.get<Message>("hello");
-  console.log(`process ${process.pid} reads what process ${from} has put: 999² is ${squares[999]}`);
+  console.log(`process ${process.pid} read a value from process ${from}: 999² is ${squares[999]}`);
 }
 
 if (import.meta.main) {
-  // The first process creates the store. It ends with the last process that has it open.
+  // The first process to open the store creates it. "last-close" destroys it when the last process closes it.
   using store = Store.open(`hello-${process.pid}`, { capacity: "64MiB", lifetime: "last-close" });
   const squares = Float64Array.from({ length: 1_000_000 }, (_, i) => i * i);
   store.put<Message>({ from: process.pid, squares }, { name: "hello" });

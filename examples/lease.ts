@@ -1,4 +1,4 @@
-// Say when you are done with shared memory, instead of leaving it to the garbage collector.
+// Release shared memory explicitly, instead of waiting for the garbage collector.
 // Run: bun examples/lease.ts
 import { Store } from "plasmid-store";
 
@@ -8,15 +8,15 @@ try {
   const ref = store.put({ samples: Float32Array.from({ length: 1_000_000 }, (_, i) => Math.sin(i)) });
   let escaped: Float32Array | undefined;
   store.lease(ref).use(({ samples }) => {
-    // 4 MB, in place: nothing was copied
-    console.log(`within the call: ${samples.length} samples, the loudest is ${loudest(samples).toFixed(3)}`);
+    // Reads 4 MB in place, without copying.
+    console.log(`inside the callback: ${samples.length} samples, the loudest is ${loudest(samples).toFixed(3)}`);
     escaped = samples;
-    console.log(`objects that this process reads now: ${store.stats().leases}`);
+    console.log(`active leases: ${store.stats().leases}`);
   });
-  // The lease has ended with the call. A view that got away can't read the next object there.
-  console.log(`after the call: ${escaped?.length} samples; objects read now: ${store.stats().leases}`);
+  // The lease ended with the callback. Escaped views are detached, so they can't read memory that has been reused.
+  console.log(`after the callback: ${escaped?.length} samples; active leases: ${store.stats().leases}`);
 
-  // To keep something, copy it: slice() gives memory of your own.
+  // To keep data, copy it: slice() allocates private memory.
   let kept: Float32Array;
   {
     using lease = store.lease(ref);
@@ -28,7 +28,7 @@ try {
 }
 
 function loudest(samples: Float32Array): number {
-  let most = 0;
-  for (let i = 0; i < samples.length; i++) most = Math.max(most, Math.abs(samples[i]!));
-  return most;
+  let max = 0;
+  for (let i = 0; i < samples.length; i++) max = Math.max(max, Math.abs(samples[i]!));
+  return max;
 }

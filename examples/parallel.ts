@@ -5,18 +5,18 @@
 import { basename } from "node:path";
 import { Pool, task } from "plasmid-store/tasks";
 
-// The workers import this file, too. They find the function by its name.
+// The workers also import this file, and look the function up by name.
 const countWords = task(import.meta, "countWords", async (path: string) => {
   const text = await Bun.file(path).text();
   return text.split(/\s+/).filter(Boolean).length;
 });
 
-// Only the program itself opens a pool, and not the workers.
+// Only the main program opens a pool; the workers skip this block.
 if (import.meta.main) {
   await using pool = await Pool.open("words", { workers: 2, capacity: "16MiB", lifetime: "last-close" });
-  const folder = `${import.meta.dir}/../docs`;
-  const files = [...new Bun.Glob("**/*.md").scanSync({ cwd: folder, absolute: true })];
-  // A worker gets 5 files at once. The results have the order of the files.
+  const directory = `${import.meta.dir}/../docs`;
+  const files = [...new Bun.Glob("**/*.md").scanSync({ cwd: directory, absolute: true })];
+  // Each worker gets 5 files at a time. The results are in the same order as the files.
   const counts = await pool.map(countWords, files, { chunk: 5 });
   const total = counts.reduce((a, b) => a + b, 0);
   const longest = files[counts.indexOf(Math.max(...counts))]!;

@@ -1,13 +1,13 @@
-// Several tasks train one model at once. An actor has its parameters.
+// Several tasks train one model concurrently. An actor holds the model's parameters.
 // Run: bun examples/parameter-server.ts
 // Output:
-//   4 tasks have found the line y = 3.00 x + 1.00
+//   4 tasks fitted the line y = 3.00 x + 1.00
 import { type ActorProxy, actor, Pool, task } from "plasmid-store/tasks";
 
 /** The line y = slope * x + offset. */
 type Line = readonly [slope: number, offset: number];
 
-// One object in a process of its own. Calls run one after another, so no change is lost.
+// An actor is an object in its own process. Its calls run one at a time, so no update is lost.
 const Parameters = actor(
   import.meta,
   "Parameters",
@@ -23,20 +23,20 @@ const Parameters = actor(
 );
 type ParametersProxy = ActorProxy<InstanceType<typeof Parameters.type>>;
 
-// Each worker reads its points in place, and moves the line towards them.
+// Each task reads its points in place, and moves the line towards them by gradient descent.
 const train = task(
   import.meta,
   "train",
   async (parameters: ParametersProxy, xs: Float64Array, ys: Float64Array, steps: number) => {
     for (let step = 0; step < steps; step++) {
       const [slope, offset] = await parameters.get();
-      let [bySlope, byOffset] = [0, 0];
+      let [slopeGradient, offsetGradient] = [0, 0];
       for (let i = 0; i < xs.length; i++) {
         const error = ys[i]! - (slope * xs[i]! + offset);
-        bySlope += error * xs[i]!;
-        byOffset += error;
+        slopeGradient += error * xs[i]!;
+        offsetGradient += error;
       }
-      await parameters.move([(0.2 * bySlope) / xs.length, (0.2 * byOffset) / xs.length]);
+      await parameters.move([(0.2 * slopeGradient) / xs.length, (0.2 * offsetGradient) / xs.length]);
     }
   },
 );
@@ -51,9 +51,9 @@ if (import.meta.main) {
       xs,
       xs.map(x => 3 * x + 1),
       200,
-    ); // The actor itself is a parameter.
+    ); // An actor's proxy can be passed as an argument.
   });
   await pool.store.get(runs);
   const [slope, offset] = await parameters.get();
-  console.log(`${runs.length} tasks have found the line y = ${slope.toFixed(2)} x + ${offset.toFixed(2)}`);
+  console.log(`${runs.length} tasks fitted the line y = ${slope.toFixed(2)} x + ${offset.toFixed(2)}`);
 }

@@ -1,4 +1,4 @@
-// A pipeline of generators: each step runs in a process of its own, and begins with the first value of the step before.
+// A pipeline of generators: each stage runs in its own process, and starts as soon as the previous one yields a value.
 // Run: bun examples/pipeline.ts
 // Output:
 //   warm: station 1 had 25.5 degrees
@@ -13,7 +13,7 @@ interface Reading {
 
 const TABLE = "1,25.5\n2,19\nbroken\n3,12.5\n4,27\n1,20\n2,31";
 
-// A generator function has many results. It stays at most 32 values ahead of its reader, however long the table is.
+// A generator task streams its results. Backpressure keeps it at most 32 values ahead of its consumer.
 const readLines = task(import.meta, "readLines", function* (table: string) {
   yield* table.split("\n");
 });

@@ -1,9 +1,9 @@
-// Go on as soon as two of three producers have answered.
+// Continue as soon as two of three producers have finished.
 // Run: bun examples/wait.ts
 import { Store } from "plasmid-store";
 import { startPart } from "./support/start-part.ts";
 
-/** A producer, in a process of its own. */
+/** Runs one producer in its own process. */
 export async function run(name: string, animal: string, ms: string): Promise<void> {
   using store = Store.open(name);
   await Bun.sleep(Number(ms));
@@ -14,11 +14,11 @@ if (import.meta.main) {
   using store = Store.open(`wait-${process.pid}`, { capacity: "16MiB", lifetime: "last-close" });
   const speeds = { hare: 100, fox: 200, tortoise: 2000 };
   const producers = Object.entries(speeds).map(([animal, ms]) => startPart(store, import.meta, run, animal, `${ms}`));
-  // Names or refs, also of objects that do not exist yet. Nobody polls: a seal wakes the waiters.
+  // wait() accepts names or refs, even of objects that don't exist yet. It doesn't poll: sealing wakes the waiters.
   const { ready, pending } = await store.wait(Object.keys(speeds), { count: 2 });
-  console.log("there:", await store.get<string>(ready));
-  console.log("not waited for:", pending);
-  // A get waits too, and can be bounded.
+  console.log("ready:", await store.get<string>(ready));
+  console.log("pending:", pending);
+  // get() also waits, optionally with a timeout.
   const late = await store.get<string>(pending, { timeoutMs: 50 }).catch(error => error.code);
   console.log("the last one, within 50 ms:", late);
   await Promise.all(producers);

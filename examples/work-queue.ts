@@ -1,12 +1,12 @@
-// A work queue whose worker is killed in the middle of a job: another worker does the job again.
+// A work queue whose worker is killed in the middle of a job: another worker retries the job.
 // Run: bun examples/work-queue.ts
 // Output:
-//   job 5 is done in attempt 2
-//   20 jobs are done, 0 are left
+//   job 5 completed on attempt 2
+//   20 jobs completed, 0 remaining
 //
 // Output within one process:
 //   no worker is killed, because all of them run in this process
-//   20 jobs are done, 0 are left
+//   20 jobs completed, 0 remaining
 import { Store } from "plasmid-store";
 import { Channel } from "plasmid-store/channel";
 import { startPart } from "./support/start-part.ts";
@@ -22,14 +22,15 @@ interface Result {
   attempts: number;
 }
 
-/** One of the workers, in a process of its own. */
+/** Runs one worker in its own process. */
 export async function work(name: string): Promise<void> {
   using store = Store.open(name);
   using jobs = Channel.open<Work>(store, "jobs");
   using results = Channel.open<Result>(store, "results");
   await jobs.each(async ({ id, rows }, job) => {
     if (id === 5 && job.attempts === 1 && store.shared) process.kill(process.pid, "SIGKILL");
-    // A worker may also die between these two steps. So a result may come twice, and the map takes one of them.
+    // Delivery is at least once: if a worker dies after sending its result but before the job is acknowledged, the
+    // result arrives twice. The `done` map deduplicates it.
     const sum = rows.reduce((a, b) => a + b, 0);
     await results.send({ id, sum, attempts: job.attempts });
   });
@@ -48,9 +49,9 @@ if (import.meta.main) {
   const done = new Map<number, number>();
   for await (const { id, sum, attempts } of results) {
     done.set(id, sum);
-    if (attempts > 1) console.log(`job ${id} is done in attempt ${attempts}`);
+    if (attempts > 1) console.log(`job ${id} completed on attempt ${attempts}`);
     if (done.size === 20) break;
   }
   await Promise.all([sending, ...workers]);
-  console.log(`${done.size} jobs are done, ${jobs.length} are left`);
+  console.log(`${done.size} jobs completed, ${jobs.length} remaining`);
 }

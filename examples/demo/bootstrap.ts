@@ -1,23 +1,23 @@
 import { quantile } from "./quantile.ts";
 
 /**
- * How sure is the mean delay? Draw as many flights as there are, with replacement, take their mean, do it again: the
- * middle 95 of a hundred such means are the 95% confidence interval. A late day is late for many flights, so runs of
- * about a day are drawn, not single flights (the moving block bootstrap). The draws make the demo's large object: 1 GiB
- * holds 178 resamples of 3,000,000 flights.
+ * Bootstrap confidence interval of the mean delay: resample the flights with replacement many times and take the mean
+ * of each resample. The middle 95% of those means are the interval. Delays on the same day are correlated, so blocks of
+ * about one day are drawn instead of single flights (the moving block bootstrap). The resamples are the demo's large
+ * object: 1 GiB holds 178 resamples of 3,000,000 flights.
  */
 
-/** How many flights in a row are drawn at once: 0.9 of a day's. */
+/** Consecutive flights per block: about 0.9 days. */
 export const blockFlights = 15_000;
 
-/** Fills `draws` with blocks of `from`; returns their sum, without reading them. The same seed draws the same blocks. */
+/** Fills `draws` with random blocks of `from`, chosen by `seed`. Returns their sum, computed from prefix sums. */
 export async function draw(
   draws: Int16Array,
   from: Int16Array,
   seed: number,
   onProgress: (share: number) => void,
 ): Promise<number> {
-  const sums = runningSums(from);
+  const sums = prefixSums(from);
   let state = seed;
   let total = 0;
   for (let at = 0, blocks = 0; at < draws.length; at += blockFlights, blocks++) {
@@ -30,28 +30,28 @@ export async function draw(
     total += sums[end]! - sums[start]!;
     if (blocks % 500 === 0) {
       onProgress(at / draws.length);
-      await Bun.sleep(0); // lets a signal in
+      await Bun.sleep(0); // lets signal handlers run
     }
   }
   return total;
 }
 
 /** `sums[i]` is the sum of the first i values. */
-function runningSums(values: Int16Array): Float64Array {
+function prefixSums(values: Int16Array): Float64Array {
   const sums = new Float64Array(values.length + 1);
   for (let i = 0; i < values.length; i++) sums[i + 1] = sums[i]! + values[i]!;
   return sums;
 }
 
 export interface Interval {
-  /** The sum of all draws, to be compared with what was drawn. */
+  /** The sum of all draws, used as a checksum. */
   sum: number;
   resamples: number;
   from: number;
   to: number;
 }
 
-/** Reads every draw: the sum of all, and the interval from each complete resample of `size` draws. */
+/** Sums all draws, and computes the interval from the complete resamples of `size` draws each. */
 export function interval(draws: Int16Array, size: number): Interval {
   const means: number[] = [];
   let sum = 0;

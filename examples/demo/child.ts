@@ -2,10 +2,10 @@ import { onExit } from "./cleanup.ts";
 import { Mailbox, type Partner } from "./partner.ts";
 
 const failure = Promise.withResolvers<never>();
-/** Rejects when a child ends before it was released. */
+/** Rejects if a child exits before it is released. */
 export const childFailed = failure.promise;
 
-/** A Bun process of the demo's own, and the small messages it sends. It ends with this process, however this one ends. */
+/** A child process of the demo, with an IPC channel for small messages. It never outlives this process. */
 export class Child implements Partner {
   #process: Bun.Subprocess<"ignore", "inherit", "pipe">;
   #messages = new Mailbox();
@@ -20,11 +20,11 @@ export class Child implements Partner {
     this.#process = Bun.spawn([process.execPath, `${import.meta.dir}/${script}`, directory, ...args], {
       stdio: ["ignore", "inherit", "pipe"],
       serialization: "advanced",
-      // Out of the terminal's reach: Ctrl-C comes to this process alone, which ends its children in order.
+      // Own process group: Ctrl-C reaches only the parent, which then stops its children in order.
       detached: true,
       ipc: message => this.#messages.add(message),
     });
-    // A child may have started programs of its own, which it ends then.
+    // SIGTERM lets the child stop its own subprocesses.
     onExit(() => this.#process.kill("SIGTERM"));
     void this.#watch();
   }
@@ -42,20 +42,20 @@ export class Child implements Partner {
     this.#process.send(message);
   }
 
-  /** Lets the child end, and waits until it has. */
+  /** Tells the child to exit, and waits until it has. */
   async release(): Promise<void> {
     this.#released = true;
     this.send("release");
-    const patience = setTimeout(() => this.#process.kill("SIGKILL"), 5000);
+    const killTimer = setTimeout(() => this.#process.kill("SIGKILL"), 5000);
     await this.#process.exited;
-    clearTimeout(patience);
+    clearTimeout(killTimer);
   }
 
-  /** Speaks up when the child ends too early. */
+  /** Rejects `childFailed` if the child exits early. */
   async #watch(): Promise<void> {
     const [code, stderr] = await Promise.all([this.#process.exited, new Response(this.#process.stderr).text()]);
     if (this.#released) return;
     const cause = this.#process.signalCode ?? `code ${code}`;
-    failure.reject(new Error(`${this.name} ended with ${cause}\n${stderr}`.trimEnd()));
+    failure.reject(new Error(`${this.name} exited with ${cause}\n${stderr}`.trimEnd()));
   }
 }

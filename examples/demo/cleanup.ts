@@ -1,22 +1,22 @@
-/** Actions for the end of this process, whether it finishes, fails or gets a signal. */
+/** Callbacks that run when this process exits: normally, after an error, or on a signal. */
 
-const undone: (() => void)[] = [];
+const callbacks: (() => void)[] = [];
 const signals = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 
-/** Runs `undo` when the process ends. The last registered function runs first. */
-export function onExit(undo: () => void): void {
-  undone.push(undo);
+/** Registers an exit callback. Callbacks run in reverse order of registration. */
+export function onExit(callback: () => void): void {
+  callbacks.push(callback);
 }
 
-/** Turns signals into an orderly end. Call it before there is anything to undo. */
+/** Installs the exit and signal handlers. Call it before creating anything that needs cleanup. */
 export function installCleanup(onSignal: (name: string) => void): void {
   process.on("exit", () => {
-    for (let undo = undone.pop(); undo; undo = undone.pop()) {
+    for (let callback = callbacks.pop(); callback; callback = callbacks.pop()) {
       try {
-        undo();
+        callback();
       } catch (error) {
         process.exitCode = 1;
-        console.error("clean up:", error instanceof Error ? error.message : error);
+        console.error("cleanup failed:", error instanceof Error ? error.message : error);
       }
     }
   });

@@ -1,16 +1,16 @@
 import { type FileMetaData, parquetMetadata, parquetRead } from "hyparquet";
 import { compressors } from "hyparquet-compressors";
 
-/** The demo's store; its folder is the main process's to choose. */
+/** The name of the demo's store. The main process chooses its directory. */
 export const storeName = "flights";
 
-/** The object with the name "flights": the columns, and facts about them. */
+/** The object stored under the name "flights": the columns and their metadata. */
 export interface Flights {
   about: About;
   columns: Columns;
 }
 
-/** One row a flight. `origin` and `destination` are indexes into `about.airports`. */
+/** One row per flight. `origin` and `destination` are indexes into `about.airports`. */
 export interface Columns {
   /** Local time of departure, in milliseconds since 1970. */
   date: Float64Array;
@@ -28,7 +28,7 @@ export interface About {
   period: { from: Date; to: Date };
   totals: Totals;
   airports: Airport[];
-  /** An airport's index, by its code. */
+  /** Maps an airport code to its index. */
   codes: Map<string, number>;
 }
 
@@ -38,7 +38,7 @@ export interface Airport {
   state: string;
 }
 
-/** Totals that are counted while reading and by each question, so that a wrong answer is noticed. */
+/** Checksums, computed once while loading and again by each query, to detect wrong answers. */
 export interface Totals {
   flights: number;
   delayMinutes: number;
@@ -56,7 +56,7 @@ export async function readFlights(onProgress: (share: number) => void): Promise<
   for (let group = 0, row = 0; group < metadata.row_groups.length; group++) {
     row += await readRowGroup(bytes, metadata, group, row, columns, codes);
     onProgress(row / rows);
-    await Bun.sleep(0); // lets a signal in
+    await Bun.sleep(0); // lets signal handlers run
   }
   const about: About = {
     title: `${rows.toLocaleString("en")} flights in the United States`,
@@ -89,7 +89,7 @@ export function sum(values: ArrayLike<number>): number {
   return total;
 }
 
-/** Returns how many rows the group has. */
+/** Decodes one row group into `columns`, and returns its row count. */
 async function readRowGroup(
   file: ArrayBuffer,
   metadata: FileMetaData,
@@ -106,7 +106,7 @@ async function readRowGroup(
     columns: Object.keys(columns),
     rowStart: firstRow,
     rowEnd: firstRow + rows,
-    // Only numbers are wanted: three million Dates would be made to be thrown away.
+    // Parse timestamps as numbers, to avoid allocating three million Dates.
     parsers: { timestampFromMicroseconds: micros => Number(micros) / 1000 },
     onChunk: ({ columnName, columnData, rowStart }) => {
       const to = columns[columnName as keyof Columns];
@@ -128,11 +128,11 @@ function codeOf(airport: string, codes: Map<string, number>): number {
   return code;
 }
 
-/** The airports in the order of their codes, with the cities they serve. */
+/** Returns the airports in index order, with their cities. */
 async function describeAirports(codes: Map<string, number>): Promise<Airport[]> {
   const airports = [...codes.keys()].map(code => ({ code, city: code, state: "" }));
   for (const line of (await data("airports.csv").text()).split("\n")) {
-    // iata,name,city,state,...: the name may be quoted, and hold commas
+    // iata,name,city,state,...: the name may be quoted and contain commas.
     const [, code = "", city = "", state = ""] = /^([^,]*),(?:"(?:[^"]|"")*"|[^,]*),([^,]*),([^,]*)/.exec(line) ?? [];
     const airport = airports[codes.get(code) ?? -1];
     if (airport && city !== "NA") Object.assign(airport, { city, state });

@@ -1,12 +1,12 @@
 import { readFileSync, statfsSync } from "node:fs";
 
-/** The memory of a process in bytes. A page that n processes map counts as 1/n in each, so the sizes can be added. */
+/** Memory usage of a process, in bytes. A page mapped by n processes counts as 1/n in each, so the sizes add up. */
 export interface Memory {
-  /** All of it. */
+  /** The total (proportional set size). */
   pss: number;
-  /** Its share of shared memory: here, of the store. */
+  /** The process's share of shared memory, which here is the store. */
   shared: number;
-  /** Its private memory: heap, stacks, buffers. */
+  /** Private memory: heap, stacks and buffers. */
   own: number;
 }
 
@@ -16,8 +16,8 @@ export function memoryOf(pid: number): Memory {
   return { pss: bytes("Pss"), shared: bytes("Pss_Shmem"), own: bytes("Pss_Anon") };
 }
 
-/** How many bytes a memory file system still takes: bounded by its size and by the machine's free memory. */
-export function roomIn(directory: string): number {
+/** Free bytes in a memory file system, limited by both its size and the machine's available memory. */
+export function freeBytesIn(directory: string): number {
   const { bavail, bsize } = statfsSync(directory);
   const available = /^MemAvailable:\s+(\d+) kB/m.exec(readFileSync("/proc/meminfo", "utf8"))?.[1];
   return Math.min(bavail * bsize, Number(available) * 1024 || Number.POSITIVE_INFINITY);

@@ -1,4 +1,4 @@
-/** Two nodes of a cluster on this machine, and the way of an object from one to the other. Run by tell.ts. */
+/** Starts a two-node cluster on this machine, and times the transfer of an object between them. Spawned by run.ts. */
 import { chmodSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect, type NodeConnection } from "plasmid-store/cluster";
 import { now } from "./clock.ts";
@@ -9,83 +9,91 @@ export interface NodesReport {
   putMs: number;
   getMs: number;
   getAgainMs: number;
-  /** The nodes that have the object in the end. */
+  /** The nodes that hold the object after the transfer. */
   holders: string[];
-  /** Whether the second node got the bytes of the first one. */
+  /** Whether the second node received the same bytes. */
   isSame: boolean;
 }
 
 const store = "shared";
-const patienceMs = 10_000;
-const [program, bytes] = [process.argv[3]!, Number(process.argv[4])];
-const folder = `${directory}/nodes`;
+const timeoutMs = 10_000;
+const [redisBinary, bytes] = [process.argv[3]!, Number(process.argv[4])];
+const baseDirectory = `${directory}/nodes`;
 
-const programs: Bun.Subprocess[] = [];
+const subprocesses: Bun.Subprocess[] = [];
 process.on("exit", () => {
-  for (const each of programs) each.kill("SIGKILL");
-  rmSync(folder, { recursive: true, force: true });
+  for (const subprocess of subprocesses) subprocess.kill("SIGKILL");
+  rmSync(baseDirectory, { recursive: true, force: true });
 });
 process.on("SIGTERM", () => process.exit());
 
 function start(...command: string[]): void {
-  programs.push(Bun.spawn(command, { stdio: ["ignore", "ignore", "inherit"] }));
+  subprocesses.push(Bun.spawn(command, { stdio: ["ignore", "ignore", "inherit"] }));
 }
 
-/** Repeats a call until it works. */
-async function patiently<T>(call: () => Promise<T>): Promise<T> {
-  for (const until = now() + patienceMs; ; await Bun.sleep(20)) {
+/** Retries a call until it succeeds, the timeout expires or a subprocess exits. */
+async function retry<T>(call: () => Promise<T>): Promise<T> {
+  for (const until = now() + timeoutMs; ; await Bun.sleep(20)) {
     try {
       return await call();
     } catch (error) {
-      if (now() > until || programs.some(({ exitCode }) => exitCode !== null)) throw error;
+      if (now() > until || subprocesses.some(({ exitCode }) => exitCode !== null)) throw error;
     }
   }
 }
 
-/** The directory of the cluster: a Redis or Valkey server on a Unix socket, which keeps no file. */
+/** Starts the cluster directory: a Redis or Valkey server on a Unix socket, without persistence. */
 async function startDirectory(): Promise<string> {
-  const socket = `${folder}/directory.sock`;
-  start(program, "--port", "0", "--unixsocket", socket, "--dir", folder, "--save", "", "--appendonly", "no");
-  (await patiently(() => Bun.connect({ unix: socket, socket: { data() {} } }))).end();
+  const socket = `${baseDirectory}/directory.sock`;
+  start(redisBinary, "--port", "0", "--unixsocket", socket, "--dir", baseDirectory, "--save", "", "--appendonly", "no");
+  (await retry(() => Bun.connect({ unix: socket, socket: { data() {} } }))).end();
   return `redis+unix://${socket}`;
 }
 
 function startNode(name: string, cluster: string, tokens: string): void {
   const command = [process.execPath, `${import.meta.dir}/../../src/cli/main.ts`, "serve", store];
-  const place = ["--directory", `${folder}/${name}`, "--capacity", String(bytes + 2 ** 24), "--node-name", name];
-  start(...command, ...place, "--listen", "127.0.0.1:0", "--token-file", tokens, "--cluster", cluster);
+  const options = [
+    "--directory",
+    `${baseDirectory}/${name}`,
+    "--capacity",
+    String(bytes + 2 ** 24),
+    "--node-name",
+    name,
+  ];
+  start(...command, ...options, "--listen", "127.0.0.1:0", "--token-file", tokens, "--cluster", cluster);
 }
 
 const connectTo = (name: string): Promise<NodeConnection> =>
-  patiently(() => connect(store, { directory: `${folder}/${name}` }));
+  retry(() => connect(store, { directory: `${baseDirectory}/${name}` }));
 
-mkdirSync(folder, { mode: 0o700 });
-const tokens = `${folder}/tokens`;
+mkdirSync(baseDirectory, { mode: 0o700 });
+const tokens = `${baseDirectory}/tokens`;
 writeFileSync(tokens, `write ${crypto.randomUUID()}\n`);
 chmodSync(tokens, 0o600);
 const cluster = await startDirectory();
 for (const name of ["first", "second"]) startNode(name, cluster, tokens);
 using first = await connectTo("first");
 using second = await connectTo("second");
-await patiently(async () => {
-  if ((await second.nodes()).length < 2) throw new Error("the nodes do not find each other");
+await retry(async () => {
+  if ((await second.nodes()).length < 2) throw new Error("the nodes have not discovered each other");
 });
 
 const numbers = Float64Array.from({ length: bytes / 8 }, Math.random);
 const began = now();
 const ref = first.store.put(numbers);
 const put = now();
-// The text is all that a program on another machine needs.
-const there = second.store.parse<Float64Array>(ref.toString());
-const got = await second.get(there);
+// The ref's string form is all that a process on another machine needs.
+const remoteRef = second.store.parse<Float64Array>(ref.toString());
+const received = await second.get(remoteRef);
 const fetched = now();
-await second.get(there);
+await second.get(remoteRef);
 const again = now();
 send({
   bytes,
   putMs: put - began,
   getMs: fetched - put,
   getAgainMs: again - fetched,
-  holders: (await second.locations(there)).map(({ name }) => name),
-  isSame: Buffer.compare(new Uint8Array(numbers.buffer), new Uint8Array(got.buffer, got.byteOffset, bytes)) === 0,
+  holders: (await second.locations(remoteRef)).map(({ name }) => name),
+  isSame:
+    Buffer.compare(new Uint8Array(numbers.buffer), new Uint8Array(received.buffer, received.byteOffset, bytes)) === 0,
 } satisfies NodesReport);

@@ -1,13 +1,13 @@
-/** A child's end of the line to the demo's main process. */
+/** The child's side of the IPC channel to the demo's main process. */
 import { rmSync } from "node:fs";
 
-/** The demo's folder in shared memory: the first argument of every child. */
+/** The demo's directory in shared memory: the first argument of every child. */
 export const directory = process.argv[2]!;
 
 process.on("message", message => {
   if (message === "release") process.exit();
 });
-// Not released, and the line is dead: the main process was killed and could not clean up behind it.
+// A disconnect without a release means that the main process was killed, so clean up on its behalf.
 process.on("disconnect", () => {
   rmSync(directory, { recursive: true, force: true });
   process.exit();

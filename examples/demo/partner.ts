@@ -1,20 +1,20 @@
-/** Another process of the demo, or a part of the main one where no other process can open the store. */
+/** A process that the demo talks to. With the in-process backend, it is an async function in the main process. */
 export interface Partner {
   readonly pid: number;
-  /** Its next message. */
+  /** Waits for the partner's next message. */
   next<T>(): Promise<T>;
   send(message: unknown): void;
-  /** Lets it end, and waits until it has. */
+  /** Tells the partner to exit, and waits until it has. */
   release(): Promise<void>;
 }
 
-/** A partner's end of the line. */
-export interface Line {
+/** The partner's side of the connection. */
+export interface Port {
   send(message: unknown): void;
   receive<T>(): Promise<T>;
 }
 
-/** Messages that wait for one reader. */
+/** A message queue with a single consumer. */
 export class Mailbox {
   #messages: unknown[] = [];
   #waiting: PromiseWithResolvers<unknown> | undefined;
@@ -32,14 +32,14 @@ export class Mailbox {
   }
 }
 
-/** A partner within this process. */
+/** A partner that runs in this process. */
 export class LocalPartner implements Partner {
   readonly pid = process.pid;
   #fromPartner = new Mailbox();
   #toPartner = new Mailbox();
   #ended: Promise<void>;
 
-  constructor(work: (line: Line) => Promise<void>) {
+  constructor(work: (port: Port) => Promise<void>) {
     this.#ended = work({ send: message => this.#fromPartner.add(message), receive: () => this.#toPartner.take() });
   }
 

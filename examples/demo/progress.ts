@@ -1,4 +1,7 @@
-/** Shows the current step: in one changing line on a terminal, otherwise in one line per step. It uses stderr, because stdout has the table. */
+/**
+ * Shows the current step on stderr (stdout is for the report): as one updating line on a terminal, otherwise as one
+ * line per step.
+ */
 export class Progress {
   #live = process.stderr.isTTY;
   #step = "";
@@ -12,14 +15,14 @@ export class Progress {
     this.update();
   }
 
-  /** Says how far the step is, from 0 to 1. */
+  /** Shows the step's progress, from 0 to 1. */
   update(share?: number): void {
     if (!this.#live) return;
     const bar = share === undefined ? "…" : ` ${drawBar(share, 20)} ${Math.round(share * 100)}%`;
     this.#rewrite(`  ${this.#step}${bar}`);
   }
 
-  /** Ends the step. */
+  /** Marks the step as complete. */
   done(): void {
     if (!this.#step) return;
     const seconds = ((performance.now() - this.#started) / 1000).toFixed(1);
@@ -28,13 +31,13 @@ export class Progress {
     this.#step = "";
   }
 
-  /** Ends it without having done it. */
+  /** Clears the step without reporting it as complete. */
   abandon(): void {
     if (this.#live && this.#step) this.#rewrite("");
     this.#step = "";
   }
 
-  /** Says something that stays. */
+  /** Prints a permanent line above the progress line. */
   note(text: string): void {
     if (this.#live) this.#rewrite("");
     process.stderr.write(`${text}\n`);

@@ -1,6 +1,6 @@
 import type { Columns, Flights, Totals } from "./flights.ts";
 
-/** Each answer is plain data, and counts what it went through, so that it can be checked. */
+/** Each answer is plain data, and includes totals over the rows it scanned so that it can be verified. */
 export interface Answers {
   hours: { totals: Totals; flights: number[]; minutes: number[] };
   routes: { totals: Totals; worst: Route[] };
@@ -34,10 +34,10 @@ export const questions: { [Q in Question]: (flights: Flights) => Answers[Q] } = 
 };
 export const questionNames = Object.keys(questions) as Question[];
 
-const msAnHour = 3_600_000;
-/** A flight counts as late from a quarter of an hour on, as the FAA has it. */
+const msPerHour = 3_600_000;
+/** The FAA counts a flight as late from 15 minutes. */
 const lateMinutes = 15;
-const fewestFlights = 500;
+const minFlights = 500;
 const bandMiles = 500;
 
 /** At what time of day is it better to fly? */
@@ -45,14 +45,14 @@ export function delaysByHour({ date, delay }: Columns): Answers["hours"] {
   const flights = new Array<number>(24).fill(0);
   const minutes = new Array<number>(24).fill(0);
   for (let i = 0; i < date.length; i++) {
-    const hour = Math.floor(date[i]! / msAnHour) % 24;
+    const hour = Math.floor(date[i]! / msPerHour) % 24;
     flights[hour]!++;
     minutes[hour]! += delay[i]!;
   }
   return { totals: { flights: add(flights), delayMinutes: add(minutes) }, flights, minutes };
 }
 
-/** The routes with the longest mean delay, of those flown often enough to tell. */
+/** The routes with the highest mean delay, among those with at least `minFlights` flights. */
 export function worstRoutes(columns: Columns, airports: number): Answers["routes"] {
   const { origin, destination, delay } = columns;
   const flights = new Uint32Array(airports * airports);
@@ -64,7 +64,7 @@ export function worstRoutes(columns: Columns, airports: number): Answers["routes
   }
   const worst: Route[] = [];
   flights.forEach((count, route) => {
-    if (count < fewestFlights) return;
+    if (count < minFlights) return;
     worst.push({
       origin: Math.floor(route / airports),
       destination: route % airports,
@@ -79,7 +79,7 @@ export function worstRoutes(columns: Columns, airports: number): Answers["routes
   };
 }
 
-/** Do longer flights come later? Pearson's correlation, and the mean delay of each band of distance. */
+/** Are longer flights delayed more? Returns Pearson's correlation and the mean delay per distance band. */
 export function delayByDistance({ distance, delay }: Columns): Answers["distance"] {
   const n = delay.length;
   const flights: number[] = [];

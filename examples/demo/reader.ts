@@ -1,4 +1,4 @@
-/** A question about the flights as a task, which a worker answers. It reads the flights in place. */
+/** The task that answers a question in a worker, reading the flights in place. */
 import { Pool, task } from "plasmid-store/tasks";
 import { now } from "./clock.ts";
 import type { Flights } from "./flights.ts";
@@ -13,10 +13,13 @@ export interface Reader {
   answerMs: number;
 }
 
-/** The worker holds its views until the main process has seen how little memory that takes. */
+/** Keeps the views alive until the main process has measured the worker's memory. */
 const held = new Set<Flights>();
 
-/** `_before`: the reader before this one. The task begins when that has answered, because four at once would measure one another. */
+/**
+ * `_before` is the previous task's result. Depending on it runs the tasks one at a time, so that they don't disturb
+ * each other's timings.
+ */
 export const ask = task(import.meta, "ask", async (question: Question, _before?: Reader): Promise<Reader> => {
   const { store } = Pool.current;
   const started = now();

@@ -1,13 +1,13 @@
-/** The demo's story as text. */
+/** Formats the demo's results for the terminal. */
 import type { About } from "./flights.ts";
 import { drawBar } from "./progress.ts";
 import { quantile } from "./quantile.ts";
 import type { Answers } from "./questions.ts";
-import type { Member, Processes, Story } from "./story.ts";
+import type { Member, Processes, Results } from "./results.ts";
 import { dim, formatBytes, formatCount, formatMinutes, formatTable, formatTime, section, sparkline } from "./table.ts";
 
-export function formatReport(story: Story): string {
-  const { about, columnBytes } = story;
+export function formatReport(results: Results): string {
+  const { about, columnBytes } = results;
   const day = (date: Date) => date.toLocaleDateString("en-GB", { day: "numeric", month: "long", timeZone: "UTC" });
   const year = about.period.from.getUTCFullYear();
   const last = new Date(about.period.to.getTime() - 1);
@@ -15,36 +15,36 @@ export function formatReport(story: Story): string {
     "",
     section("PLASMID", [
       `${about.title}, ${day(about.period.from)} to ${day(last)} ${year}: ${formatBytes(columnBytes)},`,
-      story.processes
-        ? `put once by one process, read in place by ${story.processes.members.length - 1} others`
+      results.processes
+        ? `put once by one process, read in place by ${results.processes.members.length - 1} others`
         : "put once, and read in place by other parts of the same process",
     ]),
-    section("WHAT THEY FOUND", formatAnswers(story)),
-    section("HOW LONG IT TOOK", formatTimes(story)),
-    ...(story.processes ? formatProcesses(story.processes, columnBytes, story.largeBytes) : [WITHIN_ONE_PROCESS]),
-    formatChecks(story),
+    section("RESULTS", formatAnswers(results)),
+    section("TIMINGS", formatTimes(results)),
+    ...(results.processes ? formatProcesses(results.processes, columnBytes, results.largeBytes) : [WITHIN_ONE_PROCESS]),
+    formatChecks(results),
   ].join("\n");
 }
 
 const WITHIN_ONE_PROCESS = section("SEVERAL PROCESSES", [
-  "The comparisons of processes and nodes are left out, because they need stores in shared memory.",
+  "The comparisons of processes and nodes are skipped, because they need stores in shared memory.",
 ]);
 
-function formatProcesses({ members, handOvers, nodes }: Processes, columnBytes: number, largeBytes: number): string[] {
+function formatProcesses({ members, transfers, nodes }: Processes, columnBytes: number, largeBytes: number): string[] {
   return [
     section(
       `MEMORY  while all ${members.length} processes hold the flights`,
       formatMembers(members, columnBytes + largeBytes),
     ),
     section(
-      `THE SAME HAND-OVER BY OTHER MEANS  ${formatBytes(columnBytes)} to a process that waits`,
-      formatHandOvers(handOvers),
+      `COMPARED WITH OTHER TRANSPORTS  ${formatBytes(columnBytes)} to a waiting process`,
+      formatHandOvers(transfers),
     ),
-    section("TWO NODES  as on two machines, each with its own store and server", formatNodes(nodes)),
+    section("TWO NODES  simulating two machines, each with its own store and server", formatNodes(nodes)),
   ];
 }
 
-function formatAnswers({ about, answers, interval }: Story): string[] {
+function formatAnswers({ about, answers, interval }: Results): string[] {
   const { hours, routes, distance, airports } = answers;
   const mean = about.totals.delayMinutes / about.totals.flights;
   const rows = [
@@ -52,7 +52,7 @@ function formatAnswers({ about, answers, interval }: Story): string[] {
     ...labelled(
       "worst routes",
       routes.worst.slice(0, 3).map(({ origin, destination, flights, meanDelay }) => {
-        const route = `${place(about, origin)} to ${place(about, destination)}`;
+        const route = `${airportName(about, origin)} to ${airportName(about, destination)}`;
         return `${formatMinutes(meanDelay)}  ${route} ${dim(`${formatCount(flights)} flights`)}`;
       }),
     ),
@@ -61,11 +61,11 @@ function formatAnswers({ about, answers, interval }: Story): string[] {
       "busiest airports",
       airports.busiest.slice(0, 3).map(({ airport, departures, arrivals, lateShare }) => {
         const late = `${Math.round(lateShare * 100)}% of departures late`;
-        return `${formatCount(departures + arrivals)}  ${place(about, airport)} ${dim(late)}`;
+        return `${formatCount(departures + arrivals)}  ${airportName(about, airport)} ${dim(late)}`;
       }),
     ),
     ...labelled("mean delay", [
-      `${formatMinutes(mean)}, 95% sure from ${formatMinutes(interval.from)} to ${formatMinutes(interval.to)}` +
+      `${formatMinutes(mean)}, 95% confidence interval ${formatMinutes(interval.from)} to ${formatMinutes(interval.to)}` +
         ` ${dim(`${interval.resamples} resamples`)}`,
     ]),
   ];
@@ -76,54 +76,54 @@ function labelled(label: string, lines: string[]): string[][] {
   return lines.map((line, i) => [i === 0 ? label : "", line]);
 }
 
-/** An hour with fewer flights than this (0.5% of all) says more about those flights than about the hour. */
-const fewestFlights = 15_000;
+/** Groups with fewer flights than this (0.5% of the total) are too small to be representative. */
+const minFlights = 15_000;
 
 function hourLines({ flights, minutes }: Answers["hours"]): string[] {
-  const means = flights.map((count, hour) => (count < fewestFlights ? Number.NaN : minutes[hour]! / count));
+  const means = flights.map((count, hour) => (count < minFlights ? Number.NaN : minutes[hour]! / count));
   const known = means.filter(mean => !Number.isNaN(mean));
-  const say = (mean: number) => `${formatMinutes(mean)} at ${String(means.indexOf(mean)).padStart(2, "0")}:00`;
+  const describe = (mean: number) => `${formatMinutes(mean)} at ${String(means.indexOf(mean)).padStart(2, "0")}:00`;
   return [
     `${sparkline(means)}  ${dim("from midnight to midnight")}`,
-    `best ${say(Math.min(...known))}, worst ${say(Math.max(...known))}`,
+    `best ${describe(Math.min(...known))}, worst ${describe(Math.max(...known))}`,
   ];
 }
 
 function distanceLines({ bands, correlation }: Answers["distance"]): string[] {
-  const common = bands.filter(band => band.flights >= fewestFlights);
+  const common = bands.filter(band => band.flights >= minFlights);
   const longest = Math.max(...common.map(band => band.meanDelay));
   return [
     ...common.map(({ miles, meanDelay }) => {
       const label = `${miles[0]} to ${miles[1]} miles`.padStart(18);
       return `${label}  ${drawBar(meanDelay / longest, 16)} ${formatMinutes(meanDelay)}`;
     }),
-    `correlation ${correlation.toFixed(3)}${Math.abs(correlation) < 0.1 ? ": none to speak of" : ""}`.replace("-", "−"),
+    `correlation ${correlation.toFixed(3)}${Math.abs(correlation) < 0.1 ? " (negligible)" : ""}`.replace("-", "−"),
   ];
 }
 
-function place({ airports }: About, index: number): string {
+function airportName({ airports }: About, index: number): string {
   const { code, city } = airports[index]!;
   return city === code ? code : `${city} (${code})`;
 }
 
-function formatTimes({ times, columnBytes, largeBytes }: Story): string[] {
-  const large = largeBytes >= 2 ** 30 ? `${largeBytes / 2 ** 30} GiB` : `${largeBytes / 2 ** 20} MiB`;
+function formatTimes({ times, columnBytes, largeBytes }: Results): string[] {
+  const largeSize = largeBytes >= 2 ** 30 ? `${largeBytes / 2 ** 30} GiB` : `${largeBytes / 2 ** 20} MiB`;
   const rate = (bytes: number, ms: number) => `${(bytes / ms / 1e6).toFixed(1)} GB/s`;
   const rows: [string, number, string?][] = [
     ["put the flights into fresh shared memory", times.put, rate(columnBytes, times.put)],
-    ["then wake the process that waited", times.wake, "its first time"],
+    ["then wake the waiting process", times.wake, "cold"],
     [
       "wake it again",
       quantile(times.ticks, 0.5),
-      `median of ${times.ticks.length}; nine in ten below ${formatTime(quantile(times.ticks, 0.9))}`,
+      `median of ${times.ticks.length}; p90 ${formatTime(quantile(times.ticks, 0.9))}`,
     ],
     ["open the store in a new process", times.open],
     ["a worker's first get, by name", quantile(times.get, 0.5), spread(times.get)],
-    ["its second", quantile(times.getAgain, 0.5), spread(times.getAgain)],
-    [`build ${large} in place`, times.build, rate(largeBytes, times.build)],
+    ["its second get", quantile(times.getAgain, 0.5), spread(times.getAgain)],
+    [`build ${largeSize} in place`, times.build, rate(largeBytes, times.build)],
     ["seal it", times.seal],
-    ["wake the process that waited for the seal", times.largeWake, "from the start of the seal"],
-    ["add it up there, in place", times.largeRead, rate(largeBytes, times.largeRead)],
+    ["wake the process waiting for the seal", times.largeWake, "from the start of the seal"],
+    ["sum it in that process, in place", times.largeRead, rate(largeBytes, times.largeRead)],
   ];
   const answers = times.answers.map(([name, ms]) => `${name} ${formatTime(ms)}`);
   return [
@@ -136,7 +136,7 @@ function formatTimes({ times, columnBytes, largeBytes }: Story): string[] {
 }
 
 function spread(values: number[]): string {
-  return `${formatTime(Math.min(...values))} to ${formatTime(Math.max(...values))} in ${values.length}`;
+  return `${formatTime(Math.min(...values))} to ${formatTime(Math.max(...values))}, ${values.length} samples`;
 }
 
 function formatMembers(members: Member[], storeBytes: number): string[] {
@@ -151,10 +151,10 @@ function formatMembers(members: Member[], storeBytes: number): string[] {
   return [
     ...formatTable(
       [
-        ["", "in all (PSS)", "its own", "share of store", "copies would be"],
+        ["", "total (PSS)", "private", "share of store", "if copied"],
         ...rows,
         [
-          "together",
+          "total",
           total(member => member.memory.pss),
           total(member => member.memory.own),
           total(member => member.memory.shared),
@@ -167,15 +167,15 @@ function formatMembers(members: Member[], storeBytes: number): string[] {
   ];
 }
 
-function formatHandOvers(handOvers: Processes["handOvers"]): string[] {
-  const rows = handOvers.map(([name, handOver]) => [
+function formatHandOvers(transfers: Processes["handOvers"]): string[] {
+  const rows = transfers.map(([name, transfer]) => [
     name,
-    formatTime(handOver.sendMs),
-    formatTime(handOver.arriveMs),
-    formatTime(handOver.anotherMs),
-    formatBytes(Math.max(0, handOver.ownBytes)),
+    formatTime(transfer.sendMs),
+    formatTime(transfer.arriveMs),
+    formatTime(transfer.extraReceiverMs),
+    formatBytes(Math.max(0, transfer.privateBytes)),
   ]);
-  return formatTable([["", "giver busy", "there after", "one more reader", "memory each"], ...rows], "lrrrr");
+  return formatTable([["", "sender busy", "latency", "extra reader", "memory per reader"], ...rows], "lrrrr");
 }
 
 function formatNodes(nodes: Processes["nodes"]): string[] {
@@ -195,8 +195,8 @@ function formatNodes(nodes: Processes["nodes"]): string[] {
   ];
 }
 
-function formatChecks({ checks }: Story): string {
+function formatChecks({ checks }: Results): string {
   const wrong = checks.filter(([, holds]) => !holds);
-  if (wrong.length > 0) return wrong.map(([what]) => `WRONG, it should be so: ${what}`).join("\n");
+  if (wrong.length > 0) return wrong.map(([what]) => `WRONG, this check failed: ${what}`).join("\n");
   return `Checked: ${checks.map(([what]) => what).join("; ")}.`;
 }

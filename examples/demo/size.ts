@@ -1,41 +1,41 @@
-import { roomIn } from "./memory.ts";
+import { freeBytesIn } from "./memory.ts";
 
 const MiB = 2 ** 20;
-/** The flights, twice (the rival file is the second time), and the store's own tables. */
-const besides = 192 * MiB;
-const wanted = 1024 * MiB;
-const least = 16 * MiB;
+/** Space for two copies of the flights (one in the store, one in the baseline's file) and the store's tables. */
+const overhead = 192 * MiB;
+const maxLargeBytes = 1024 * MiB;
+const minLargeBytes = 16 * MiB;
 
-/** How large the demo's store is, and the large object in it. */
+/** The sizes of the demo's store and of its large object. */
 export interface Size {
   capacity: number;
   largeBytes: number;
-  /** Said when the demo is not as planned. */
+  /** Printed if the demo has to run in a reduced form. */
   warning?: string;
 }
 
-/** The sizes where no other process can open the store. Such a store has at most 1 GiB. */
+/** Sizes for the in-process backend, whose stores are limited to 1 GiB. */
 export const withinOneProcess: Size = {
-  capacity: besides + wanted / 2,
-  largeBytes: wanted / 2,
-  warning: "The store lives in this process. So every part that would have a process of its own runs here, too.",
+  capacity: overhead + maxLargeBytes / 2,
+  largeBytes: maxLargeBytes / 2,
+  warning: "The store is private to this process, so all parts of the demo run in it.",
 };
 
-/** Fits the demo into what `directory` can hold, leaving as much again to others. */
+/** Chooses sizes that use at most half of the free space in `directory`. */
 export function fitInto(directory: string): Size {
-  const room = roomIn(directory);
-  const fitting = 2 ** Math.floor(Math.log2(Math.max(1, room / 2 - besides)));
-  const largeBytes = Math.min(wanted, fitting);
-  const has = `${directory} has room for ${Math.floor(room / MiB)} MiB`;
-  if (largeBytes < least) {
+  const free = freeBytesIn(directory);
+  const fitting = 2 ** Math.floor(Math.log2(Math.max(1, free / 2 - overhead)));
+  const largeBytes = Math.min(maxLargeBytes, fitting);
+  const available = `${directory} has room for ${Math.floor(free / MiB)} MiB`;
+  if (largeBytes < minLargeBytes) {
     throw new Error(
-      `${has}, and the demo needs at least ${(2 * (besides + least)) / MiB} MiB.\n` +
+      `${available}, and the demo needs at least ${(2 * (overhead + minLargeBytes)) / MiB} MiB.\n` +
         "In a container /dev/shm is often 64 MB: start it with --shm-size=3g (docker, podman),\n" +
-        "or name a larger memory file system: bun demo --directory /path/to/tmpfs",
+        "or choose a larger memory file system: bun demo --directory /path/to/tmpfs",
     );
   }
-  const size = { capacity: besides + largeBytes, largeBytes };
-  if (largeBytes === wanted) return size;
-  const warning = `${has}: the large object will be ${largeBytes / MiB} MiB, not ${wanted / MiB} MiB.`;
+  const size = { capacity: overhead + largeBytes, largeBytes };
+  if (largeBytes === maxLargeBytes) return size;
+  const warning = `${available}: the large object will be ${largeBytes / MiB} MiB, not ${maxLargeBytes / MiB} MiB.`;
   return { ...size, warning };
 }

@@ -1,4 +1,4 @@
-/** Rows of cells as aligned lines. `align` has a letter a column: l, or r. */
+/** Formats rows as aligned lines. `align` has one letter per column: l (left) or r (right). */
 export function formatTable(rows: string[][], align: string): string[] {
   const widths = [...align].map((_, column) => Math.max(0, ...rows.map(row => Bun.stringWidth(row[column] ?? ""))));
   return rows.map(row =>
@@ -18,7 +18,6 @@ export function section(title: string, lines: string[]): string {
   return [paint(1, title), ...lines.map(line => (line ? `  ${line}` : "")), ""].join("\n");
 }
 
-/** Text that steps back. */
 export function dim(text: string): string {
   return paint(2, text);
 }
@@ -26,9 +25,9 @@ export function dim(text: string): string {
 /** Draws values as a line of blocks, one per value. A value that is not a number becomes a dot. */
 export function sparkline(values: number[]): string {
   const known = values.filter(value => !Number.isNaN(value));
-  const least = Math.min(...known);
-  const step = (Math.max(...known) - least) / 7 || 1;
-  const block = (value: number) => "▁▂▃▄▅▆▇█"[Math.round((value - least) / step)]!;
+  const min = Math.min(...known);
+  const step = (Math.max(...known) - min) / 7 || 1;
+  const block = (value: number) => "▁▂▃▄▅▆▇█"[Math.round((value - min) / step)]!;
   return values.map(value => (Number.isNaN(value) ? "·" : block(value))).join("");
 }
 
@@ -45,7 +44,7 @@ export function formatCount(count: number): string {
   return count.toLocaleString("en");
 }
 
-/** With a sign, always. */
+/** Always includes the sign. */
 export function formatMinutes(minutes: number): string {
   return `${minutes < 0 ? "−" : "+"}${Math.abs(minutes).toFixed(1)} min`;
 }

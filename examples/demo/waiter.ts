@@ -1,10 +1,10 @@
-/** The fifth process waits for objects that do not exist yet. Run by tell.ts. */
+/** The fifth reader, which waits for objects that do not exist yet. Spawned by run.ts. */
 import { Store } from "plasmid-store";
 import { type Interval, interval } from "./bootstrap.ts";
 import { now } from "./clock.ts";
 import { type Flights, storeName, sum } from "./flights.ts";
 import * as parent from "./parent.ts";
-import type { Line } from "./partner.ts";
+import type { Port } from "./partner.ts";
 
 export interface OpenReport {
   openMs: number;
@@ -23,11 +23,11 @@ export interface DrawsReport {
   interval: Interval;
 }
 
-/** Its views, which stay as those of the readers do. */
+/** Keeps the views alive until this process's memory has been measured. */
 const held: unknown[] = [];
 
 /** Waits for the flights, then for `ticks` small objects, and then for the large one. */
-export async function waitForAll(directory: string, ticks: number, { send, receive }: Line): Promise<void> {
+export async function waitForAll(directory: string, ticks: number, { send, receive }: Port): Promise<void> {
   const started = now();
   const store = Store.open(storeName, { directory, mustExist: true });
   const openMs = now() - started;

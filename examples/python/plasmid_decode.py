@@ -1,11 +1,11 @@
-"""Reads the messages of Plasmid's codec, as docs/format.md describes them. Needs only Python.
+"""Decodes messages of Plasmid's codec, as specified in docs/format.md. Has no dependencies.
 
-    value = decode(message)          # bytes; also buffers=[...] for the buffers out of band
+    value = decode(message)          # bytes; pass buffers=[...] for out-of-band buffers
     python3 plasmid_decode.py FILE   # prints the value
 
-Arrays become `Array` (a list), plain objects `Object` (a dict), and all others with an identity
-`Thing`. An object that occurs twice is one object here too, and cycles are cycles. Code (types 80
-to 83) is refused. `python/plasmid_store` reads and writes stores, with Python's own types.
+Arrays become `Array` (a list), plain objects `Object` (a dict), and all other objects `JsValue`.
+Shared references and cycles are preserved. Code (types 80 to 83) is rejected. To read and write
+stores with native Python types, use `python/plasmid_store`.
 """
 
 import struct
@@ -13,11 +13,11 @@ import sys
 
 
 class DecodeError(Exception):
-    """The bytes are no message, or hold a type that is not known here."""
+    """The bytes are not a valid message, or contain an unsupported type."""
 
 
-class Thing:
-    """An object that Python has no type for: `type` names it, the others are its contents."""
+class JsValue:
+    """An object with no Python equivalent. `type` names it; other attributes hold its contents."""
 
     cls, lock, extra = None, 0, ()
 
@@ -30,7 +30,7 @@ class Thing:
 
 
 class Array(list):
-    """An array; `HOLE` is a missing element. `extra`: more properties, (key, flags, value)."""
+    """An array; `HOLE` is a missing element. `extra` lists named (key, flags, value)."""
 
     cls, lock, extra = None, 0, ()
 
@@ -42,21 +42,21 @@ class Object(dict):
 
 
 class BigInt(int):
-    """An integer that JavaScript has as a BigInt."""
+    """A JavaScript BigInt."""
 
 
 class Symbol(tuple):
     """(0, key) of a registered symbol, (1, name) of a well-known one."""
 
 
-UNDEFINED, HOLE, UNMADE = object(), object(), object()
+UNDEFINED, HOLE, PENDING = object(), object(), object()
 KINDS = (
     "Int8Array Uint8Array Uint8ClampedArray Int16Array Uint16Array Int32Array Uint32Array "
     "Float16Array Float32Array Float64Array BigInt64Array BigUint64Array DataView Buffer".split()
 )
 WIDTHS = [1, 1, 1, 2, 2, 4, 4, 2, 4, 8, 8, 8, 1, 1]
 LETTERS = {0: "b", 1: "B", 3: "h", 4: "H", 5: "i", 6: "I", 9: "d"}
-# Types that are one array of parts, or one map of them, and nothing else to tell.
+# Extension types whose payload is just one array (LISTS) or one map (MAPS).
 LISTS = {
     43: "RegExp",
     44: "boxed",
@@ -73,7 +73,7 @@ MAPS = {41: "instance", 42: "Error"}
 
 
 def decode(message, buffers=(), references=()):
-    """The value of a message. Raises DecodeError."""
+    """Decodes a message. Raises DecodeError."""
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(max(limit, 20000))
     try:
@@ -88,7 +88,8 @@ def decode(message, buffers=(), references=()):
         ValueError,
         struct.error,
     ) as error:
-        # What does not fit together fails where it is used: a text for a length, say.
+        # Malformed input fails at the point of use, for example a string where a length is
+        # expected.
         raise DecodeError(str(error)) from error
     finally:
         sys.setrecursionlimit(limit)
@@ -100,12 +101,12 @@ class Decoder:
         self.objects = []
         self.graph = False
 
-    def fail(self, why):
+    def fail(self, reason):
         raise DecodeError(f"{why} (before byte {self.p})")
 
     def take(self, size):
         if size > len(self.data) - self.p:
-            self.fail("the message is cut off")
+            self.fail("the message is truncated")
         self.p += size
         return self.data[self.p - size : self.p]
 
@@ -117,19 +118,19 @@ class Decoder:
             size, code = self.header(self.uint(1))
             if code == 127:
                 if size != len(self.data) - self.p or self.uint(1) != 1:
-                    self.fail("a graph of another size or version")
+                    self.fail("the graph has a wrong size or an unsupported version")
                 self.graph = True
             else:
                 self.p = 0
         value = self.value()
         if self.p != len(self.data):
-            self.fail("bytes behind the end")
+            self.fail("trailing bytes after the value")
         return value
 
-    def number(self, thing):
-        """Gives an object its number."""
-        self.objects.append(thing)
-        return thing
+    def register(self, obj):
+        """Assigns the next back-reference index to an object."""
+        self.objects.append(obj)
+        return obj
 
     def value(self, hole=False):
         lead = self.uint(1)
@@ -165,30 +166,30 @@ class Decoder:
         return self.extension(lead, hole)
 
     def array(self, count):
-        made = self.number(Array())
+        result = self.register(Array())
         for _ in range(count):
-            made.append(self.value(hole=True))
-        return made
+            result.append(self.value(hole=True))
+        return result
 
     def object(self, count):
-        made = self.number(Object())
+        result = self.register(Object())
         entries = [(self.value(), self.value()) for _ in range(count)] if not self.graph else None
         if entries is None:
             for _ in range(count):
-                key = self.text()
-                made[key] = self.value()
+                key = self.string()
+                result[key] = self.value()
         elif all(isinstance(key, str) for key, _ in entries):
-            made.update(entries)
+            result.update(entries)
         else:
-            return Thing("Map", entries=entries)
-        return made
+            return JsValue("Map", entries=entries)
+        return result
 
-    def text(self):
+    def string(self):
         value = self.value()
-        return value if isinstance(value, str) else self.fail("text is expected")
+        return value if isinstance(value, str) else self.fail("expected a string")
 
     def header(self, lead):
-        """Size and type of an extension."""
+        """Reads the size and type of an extension."""
         size = 1 << lead - 0xD4 if lead >= 0xD4 else self.uint(1 << lead - 0xC7)
         return size, self.uint(1)
 
@@ -196,13 +197,13 @@ class Decoder:
         size, code = self.header(lead)
         end = self.p + size
         if end > len(self.data):
-            self.fail("the message is cut off")
+            self.fail("the message is truncated")
         if code == 0:
             value = {b"\0": UNDEFINED, b"\1": HOLE if hole else None}.get(
                 self.take(size)
-            ) or self.fail("no such constant")
+            ) or self.fail("unknown constant")
         elif code in LISTS or code in MAPS:
-            value = self.number(Thing(LISTS.get(code) or MAPS[code]))
+            value = self.register(JsValue(LISTS.get(code) or MAPS[code]))
             if code in LISTS:
                 value.parts = self.parts()
             else:
@@ -216,7 +217,7 @@ class Decoder:
             read = getattr(self, f"type_{code}", None) or self.fail(what)
             value = read(size, end)
         if self.p != end:
-            self.fail(f"an extension of type {code} whose contents end elsewhere")
+            self.fail(f"extension type {code} does not match its declared size")
         return value
 
     def count(self, fix, lead16):
@@ -228,11 +229,11 @@ class Decoder:
             if lead == lead16
             else self.uint(4)
             if lead == lead16 + 1
-            else self.fail("another container is expected")
+            else self.fail("unexpected container type")
         )
 
     def parts(self):
-        """The array inside of an extension, which has no number."""
+        """Reads an array inside an extension, which gets no back-reference index."""
         return [self.value() for _ in range(self.count(0x90, 0xDC))]
 
     def entries(self):
@@ -245,35 +246,35 @@ class Decoder:
         return self.take(size).decode("utf-16-le", "surrogatepass")
 
     def type_3(self, size, _):
-        return self.known(self.uint(size))
+        return self.back_reference(self.uint(size))
 
-    def known(self, number):
-        if not self.graph or number >= len(self.objects) or self.objects[number] is UNMADE:
-            self.fail(f"no object {number} to refer to")
-        return self.objects[number]
+    def back_reference(self, index):
+        if not self.graph or index >= len(self.objects) or self.objects[index] is PENDING:
+            self.fail(f"invalid back-reference {index}")
+        return self.objects[index]
 
     def type_4(self, size, _):
-        return self.given(self.references, size)
+        return self.table_entry(self.references, size)
 
-    def given(self, table, size):
+    def table_entry(self, table, size):
         index = self.uint(size)
-        return table[index] if index < len(table) else self.fail(f"number {index} was not given")
+        return table[index] if index < len(table) else self.fail(f"missing table entry {index}")
 
     def type_10(self, size, _):
-        return Symbol((self.uint(1), self.text()))
+        return Symbol((self.uint(1), self.string()))
 
     def type_11(self, size, _):
         parts = self.parts()
         if len(parts) < 4 or len(parts) != 4 + 2 * len(parts[3]) or not hasattr(parts[0], "extra"):
-            self.fail("these parts are no adorned object")
-        made, made.cls, made.lock = parts[0], parts[1], parts[2]
-        made.extra = [
+            self.fail("malformed object with extra properties")
+        result, result.cls, result.lock = parts[0], parts[1], parts[2]
+        result.extra = [
             (parts[4 + 2 * i], int(flags), parts[5 + 2 * i]) for i, flags in enumerate(parts[3])
         ]
-        return made
+        return result
 
     def type_16(self, size, _):
-        return self.number(Thing("Date", ms=None))
+        return self.register(JsValue("Date", ms=None))
 
     def type_255(self, size, _):
         data = self.take(size)
@@ -285,84 +286,84 @@ class Decoder:
             nanos, seconds = struct.unpack(">Iq", data)
         else:
             self.fail("a timestamp has 4, 8 or 12 bytes")
-        return self.number(Thing("Date", ms=seconds * 1000 + nanos // 10**6))
+        return self.register(JsValue("Date", ms=seconds * 1000 + nanos // 10**6))
 
     def type_17(self, size, _):
-        return self.number(Thing("ArrayBuffer", bytes=self.take(size)))
+        return self.register(JsValue("ArrayBuffer", bytes=self.take(size)))
 
     def type_18(self, size, _):
-        return self.number(Thing("ArrayBuffer", bytes=bytes(self.given(self.buffers, size))))
+        return self.register(JsValue("ArrayBuffer", bytes=bytes(self.table_entry(self.buffers, size))))
 
     def type_45(self, size, end):
-        most = self.value()
-        return self.number(Thing("ArrayBuffer", most=most, bytes=self.take(end - self.p)))
+        max_length = self.value()
+        return self.register(JsValue("ArrayBuffer", most=max_length, bytes=self.take(end - self.p)))
 
     def own_view(self, kind, data):
-        made = self.number(
-            Thing(KINDS[kind], offset=0, length=len(data) // WIDTHS[kind], tracks=False)
+        result = self.register(
+            JsValue(KINDS[kind], offset=0, length=len(data) // WIDTHS[kind], tracks=False)
         )
-        made.buffer = self.number(Thing("ArrayBuffer", bytes=data))
-        return made
+        result.buffer = self.register(JsValue("ArrayBuffer", bytes=data))
+        return result
 
     def type_19(self, size, _):
-        made = self.number(Thing(KINDS[self.uint(1)], tracks=False))
-        made.offset, made.length, made.buffer = self.value(), self.value(), self.value()
-        return made
+        result = self.register(JsValue(KINDS[self.uint(1)], tracks=False))
+        result.offset, result.length, result.buffer = self.value(), self.value(), self.value()
+        return result
 
     def type_20(self, size, _):
         return self.own_view(self.uint(1), self.take(size - 1))
 
     def type_46(self, size, _):
         kind = self.uint(1)
-        made = self.number(Thing(KINDS[kind], tracks=True))
-        made.offset, made.buffer = self.value(), self.value()
-        made.length = (len(made.buffer.bytes) - made.offset) // WIDTHS[kind]
-        return made
+        result = self.register(JsValue(KINDS[kind], tracks=True))
+        result.offset, result.buffer = self.value(), self.value()
+        result.length = (len(result.buffer.bytes) - result.offset) // WIDTHS[kind]
+        return result
 
     def type_21(self, size, _):
-        made = self.number(Thing("Map"))
-        made.entries = self.entries()
-        return made
+        result = self.register(JsValue("Map"))
+        result.entries = self.entries()
+        return result
 
     def type_22(self, size, _):
-        made = self.number(Thing("Set"))
-        made.members = self.parts()
-        return made
+        result = self.register(JsValue("Set"))
+        result.members = self.parts()
+        return result
 
     def type_23(self, size, _):
-        made = self.number(Thing("null"))
-        made.members = dict(self.entries())
-        return made
+        result = self.register(JsValue("null"))
+        result.members = dict(self.entries())
+        return result
 
     def type_24(self, size, _):
-        made = self.number(Thing("SparseArray"))
-        (_, made.length), *made.elements = self.entries()
-        return made
+        result = self.register(JsValue("SparseArray"))
+        (_, result.length), *result.elements = self.entries()
+        return result
 
     def type_40(self, size, end):
-        made = self.number(Thing("name", name=None, module=None))
-        made.name = self.text()
-        made.module = self.text() if self.p < end else None
-        return made
+        result = self.register(JsValue("name", name=None, module=None))
+        result.name = self.string()
+        result.module = self.string() if self.p < end else None
+        return result
 
     def type_25(self, size, _):
-        made = self.number(Array())
-        made.extend(self.list())
-        return made
+        result = self.register(Array())
+        result.extend(self.list())
+        return result
 
     def type_26(self, size, _):
-        made = self.number(Thing("Map"))
+        result = self.register(JsValue("Map"))
         keys = self.list()
-        made.entries = list(zip(keys, self.list()))
-        return made
+        result.entries = list(zip(keys, self.list()))
+        return result
 
     def type_27(self, size, _):
-        made = self.number(Thing("Set"))
-        made.members = self.list()
-        return made
+        result = self.register(JsValue("Set"))
+        result.members = self.list()
+        return result
 
     def list(self):
-        """A packed list, or the values of an array one by one."""
+        """Reads a packed list or a plain array."""
         lead = self.data[self.p] if self.p < len(self.data) else 0
         if not (0xC7 <= lead <= 0xC9 or 0xD4 <= lead <= 0xD8):
             return self.parts()
@@ -370,7 +371,7 @@ class Decoder:
         size, code = self.header(lead)
         end = self.p + size
         if code == 6:
-            return self.texts()
+            return self.strings()
         if code == 8:
             return self.records()
         if code == 12:
@@ -384,10 +385,10 @@ class Decoder:
         if code == 7:
             scale = 1000 if kind == 6 else 1
             return [
-                self.number(Thing("Date", ms=None if ms != ms else int(ms) * scale)) for ms in items
+                self.register(JsValue("Date", ms=None if ms != ms else int(ms) * scale)) for ms in items
             ]
         if code == 9:
-            return [None if n == 256 ** WIDTHS[kind] - 1 else self.known(n) for n in items]
+            return [None if n == 256 ** WIDTHS[kind] - 1 else self.back_reference(n) for n in items]
         return self.fail(f"extension type {code} where a packed list is expected")
 
     def lengths(self):
@@ -398,36 +399,36 @@ class Decoder:
 
     def arrays(self):
         lengths, at = self.lengths(), 0
-        made = [None if length is None else self.number(Array()) for length in lengths]
+        result = [None if length is None else self.register(Array()) for length in lengths]
         elements = self.list()
-        for array, length in zip(made, lengths):
+        for array, length in zip(result, lengths):
             if array is not None:
                 array.extend(elements[at : at + length])
                 at += length
         if at != len(elements):
-            self.fail("arrays of other lengths than announced")
-        return made
+            self.fail("the array lengths do not match the element count")
+        return result
 
-    def texts(self):
+    def strings(self):
         lengths = self.lengths()
-        units, at, made = self.text().encode("utf-16-le"), 0, []
+        units, at, result = self.string().encode("utf-16-le"), 0, []
         for length in lengths:
             if length is None:
-                made.append(None)
+                result.append(None)
                 continue
-            made.append(units[at : at + length * 2].decode("utf-16-le", "surrogatepass"))
+            result.append(units[at : at + length * 2].decode("utf-16-le", "surrogatepass"))
             at += length * 2
-        return made
+        return result
 
     def records(self):
         keys, count = self.parts(), self.value()
         if count * len(keys) > len(self.data) - self.p:
             self.fail("more records than there are bytes")
-        made = [self.number(Object.fromkeys(keys)) for _ in range(count)]
+        result = [self.register(Object.fromkeys(keys)) for _ in range(count)]
         for key in keys:
-            for record, value in zip(made, self.list(), strict=True):
+            for record, value in zip(result, self.list(), strict=True):
                 record[key] = value
-        return made
+        return result
 
 
 if __name__ == "__main__":

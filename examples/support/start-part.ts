@@ -1,10 +1,11 @@
 import type { Store } from "plasmid-store";
 
 /**
- * Runs a function of a module in a process of its own. The function gets the name of the store, and the other arguments. Resolves when it has
- * ended.
+ * Runs an exported function of a module in a new process, passing the store's name followed by `args`. Resolves when
+ * the process exits.
  *
- * On macOS and Windows, and with PLASMID_BACKEND=memory, a store lives within one process. There, the function runs in this one.
+ * On macOS and Windows, and with PLASMID_BACKEND=memory, stores are private to one process, so the function runs in
+ * this process instead.
  */
 export async function startPart<A extends string[]>(
   store: Store,
@@ -13,13 +14,13 @@ export async function startPart<A extends string[]>(
   ...args: A
 ): Promise<void> {
   if (!store.shared) return await part(store.name, ...args);
-  const given = [store.name, ...args].map(text => JSON.stringify(text)).join();
-  // The channel closes with this process, and then the other one ends as well.
-  const program = `process.on("disconnect", () => process.exit());
+  const argumentList = [store.name, ...args].map(text => JSON.stringify(text)).join();
+  // The IPC channel closes when this process exits, which makes the child exit too.
+  const script = `process.on("disconnect", () => process.exit());
     const module = await import(${JSON.stringify(path)});
-    await module.${part.name}(${given});
+    await module.${part.name}(${argumentList});
     process.exit();`;
-  const child = Bun.spawn([process.execPath, "-e", program], { stdio: ["ignore", "inherit", "inherit"], ipc() {} });
+  const child = Bun.spawn([process.execPath, "-e", script], { stdio: ["ignore", "inherit", "inherit"], ipc() {} });
   await child.exited;
-  if (child.exitCode) throw new Error(`${part.name} ended with code ${child.exitCode}`);
+  if (child.exitCode) throw new Error(`${part.name} exited with code ${child.exitCode}`);
 }

@@ -1,29 +1,29 @@
-/** The results and measurements of the demo, which main.ts collects for report.ts. */
+/** The demo's results and measurements, collected by run.ts for report.ts. */
 import type { Interval } from "./bootstrap.ts";
 import type { About } from "./flights.ts";
-import type { HandOver } from "./hand-over.ts";
 import type { Memory } from "./memory.ts";
 import type { NodesReport } from "./nodes.ts";
 import type { Answers, Question } from "./questions.ts";
+import type { Transfer } from "./transfer.ts";
 
-export interface Story {
+export interface Results {
   about: About;
   answers: Answers;
   columnBytes: number;
   largeBytes: number;
   interval: Interval;
   times: Times;
-  /** Undefined if the store lives within one process. */
+  /** Undefined with the in-process backend. */
   processes: Processes | undefined;
   checks: Check[];
 }
 
 export type Check = readonly [what: string, holds: boolean];
 
-/** The measurements of several processes. */
+/** The measurements that need several processes. */
 export interface Processes {
   members: Member[];
-  handOvers: [name: string, handOver: HandOver][];
+  transfers: [name: string, transfer: Transfer][];
   /** Undefined without a Redis or Valkey server. */
   nodes: NodesReport | undefined;
 }
@@ -50,6 +50,6 @@ export interface Member {
   name: string;
   pid: number;
   memory: Memory;
-  /** The size of private copies of the data that it reads. */
+  /** The memory that the process would need for private copies of the data it reads. */
   copyBytes: number;
 }
