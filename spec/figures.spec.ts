@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { BEGIN, END, withFigures } from "../perf/history/figures.ts";
-import { objectionTo, PAGES, publish, publishedRun } from "../perf/history/published.ts";
+import { PAGES, publish, publishBlocker, publishedRun } from "../perf/history/published.ts";
 import { root } from "../scripts/paths.ts";
 import { temporaryTree } from "./scripts/tree.ts";
 
@@ -17,7 +17,7 @@ test.each(Object.keys(PAGES))(
 );
 
 test("the published run is one complete run with all repetitions, and includes tasks and the cluster", () => {
-  expect(objectionTo(run)).toBeUndefined();
+  expect(publishBlocker(run)).toBeUndefined();
   expect(run).toMatchObject({ quick: false, failed: [] });
   expect(run.rows.map(row => row.bench)).toEqual(expect.arrayContaining(["tasks-calls", "cluster-pull", "recovery"]));
 });

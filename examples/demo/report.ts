@@ -38,7 +38,7 @@ function formatProcesses({ members, transfers, nodes }: Processes, columnBytes: 
     ),
     section(
       `COMPARED WITH OTHER TRANSPORTS  ${formatBytes(columnBytes)} to a waiting process`,
-      formatHandOvers(transfers),
+      formatTransfers(transfers),
     ),
     section("TWO NODES  simulating two machines, each with its own store and server", formatNodes(nodes)),
   ];
@@ -167,7 +167,7 @@ function formatMembers(members: Member[], storeBytes: number): string[] {
   ];
 }
 
-function formatHandOvers(transfers: Processes["handOvers"]): string[] {
+function formatTransfers(transfers: Processes["transfers"]): string[] {
   const rows = transfers.map(([name, transfer]) => [
     name,
     formatTime(transfer.sendMs),

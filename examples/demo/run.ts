@@ -134,7 +134,7 @@ async function runBaselines(
   progress.step("sending the flights through a file");
   const byFile = await transferByFile(columns, directory);
   const nodes = await fetchFromNode(directory, progress);
-  const transfers: Processes["handOvers"] = [
+  const transfers: Processes["transfers"] = [
     ["Plasmid", byStore],
     [`a file in ${memory}`, byFile],
     ["Bun's IPC, advanced", byIpc],

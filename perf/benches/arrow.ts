@@ -1,9 +1,9 @@
-/** A table of 200,000 flights through a store, beside Arrow's own messages, which are made and read in one process. */
+/** Put and get of an Arrow table of 200,000 flights, compared with Arrow's IPC encoding within one process. */
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { do_not_optimize } from "mitata";
 import { useArrow } from "../../src/arrow/index.ts";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -49,4 +49,4 @@ for (const [name, library] of [
     ratio: sampleOf(quotients(ns.read, ns.get)),
   });
 }
-endStore(store);
+destroyStore(store);

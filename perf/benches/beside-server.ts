@@ -1,16 +1,16 @@
 /**
- * Programs that use a store directly, with and without a `plasmid serve` beside them. Small calls must not become slower. Puts into a store
- * that is nearly full must become faster, because the server moves objects to disk ahead of need.
+ * Direct use of a store, with and without a `plasmid serve` attached. The server must not slow down small calls. It
+ * must speed up puts into a nearly full store, because it spills objects ahead of time.
  */
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
-import { diskFolder, endStore, newStore, times } from "../run/bench.ts";
+import { destroyStore, diskDirectory, newStore, times } from "../run/bench.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { serveStore } from "../run/served.ts";
 import { medianInterval } from "../stats/bootstrap.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { exactly, quantile, quotients, sampleOf } from "../stats/sample.ts";
 
 const MIB = 2 ** 20;
@@ -18,7 +18,7 @@ const MIB = 2 ** 20;
 await reportSmall();
 await reportNearlyFull();
 
-/** Each store has the server for half of the rounds, because two stores differ by more than a server changes. */
+/** The server is attached to each store for half of the rounds: two stores differ by more than the server's effect. */
 async function reportSmall(): Promise<void> {
   const stores = [newStore({ capacity: "64MiB" }), newStore({ capacity: "64MiB" })] as const;
   const batches = stores.map(store => {
@@ -35,14 +35,14 @@ async function reportSmall(): Promise<void> {
   const half = async (served: number) => {
     const { server } = await serveStore(stores[served]!.name);
     const [beside, alone] = [batches[served]!, batches[1 - served]!];
-    // Its compiler has not ended yet.
+    // Let the server's JIT compilation finish.
     await Bun.sleep(300);
-    const [busyNs, startMs] = [processorNs(server.pid), performance.now()];
+    const [busyNs, startMs] = [cpuTimeNs(server.pid), performance.now()];
     const ns = await inRounds(
       { besidePut: beside.put, alonePut: alone.put, besideGet: beside.get, aloneGet: alone.get },
       80,
     );
-    const share = (processorNs(server.pid) - busyNs) / 1e6 / (performance.now() - startMs);
+    const share = (cpuTimeNs(server.pid) - busyNs) / 1e6 / (performance.now() - startMs);
     await server[Symbol.asyncDispose]();
     return { ...ns, share };
   };
@@ -68,14 +68,14 @@ async function reportSmall(): Promise<void> {
       ratio,
       goal: "within 1%",
       reached: ratio.median >= 0.99,
-      note: `95% interval ${low.toFixed(3)} to ${high.toFixed(3)}; the server takes ${figure(share)}% of a core`,
+      note: `95% interval ${low.toFixed(3)} to ${high.toFixed(3)}; the server uses ${formatNumber(share)}% of a core`,
     });
   }
-  for (const store of stores) endStore(store);
+  for (const store of stores) destroyStore(store);
 }
 
-/** The time in which the threads of a process had a core. */
-function processorNs(pid: number): number {
+/** Total CPU time of a process's threads. */
+function cpuTimeNs(pid: number): number {
   const tasks = `/proc/${pid}/task`;
   return readdirSync(tasks).reduce(
     (sum, id) => sum + Number.parseInt(readFileSync(`${tasks}/${id}/schedstat`, "latin1"), 10),
@@ -87,7 +87,7 @@ async function reportNearlyFull(): Promise<void> {
   const CAPACITY = 256 * MIB;
   const value = new Uint8Array(MIB).fill(1);
   const filled = (name: string) => {
-    const spill = join(diskFolder, name);
+    const spill = join(diskDirectory, name);
     mkdirSync(spill, { recursive: true });
     const store = newStore({ capacity: CAPACITY, spill: [spill] });
     while (store.stats().used < 0.95 * CAPACITY) store.put(value, { pin: true });
@@ -105,7 +105,7 @@ async function reportNearlyFull(): Promise<void> {
   for (let i = 0; i < times(400, 200); i++) {
     ms.beside.push(put(beside));
     ms.alone.push(put(alone));
-    // A program that puts 50 MiB a second. A disk keeps up with that.
+    // Throttle to 50 MiB/s, which a disk can sustain.
     await Bun.sleep(20);
   }
   await server[Symbol.asyncDispose]();
@@ -123,7 +123,7 @@ async function reportNearlyFull(): Promise<void> {
     ratio: exactly(ratio),
     goal: "at most half of it",
     reached: ratio >= 2,
-    note: `median ${figure(sampleOf(ms.beside).median)} ms, without a server ${figure(sampleOf(ms.alone).median)} ms`,
+    note: `median ${formatNumber(sampleOf(ms.beside).median)} ms, without a server ${formatNumber(sampleOf(ms.alone).median)} ms`,
   });
-  for (const store of [alone, beside]) endStore(store);
+  for (const store of [alone, beside]) destroyStore(store);
 }

@@ -1,8 +1,8 @@
 /**
- * The cost of a cluster for programs that use their own store. Puts are beside those on a server without a cluster. Gets of an object that has
- * arrived are beside those of an object that was put here.
+ * What cluster membership costs applications that only use their local store. Puts are compared with a standalone
+ * server, and gets of a fetched object with gets of a locally created one.
  */
-import { BenchCluster, BenchNode, sent } from "../cluster/nodes.ts";
+import { BenchCluster, BenchNode, refOn } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
@@ -19,7 +19,7 @@ await reportPuts();
 async function reportGets(): Promise<void> {
   const value = { id: 1, name: "a" };
   const { store } = node;
-  const arrived = sent(home.store.put(value), store);
+  const arrived = refOn(home.store.put(value), store);
   const local = store.put(value);
   await store.get(arrived);
   const repeat = (ref: typeof local) => async (count: number) => {
@@ -38,16 +38,16 @@ async function reportGets(): Promise<void> {
   });
 }
 
-/** Each store is in the cluster for half of the rounds, because two stores differ by more than a cluster changes. */
+/** Each store is in the cluster for half of the rounds: two stores differ by more than the cluster's effect. */
 async function reportPuts(): Promise<void> {
   await using other = await BenchNode.start("alone", "64MiB");
   const put = (store: BenchNode["store"]) => (count: number) => {
     for (let i = 0; i < count; i++) store.put(i);
   };
   const measure = () => inRounds({ node: put(node.store), other: put(other.store) }, times(200));
-  const before = await writes(() => Bun.sleep(IDLE_MS));
+  const before = await directoryCommandRate(() => Bun.sleep(IDLE_MS));
   let first: Awaited<ReturnType<typeof measure>> | undefined;
-  const during = await writes(async () => {
+  const during = await directoryCommandRate(async () => {
     first = await measure();
   });
   await node.serve();
@@ -63,12 +63,12 @@ async function reportPuts(): Promise<void> {
     ratio,
     goal: "within 1%, and no write to the directory",
     reached: ratio.median >= 0.99 && during <= before * 1.5,
-    note: `the directory gets ${during.toFixed(1)} commands a second meanwhile, and ${before.toFixed(1)} without puts`,
+    note: `the directory receives ${during.toFixed(1)} commands/s during the puts, and ${before.toFixed(1)} without puts`,
   });
 }
 
-/** Counts the commands of a second that the directory gets during some work. */
-async function writes(work: () => Promise<void>): Promise<number> {
+/** The commands per second that the cluster directory receives while `work` runs. */
+async function directoryCommandRate(work: () => Promise<void>): Promise<number> {
   const client = new Bun.RedisClient(directory.url);
   const commands = async () =>
     Number(/total_commands_processed:(\d+)/.exec(String(await client.send("INFO", ["stats"])))![1]);

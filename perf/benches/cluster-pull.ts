@@ -1,10 +1,10 @@
-/** A get of 256 MiB that another node has, beside a C program that receives as many bytes from another one. */
+/** A get of 256 MiB from another node, compared with a raw TCP transfer between two C programs. */
 import { checkLargeObject, freeEverywhere, largeObject } from "../cluster/large-object.ts";
-import { BenchCluster, sent } from "../cluster/nodes.ts";
+import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { RawStream } from "../cluster/raw-stream.ts";
 import { times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const MIB = 2 ** 20;
@@ -18,13 +18,13 @@ const rates = { pull: [] as number[], raw: [] as number[] };
 const extra = { sender: 0, receiver: 0 };
 for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
   const ref = largeObject(home.store, BYTES, round);
-  const there = sent(ref, reader.store);
+  const remote = refOn(ref, reader.store);
   const start = performance.now();
-  const pull = reader.store.get(there).then(value => ({ value, ms: performance.now() - start }));
+  const pull = reader.store.get(remote).then(value => ({ value, ms: performance.now() - start }));
   const [{ value, ms }, sender, receiver] = await Promise.all([pull, home.extraBytes(pull), reader.extraBytes(pull)]);
   checkLargeObject(value, BYTES, round);
   freeEverywhere([
-    [reader.store, there],
+    [reader.store, remote],
     [home.store, ref],
   ]);
   (value.buffer as ArrayBuffer).transfer(0);
@@ -44,5 +44,5 @@ report({
   ratio,
   goal: "0.8 of it, with at most 16 MB of memory on either side",
   reached: ratio.median >= 0.8 && Math.max(extra.sender, extra.receiver) <= 16,
-  note: `${figure(extra.sender)} MB more memory of the sender, ${figure(extra.receiver)} MB of the receiver`,
+  note: `${formatNumber(extra.sender)} MB extra memory in the sender, ${formatNumber(extra.receiver)} MB in the receiver`,
 });

@@ -1,6 +1,6 @@
-/** A get of a list of 10,000 refs to objects that another node has. */
+/** A get of a list of 10,000 refs to objects on another node. */
 import { freeEverywhere } from "../cluster/large-object.ts";
-import { BenchCluster, sent } from "../cluster/nodes.ts";
+import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { sampleOf } from "../stats/sample.ts";
@@ -15,9 +15,9 @@ const rates: number[] = [];
 for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
   const refs = home!.putMany(Array.from({ length: REFS }, (_, i) => i));
   const list = home!.put(refs);
-  const there = sent(list, reader!);
+  const remote = refOn(list, reader!);
   const start = performance.now();
-  const got = await reader!.get(there);
+  const got = await reader!.get(remote);
   const ms = performance.now() - start;
   if ((await reader!.get(got[REFS - 1]!)) !== REFS - 1) throw new Error("the last ref is wrong");
   freeEverywhere([[home!, list], ...refs.map(ref => [home!, ref] as const)]);

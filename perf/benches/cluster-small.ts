@@ -1,25 +1,25 @@
 /**
- * Gets of 1 KiB that another node has, beside a WebSocket that sends as many bytes and gets them back.
- * A pull passes the server of its own node, so an echo through a process that only passes it on shows what a pull can reach.
+ * Gets of 1 KiB from another node, compared with a WebSocket echo of the same size. A pull goes through the local
+ * node's server, so an echo through a relay process gives its upper bound.
  */
 import { freeEverywhere } from "../cluster/large-object.ts";
-import { BenchCluster, sent } from "../cluster/nodes.ts";
+import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 1024;
 const WARM_UPS = 5;
-/** The nodes forget the objects of a round meanwhile. */
+/** Time for the nodes to clean up the previous round's objects. */
 const PAUSE_MS = 300;
-const WAYS = [
-  { what: "one at a time", flight: 1, count: 200 },
-  { what: "64 in flight", flight: 64, count: 3200 },
+const MODES = [
+  { what: "one at a time", concurrency: 1, count: 200 },
+  { what: "64 in flight", concurrency: 64, count: 3200 },
 ] as const;
 
-/** Sends messages, and waits for each of them. */
+/** A client of the echo server. */
 class Echo {
   readonly #socket: WebSocket;
   readonly #waiting: ((bytes: ArrayBuffer) => void)[] = [];
@@ -41,7 +41,7 @@ class Echo {
   async send(): Promise<void> {
     const answer = new Promise<ArrayBuffer>(resolve => this.#waiting.push(resolve));
     this.#socket.send(this.#message);
-    if ((await answer).byteLength !== BYTES) throw new Error("another message came back");
+    if ((await answer).byteLength !== BYTES) throw new Error("the echo has the wrong size");
   }
 
   close(): void {
@@ -49,14 +49,14 @@ class Echo {
   }
 }
 
-/** Runs `work` for each number below `count`, with so many at once. Returns how many were done in a second. */
-async function perSecond(count: number, flight: number, work: (i: number) => Promise<void>): Promise<number> {
+/** Runs `work` for each index below `count`, `concurrency` at a time. Returns the calls per second. */
+async function perSecond(count: number, concurrency: number, work: (i: number) => Promise<void>): Promise<number> {
   const start = performance.now();
   let next = 0;
   const one = async () => {
     while (next < count) await work(next++);
   };
-  await Promise.all(Array.from({ length: flight }, one));
+  await Promise.all(Array.from({ length: concurrency }, one));
   return (count / (performance.now() - start)) * 1000;
 }
 
@@ -69,19 +69,19 @@ await echo.open();
 const relayed = new Echo(await relay.receive<number>());
 await relayed.open();
 const [home, reader] = cluster.nodes.map(({ store }) => store);
-const rates = WAYS.map(() => ({ pulls: [] as number[], echoes: [] as number[], relays: [] as number[] }));
+const rates = MODES.map(() => ({ pulls: [] as number[], echoes: [] as number[], relays: [] as number[] }));
 for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
-  for (const [i, { flight, count }] of WAYS.entries()) {
+  for (const [i, { concurrency, count }] of MODES.entries()) {
     const values = Array.from({ length: count }, (_, i) => new Uint8Array(BYTES).fill(i));
     const refs = home!.putMany(values);
-    const there = refs.map(ref => sent(ref, reader!));
-    const pulls = await perSecond(count, flight, async i => {
-      const value = await reader!.get(there[i]!);
-      if (value.length !== BYTES || value[9] !== i % 256) throw new Error("another object arrived");
+    const remote = refs.map(ref => refOn(ref, reader!));
+    const pulls = await perSecond(count, concurrency, async i => {
+      const value = await reader!.get(remote[i]!);
+      if (value.length !== BYTES || value[9] !== i % 256) throw new Error("received the wrong object");
     });
-    const echoes = await perSecond(count, flight, () => echo.send());
-    const relays = await perSecond(count, flight, () => relayed.send());
-    freeEverywhere(refs.flatMap((ref, i) => [[reader!, there[i]!] as const, [home!, ref] as const]));
+    const echoes = await perSecond(count, concurrency, () => echo.send());
+    const relays = await perSecond(count, concurrency, () => relayed.send());
+    freeEverywhere(refs.flatMap((ref, i) => [[reader!, remote[i]!] as const, [home!, ref] as const]));
     await Bun.sleep(PAUSE_MS);
     if (round < WARM_UPS) continue;
     rates[i]!.pulls.push(pulls);
@@ -91,7 +91,7 @@ for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
 }
 echo.close();
 relayed.close();
-for (const [i, { what }] of WAYS.entries()) {
+for (const [i, { what }] of MODES.entries()) {
   const { pulls, echoes, relays } = rates[i]!;
   const ratio = sampleOf(quotients(pulls, echoes));
   report({
@@ -102,6 +102,6 @@ for (const [i, { what }] of WAYS.entries()) {
     ratio,
     goal: "0.6 of it",
     reached: ratio.median >= 0.6,
-    note: `the same echo through a second process reaches ${figure(sampleOf(quotients(relays, echoes)).median)} of it`,
+    note: `the same echo through a second process reaches ${formatNumber(sampleOf(quotients(relays, echoes)).median)} of it`,
   });
 }

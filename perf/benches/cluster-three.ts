@@ -1,7 +1,7 @@
-/** Three nodes get the same 1 GiB of a fourth one at once, beside three raw streams from one C program. */
+/** Three nodes fetch the same 1 GiB from a fourth concurrently, compared with three raw TCP streams. */
 import type { Store } from "../../src/index.ts";
 import { checkLargeObject, freeEverywhere, largeObject } from "../cluster/large-object.ts";
-import { BenchCluster, sent } from "../cluster/nodes.ts";
+import { BenchCluster, refOn } from "../cluster/nodes.ts";
 import { RawStream } from "../cluster/raw-stream.ts";
 import { times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
@@ -16,9 +16,9 @@ const [home, ...readers] = cluster.nodes.map(({ store }) => store);
 const rates = { pulls: [] as number[], raw: [] as number[] };
 for (let round = 0; round < WARM_UPS + times(12, 5); round++) {
   const ref = largeObject(home!, BYTES, round);
-  const refs = readers.map(reader => [reader, sent(ref, reader)] as const);
+  const refs = readers.map(reader => [reader, refOn(ref, reader)] as const);
   const start = performance.now();
-  const values = await Promise.all(refs.map(([reader, there]) => reader.get(there)));
+  const values = await Promise.all(refs.map(([reader, remote]) => reader.get(remote)));
   const pullNs = (performance.now() - start) * 1e6;
   for (const value of values) checkLargeObject(value, BYTES, round);
   freeEverywhere([...refs, [home!, ref]]);
@@ -29,10 +29,10 @@ for (let round = 0; round < WARM_UPS + times(12, 5); round++) {
   rates.pulls.push((readers.length * BYTES) / pullNs);
   rates.raw.push((readers.length * BYTES) / rawNs);
 }
-/** Waits until the store has space for the next round. The memory of a sealed draft is free when its view is collected. */
+/** Waits until the store has room for the next round. A sealed draft's memory is freed once its view is collected. */
 async function untilFree(store: Store): Promise<void> {
   for (const end = performance.now() + 10_000; store.stats().used > BYTES / 2; await Bun.sleep(5)) {
-    if (performance.now() > end) throw new Error("the object of a round is still there");
+    if (performance.now() > end) throw new Error("the previous round's object was not freed");
     Bun.gc(true);
   }
 }

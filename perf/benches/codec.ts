@@ -1,50 +1,50 @@
 /**
- * The codec on one data set, head-to-head with each peer. Each head-to-head runs in several fresh processes, because they differ more than
- * the rounds of one. A quick run, and a peer without goals, get one process.
+ * The codec on one data set, head-to-head with each peer. Each comparison runs in several fresh processes, because
+ * variance between processes exceeds that between rounds. Quick runs and peers without goals use one process.
  */
 import { join } from "node:path";
 import { findPython } from "../../scripts/python.ts";
 import { DATA } from "../codec/data.ts";
 import { GOALS } from "../codec/goals.ts";
 import type { Outcome } from "../codec/head-to-head.ts";
-import { COPIES, PEERS, TEXTS } from "../codec/implementations.ts";
+import { COPIES, PEERS, TEXT_PEERS } from "../codec/implementations.ts";
 import { quick, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { exactly, sampleOf } from "../stats/sample.ts";
 
-const FOLDER = join(import.meta.dir, "..", "codec");
+const CODEC_DIRECTORY = join(import.meta.dir, "..", "codec");
 const PROCESSES = times(3, 1);
 const QUICK = { PLASMID_PERF_QUICK: "1" };
 const PLAIN = "plasmid";
-const KEPT = "plasmid, into a kept buffer";
-/** The goals in µs, for the machine on which pickle 5 takes 151 and 93. */
+const REUSED_BUFFER = "plasmid, into a kept buffer";
+/** Goals in µs, for a machine on which pickle 5 takes 151 µs to encode and 93 µs to decode. */
 const OUT_OF_BAND_US = { encode: 12, decode: 15 };
 const OUT_OF_BAND = "plasmid, out of band";
 
-/** A peer that does nothing. */
-const ALONE = "nobody";
+/** The no-op peer, for measuring our codec alone. */
+const NO_PEER = "nobody";
 
 const data = process.argv[2]!;
-const { about, bytesAlone = false } = DATA[data]!;
+const { about, binaryOnly = false } = DATA[data]!;
 for (const peer of Object.keys(PEERS)) {
-  // A quick run has only the peers with goals.
+  // A quick run skips peers without goals.
   if (!COPIES.includes(peer) && (!quick || peer in GOALS)) await compare(PLAIN, peer, GOALS[peer]?.[data]);
 }
 if (data === "d") {
   await compare(PLAIN, "copy, fresh", [0.9, 0.9]);
-  await compare(KEPT, "copy, warm", [0.9]);
+  await compare(REUSED_BUFFER, "copy, warm", [0.9]);
   await comparePickle();
 }
 
 async function compare(ours: string, peer: string, goals: readonly number[] = []): Promise<void> {
   const outcomes: Outcome[] = [];
-  const briefly = !COPIES.includes(peer) && !(peer in GOALS);
-  if (bytesAlone && TEXTS.includes(peer)) {
+  const isQuick = !COPIES.includes(peer) && !(peer in GOALS);
+  if (binaryOnly && TEXT_PEERS.includes(peer)) {
     const side = { what: `${peer} (not tried: texts)`, measured: exactly(Number.NaN) };
     report({ what: `${data}: ${about}`, unit: "µs", measured: exactly(Number.NaN), limit: side });
     return;
   }
-  for (let i = 0; i < (briefly ? 1 : PROCESSES); i++) outcomes.push(await headToHead(ours, peer, briefly ? QUICK : {}));
+  for (let i = 0; i < (isQuick ? 1 : PROCESSES); i++) outcomes.push(await headToHead(ours, peer, isQuick ? QUICK : {}));
   const [first] = outcomes as [Outcome];
   const what = `${data}: ${about}`;
   if (first.peer !== "right") {
@@ -52,28 +52,30 @@ async function compare(ours: string, peer: string, goals: readonly number[] = []
     report({ what, unit: "µs", measured: exactly(Number.NaN), limit: side });
     return;
   }
-  for (const [side, way] of (["encode", "decode"] as const).entries()) {
-    const pairs = outcomes.flatMap(({ [way]: [mine, theirs] = [[], []] }) =>
+  for (const [side, direction] of (["encode", "decode"] as const).entries()) {
+    const pairs = outcomes.flatMap(({ [direction]: [mine, theirs] = [[], []] }) =>
       mine.map((ns, i) => [ns, theirs[i]!] as const),
     );
-    if (pairs.length === 0 || peer === "copy, warm" ? way === "decode" : false) continue;
+    if (pairs.length === 0 || peer === "copy, warm" ? direction === "decode" : false) continue;
     const ratio = sampleOf(pairs.map(([mine, theirs]) => theirs / mine));
     const goal = goals[side];
     report({
-      what: `${what}, ${first.decode === undefined ? "both ways" : way}${ours === PLAIN ? "" : ours.slice(PLAIN.length)}`,
+      what: `${what}, ${first.decode === undefined ? "both ways" : direction}${ours === PLAIN ? "" : ours.slice(PLAIN.length)}`,
       unit: "µs",
       ...(first.bytes[0] > 0 && { bytes: first.bytes[0] }),
       measured: sampleOf(pairs.map(([mine]) => mine / 1000)),
       limit: { what: peer, measured: sampleOf(pairs.map(([, theirs]) => theirs / 1000)) },
       ratio,
       ...(goal !== undefined && { goal: `at least ${goal}`, reached: ratio.median >= goal }),
-      ...(way === "encode" && { note: `${first.bytes[0]} bytes; ${peer} ${first.bytes[1]}` }),
+      ...(direction === "encode" && { note: `${first.bytes[0]} bytes; ${peer} ${first.bytes[1]}` }),
     });
   }
 }
 
 async function headToHead(ours: string, peer: string, env = {}): Promise<Outcome> {
-  return JSON.parse(await outputOf([process.execPath, join(FOLDER, "head-to-head.ts"), data, ours, peer], env));
+  return JSON.parse(
+    await outputOf([process.execPath, join(CODEC_DIRECTORY, "head-to-head.ts"), data, ours, peer], env),
+  );
 }
 
 /** Compares out-of-band buffers with CPython's pickle 5, if Python and numpy are installed. */
@@ -82,16 +84,16 @@ async function comparePickle(): Promise<void> {
   const pickles: number[][] = [];
   const mine: Outcome[] = [];
   for (let i = 0; i < PROCESSES; i++) {
-    mine.push(await headToHead(OUT_OF_BAND, ALONE));
-    const text = python === undefined ? null : await outputOf([python, join(FOLDER, "pickle5.py")]);
+    mine.push(await headToHead(OUT_OF_BAND, NO_PEER));
+    const text = python === undefined ? null : await outputOf([python, join(CODEC_DIRECTORY, "pickle5.py")]);
     if (text !== null) pickles.push(JSON.parse(text));
   }
-  for (const [side, way] of (["encode", "decode"] as const).entries()) {
-    const limitUs = OUT_OF_BAND_US[way];
-    const measured = sampleOf(mine.flatMap(outcome => outcome[way]![0]).map(ns => ns / 1000));
+  for (const [side, direction] of (["encode", "decode"] as const).entries()) {
+    const limitUs = OUT_OF_BAND_US[direction];
+    const measured = sampleOf(mine.flatMap(outcome => outcome[direction]![0]).map(ns => ns / 1000));
     const theirs = pickles.length === 0 ? null : sampleOf(pickles.map(pair => pair[side]! / 1000));
     report({
-      what: `d: ${about}, ${way}, out of band`,
+      what: `d: ${about}, ${direction}, out of band`,
       unit: "µs",
       measured,
       limit: {

@@ -1,6 +1,6 @@
-/** Compares a put that has to evict with one whose space is already free, for small objects and for those that own pages. */
+/** Compares a put that must evict with one that finds free space, for small objects and for page-aligned ones. */
 import { sizeText } from "../probes/store.ts";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -18,8 +18,8 @@ for (const bytes of [64, 65_536]) {
       for (let i = 0; i < count; i++) roomy.free(roomy.put(value));
     },
   });
-  endStore(full);
-  endStore(roomy);
+  destroyStore(full);
+  destroyStore(roomy);
   report({
     what: `put of ${sizeText(bytes)} that evicts`,
     unit: "/s",

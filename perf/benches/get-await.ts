@@ -1,6 +1,6 @@
 /** `await store.get` of a sealed object of 10 bytes. */
 import { do_not_optimize } from "mitata";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -27,4 +27,4 @@ report({
   goal: "over 1,500,000/s",
   reached: measured.median > 1_500_000,
 });
-endStore(store);
+destroyStore(store);

@@ -1,12 +1,12 @@
 /**
- * A get of an array that nobody in the process holds, from 1 MiB to 4 GiB. The collector counts the bytes of every ArrayBuffer, also of
- * shared memory. So it runs more often for larger arrays, and leaves colder caches. The limit is an ArrayBuffer that FFI makes over the
- * same bytes, which has the same cost; the difference is the cost of the store.
+ * A get of an array (1 MiB to 4 GiB) that the process holds no view of. The garbage collector counts the bytes of every
+ * ArrayBuffer, even in shared memory, so larger arrays trigger more collections and leave colder caches. The baseline
+ * is an FFI ArrayBuffer over the same bytes, which pays the same cost; the difference is the store's overhead.
  */
 import { join } from "node:path";
-import { endStore, newStore, quick, times } from "../run/bench.ts";
+import { destroyStore, newStore, quick, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { exactly, quantile, sampleOf } from "../stats/sample.ts";
 import { FROM_HERE, TO_HERE } from "./children/marks.ts";
 
@@ -26,8 +26,8 @@ interface Getter {
 
 const getter = join(import.meta.dir, "children", "getter.ts");
 
-async function get(how: "get" | "bare", name: string, logGc: boolean): Promise<Getter & { log: string }> {
-  const child = Bun.spawn([process.execPath, getter, how, store.name, name, String(times(5_000))], {
+async function get(mode: "get" | "bare", name: string, logGc: boolean): Promise<Getter & { log: string }> {
+  const child = Bun.spawn([process.execPath, getter, mode, store.name, name, String(times(5_000))], {
     env: { ...process.env, ...(logGc && { BUN_JSC_logGC: "1" }) },
     stdio: ["ignore", "pipe", "pipe"],
   });
@@ -36,8 +36,8 @@ async function get(how: "get" | "bare", name: string, logGc: boolean): Promise<G
   return { ...(JSON.parse(text) as Getter), log };
 }
 
-/** The share of the measured time for which the collector stopped the program. */
-function gcShare({ log, ms }: Getter & { log: string }): number {
+/** The fraction of the measured time spent in GC pauses. */
+function gcFraction({ log, ms }: Getter & { log: string }): number {
   const measured = log.slice(log.indexOf(FROM_HERE), log.indexOf(TO_HERE));
   let stopped = 0;
   for (const [, pauses] of measured.matchAll(/p=([\d.]+)ms/g)) stopped += Number(pauses);
@@ -45,12 +45,12 @@ function gcShare({ log, ms }: Getter & { log: string }): number {
 }
 
 const medians: { get: number[]; bare: number[] } = { get: [], bare: [] };
-/** Fresh processes for each size. */
+/** The sizes to measure, each in fresh processes. A quick run takes every other one. */
 const MEASURED = Object.keys(SIZES).filter((_, i) => !quick || i % 2 === 0);
 for (const name of MEASURED) {
   const { times: us } = await get("get", name, false);
   const { times: bareUs } = await get("bare", name, false);
-  const share = gcShare(await get("get", name, true));
+  const share = gcFraction(await get("get", name, true));
   const sorted = us.sort((a, b) => a - b);
   const measured = sampleOf(sorted);
   const bare = sampleOf(bareUs);
@@ -64,7 +64,7 @@ for (const name of MEASURED) {
     ratio: exactly(bare.median / measured.median),
     goal: "median under 100 µs",
     reached: measured.median < 100,
-    note: `p99 ${figure(quantile(sorted, 0.99))} µs, worst ${figure(sorted.at(-1)!)} µs; collector ${figure(share * 100)} % of the time`,
+    note: `p99 ${formatNumber(quantile(sorted, 0.99))} µs, worst ${formatNumber(sorted.at(-1)!)} µs; collector ${formatNumber(share * 100)} % of the time`,
   });
 }
 const flatness = (of: readonly number[]) => Math.max(...of) / Math.min(...of);
@@ -80,4 +80,4 @@ report({
   goal: "flat: at most 2",
   reached: flat <= 2,
 });
-endStore(store);
+destroyStore(store);

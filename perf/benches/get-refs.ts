@@ -1,12 +1,12 @@
-/** Gets of a value that holds 10,000 refs, whose objects are neighbours in the store's table or scattered over it. */
+/** Gets of a value with 10,000 refs, whose objects are either adjacent in the store's table or scattered over it. */
 import { do_not_optimize } from "mitata";
 import type { ObjectRef } from "../../src/index.ts";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
-class Five {
+class FiveFields {
   constructor(
     readonly slot: number,
     readonly a: number,
@@ -21,7 +21,7 @@ const OBJECTS = 1_000_000;
 
 const store = newStore({ capacity: "512MiB", maxObjects: 2 * OBJECTS });
 
-/** Puts so many numbers. Lists in the store keep them, and not this process, whose collector would look at each ref. */
+/** Puts `count` numbers. Lists in the store keep them alive, so that the garbage collector has no refs to scan. */
 function fill(count: number): ObjectRef[] {
   const lists: ObjectRef[] = [];
   const values = Array.from({ length: REFS }, (_, i) => i);
@@ -52,11 +52,12 @@ const { get, getScattered, objects } = await inRounds({
     for (let i = 0; i < count; i++) do_not_optimize(await store.get(scattered));
   },
   objects: count => {
-    for (let i = 0; i < count; i++) do_not_optimize(refs.map(ref => new Five(ref.slot, ref.a, ref.b, ref.c, ref.d)));
+    for (let i = 0; i < count; i++)
+      do_not_optimize(refs.map(ref => new FiveFields(ref.slot, ref.a, ref.b, ref.c, ref.d)));
   },
 });
 const limit = { what: "10,000 objects of 5 fields", measured: sampleOf(perSecond(objects)) };
-for (const [what, times, least] of [
+for (const [what, times, goalRate] of [
   ["get of a value that holds 10,000 refs", get, 500],
   ["the same, scattered over 1,000,000 objects", getScattered, 900],
 ] as const) {
@@ -67,9 +68,9 @@ for (const [what, times, least] of [
     measured,
     limit,
     ratio: sampleOf(quotients(objects, times)),
-    goal: `over ${least}/s`,
-    reached: measured.median > least,
+    goal: `over ${goalRate}/s`,
+    reached: measured.median > goalRate,
   });
 }
 do_not_optimize(lists);
-endStore(store);
+destroyStore(store);

@@ -1,7 +1,7 @@
-/** Gets 800 MB (200 in a quick run) in a new process and sums them. Peers are other ways to bring the bytes there. */
+/** Gets 800 MB (200 MB in a quick run) in a new process and sums it, compared with a local array and a file. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { endStore, folder, newStore, quick, times } from "../run/bench.ts";
+import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { flightDoubles } from "../run/flights.ts";
 import { report } from "../run/row.ts";
@@ -9,7 +9,7 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 
 const VALUES = quick ? 25_000_000 : 100_000_000;
 const name = "flights";
-const file = join(folder, name);
+const file = join(directory, name);
 const store = newStore({ capacity: "1000MB" });
 {
   const values = await flightDoubles(VALUES);
@@ -33,7 +33,7 @@ for (let i = 0; i < times(7); i++) {
   locals.push(shared.localMs);
   files.push(read.ms);
 }
-endStore(store);
+destroyStore(store);
 rmSync(file);
 
 const toLocal = sampleOf(quotients(locals, gets));

@@ -1,17 +1,17 @@
-/** How full the heap gets before the first failure, measured by perf/native/programs/heap.c. */
+/** Heap occupancy at the first allocation failure, measured by perf/native/programs/heap.c. */
 import { join } from "node:path";
 import { quick } from "../run/bench.ts";
-import { builtFolder } from "../run/limits.ts";
+import { buildDirectory } from "../run/limits.ts";
 import { report } from "../run/row.ts";
 import type { Sample } from "../stats/sample.ts";
 
-const program = join(builtFolder, "perf_heap");
+const program = join(buildDirectory, "perf_heap");
 const seeds = quick ? 3 : 20;
 const { stdout, exitCode } = Bun.spawnSync([program, String(seeds)], { stderr: "inherit" });
-if (exitCode !== 0) throw new Error(`${program} ended with ${exitCode}`);
+if (exitCode !== 0) throw new Error(`${program} exited with ${exitCode}`);
 const text = stdout.toString();
 
-/** The median, minimum and maximum for a share of frees and an allocator. */
+/** Parses the median, minimum and maximum for an allocator and a free probability `p`. */
 function occupancy(p: string, allocator: string): Sample {
   const line = new RegExp(`^ +${p} +${allocator} +([\\d.]+) +([\\d.]+) +([\\d.]+)`, "m").exec(text);
   if (line === null) throw new Error(`${program} did not print ${allocator} at ${p}:\n${text}`);
@@ -33,6 +33,6 @@ for (const p of ["0.45", "0.48"]) {
       goal: "median 0.92, least 0.88, above first fit",
       reached: ours.median >= 0.92 && ours.low >= 0.88 && ours.median > firstFit.median,
     }),
-    note: `least..most of ${seeds} seeds`,
+    note: `min..max of ${seeds} seeds`,
   });
 }

@@ -1,10 +1,10 @@
-/** The time of every single call, including the rare long ones. The cost of reading the clock is measured separately. */
+/** The latency distribution of individual calls, including the tail. Clock overhead is reported as its own row. */
 
 import { do_not_optimize } from "mitata";
 import { now } from "mitata/src/lib.mjs";
-import { endStore, newStore, times } from "../run/bench.ts";
+import { destroyStore, newStore, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
-import { timeText } from "../stats/figure.ts";
+import { timeText } from "../stats/format.ts";
 import { Histogram } from "../stats/histogram.ts";
 
 const CALLS = times(500_000);
@@ -13,7 +13,7 @@ const small = store.put({ id: 7, b: "xyz" }, { pin: true });
 const large = store.put(new Uint8Array(2 ** 20), { pin: true });
 const value = new Uint8Array(4096);
 
-const CALLED = {
+const OPERATIONS = {
   "the clock alone": () => {},
   "peek of 10 bytes": () => do_not_optimize(store.peek(small)),
   "peek of a held 1 MiB array": () => do_not_optimize(store.peek(large)),
@@ -22,9 +22,9 @@ const CALLED = {
 };
 
 const held = store.peek(large);
-// As many as are measured, so that all code is compiled and the store is full.
-for (const call of Object.values(CALLED)) timed(call, Math.max(100_000, CALLS / 4));
-for (const [what, call] of Object.entries(CALLED)) {
+// Warm up until all code is JIT-compiled and the store is full.
+for (const call of Object.values(OPERATIONS)) timed(call, Math.max(100_000, CALLS / 4));
+for (const [what, call] of Object.entries(OPERATIONS)) {
   const latencies = timed(call, CALLS);
   const at = (q: number) => timeText(latencies.quantile(q));
   report({
@@ -41,7 +41,7 @@ for (const [what, call] of Object.entries(CALLED)) {
   });
 }
 do_not_optimize(held);
-endStore(store);
+destroyStore(store);
 
 function timed(call: () => void, count: number): Histogram {
   const latencies = new Histogram();

@@ -1,9 +1,6 @@
-/**
- * The cost of names: a get by name, a put with a new name, and a put that replaces an object. Each is compared with the call without a
- * name.
- */
+/** The cost of names: a get by name, a put with a new name and a replacing put, each against its unnamed form. */
 import { do_not_optimize } from "mitata";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -32,7 +29,7 @@ const ns = await inRounds({
     for (let i = 0; i < count; i++) store.put(VALUE, { name: "latest", replace: true });
   },
 });
-endStore(store);
+destroyStore(store);
 
 for (const [what, named, without, limit] of [
   ["peek by name", ns.peekName, ns.peekRef, "by ref"],

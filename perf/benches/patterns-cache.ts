@@ -1,11 +1,11 @@
 /**
- * Hits of a cache that all processes share, beside caches of a single process and Redis; then a value that 8 processes need at once. The page
- * has 200 bytes, as JSON would have it.
+ * Hits in a shared cache, compared with in-process caches and Redis; then a miss that 8 processes hit at once. The
+ * cached page is about 200 bytes as JSON.
  */
 import { do_not_optimize } from "mitata";
 import { Cache } from "../../src/cache/index.ts";
 import { RedisServer } from "../peers/redis.ts";
-import { folder, times } from "../run/bench.ts";
+import { directory, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { installed, NotInstalled } from "../run/installed.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
@@ -24,7 +24,7 @@ const PAGE = {
   ],
 };
 const KEY = "page/7";
-const options = { directory: folder, ttl: "1h" };
+const options = { directory, ttl: "1h" };
 
 await hits();
 await missing();
@@ -35,7 +35,7 @@ async function hits(): Promise<void> {
   fresh.set(KEY, PAGE);
   const lru = await lruCache();
   const bento = await bentoCache();
-  await using server = await RedisServer.start(folder);
+  await using server = await RedisServer.start(directory);
   const redis = server && new Bun.RedisClient(server.url);
   await redis?.set(KEY, JSON.stringify(PAGE));
   const each = (work: () => unknown) => (count: number) => {
@@ -53,7 +53,12 @@ async function hits(): Promise<void> {
     ...(redis && { redis: eachAsync(async () => JSON.parse((await redis.get(KEY))!)) }),
   };
   const ns = await inRounds(batches);
-  const row = (what: string, measured: number[], least: number, limit?: { what: string; ns: number[] | undefined }) =>
+  const row = (
+    what: string,
+    measured: number[],
+    goalRate: number,
+    limit?: { what: string; ns: number[] | undefined },
+  ) =>
     report({
       what,
       unit: "/s",
@@ -62,7 +67,7 @@ async function hits(): Promise<void> {
         limit: { what: limit.what, measured: sampleOf(perSecond(limit.ns)) },
         ratio: sampleOf(quotients(limit.ns, measured)),
       }),
-      ...(least > 0 && { goal: `${least / 1e6} M/s`, reached: sampleOf(perSecond(measured)).median >= least }),
+      ...(goalRate > 0 && { goal: `${goalRate / 1e6} M/s`, reached: sampleOf(perSecond(measured)).median >= goalRate }),
     });
   row("hit, shared value", ns.shared!, 3e6, { what: "lru-cache, one process", ns: ns.lru });
   row("hit, fresh value", ns.fresh!, 1e6, { what: "Redis, one at a time, and JSON.parse", ns: ns.redis });
@@ -95,33 +100,33 @@ async function bentoCache() {
 }
 
 /**
- * Each process has 100 callers. The time is from the end of the function until the last one of all processes has the value. The first rounds meet
- * code that is not compiled yet.
+ * A cache miss with 100 concurrent callers per process. Measures the time from the end of the computation until the
+ * last caller has the value. The first rounds run before JIT compilation and are reported separately.
  */
 async function missing(): Promise<void> {
   const PROCESSES = 8;
   const ROUNDS = times(50);
   using cache = Cache.open("missing", { ...options, capacity: "16MiB" });
   await using children = new AsyncDisposableStack();
-  const users = Array.from({ length: PROCESSES }, () => children.use(new Child("cache-user", ["missing", folder])));
+  const users = Array.from({ length: PROCESSES }, () => children.use(new Child("cache-user", ["missing", directory])));
   for (const user of users) await user.receive();
-  const late: number[] = [];
+  const latencies: number[] = [];
   let runs = 0;
   for (let round = 0; round < ROUNDS * 4; round++) {
     const seen = await Promise.all(users.map(user => user.request<Computed>(`key/${round}`)));
     const ended = Math.max(...seen.map(({ ended }) => ended));
     runs += seen.reduce((sum, one) => sum + one.runs, 0);
-    late.push((Math.max(...seen.map(({ last }) => last)) - ended) / 1e6);
+    latencies.push((Math.max(...seen.map(({ last }) => last)) - ended) / 1e6);
   }
-  const measured = sampleOf(late.slice(-ROUNDS));
-  const cold = sampleOf(late.slice(0, ROUNDS)).median;
+  const measured = sampleOf(latencies.slice(-ROUNDS));
+  const cold = sampleOf(latencies.slice(0, ROUNDS)).median;
   report({
     what: `a missing value, for ${PROCESSES} processes with 100 callers each`,
     unit: "ms",
     measured,
     goal: "2 ms after its end, computed once",
-    reached: measured.median <= 2 && runs === late.length,
-    note: `not compiled yet ${cold.toFixed(1)} ms; computed ${runs} times for ${late.length} keys`,
+    reached: measured.median <= 2 && runs === latencies.length,
+    note: `cold ${cold.toFixed(1)} ms; computed ${runs} times for ${latencies.length} keys`,
   });
   cache.clear();
 }

@@ -1,11 +1,12 @@
 /**
- * Messages to another process through a channel, one at a time and in batches, beside Bun's IPC, a FIFO, and postMessage to a Worker. The rate
- * counts from the first send until the receiver has the last message. A round has each way once.
+ * Message throughput to another process through a channel (single and batched), compared with Bun's IPC, a FIFO and
+ * postMessage to a Worker. Timed from the first send until the last message arrives. Each round runs every transport
+ * once.
  */
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { Channel } from "../../src/channel/index.ts";
-import { endStore, folder, newStore, times } from "../run/bench.ts";
+import { destroyStore, directory, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
 import { report } from "../run/row.ts";
@@ -14,12 +15,12 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 const BATCH = 64;
 const ROUNDS = times(15);
 
-/** Sends so many messages, and returns the time when the last one has arrived. */
-type Way = (message: Uint8Array, count: number) => Promise<number>;
+/** Sends `count` messages, and returns the time at which the last one arrived. */
+type Transport = (message: Uint8Array, count: number) => Promise<number>;
 
 const store = newStore({ capacity: "256MiB" });
 const channel = Channel.open<Uint8Array>(store, "messages");
-const fifo = join(folder, "messages");
+const fifo = join(directory, "messages");
 Bun.spawnSync(["mkfifo", fifo]);
 
 await using channelChild = new Child("message-receiver", ["channel", store.name]);
@@ -29,7 +30,7 @@ const worker = new Worker(new URL("children/message-thread.ts", import.meta.url)
 const fd = openSync(fifo, "w");
 await Promise.all([channelChild, ipcChild, fifoChild].map(child => child.receive()));
 
-const ways: Record<string, Way> = {
+const transports: Record<string, Transport> = {
   async single(message, count) {
     const last = channelChild.request<number>({ count, bytes: message.length });
     for (let i = 0; i < count; i++) await channel.send(message);
@@ -43,13 +44,13 @@ const ways: Record<string, Way> = {
   },
   async ipc(message, count) {
     const last = ipcChild.request<number>({ count, bytes: message.length });
-    const turnBytes = 1 << 16;
+    const flushBytes = 1 << 16;
     for (let i = 0, sent = 0; i < count; i++) {
       ipcChild.sendIpc(message);
       sent += message.length;
-      // It sends in turns of the event loop.
-      if (sent >= turnBytes) await new Promise(setImmediate);
-      if (sent >= turnBytes) sent = 0;
+      // Bun's IPC only flushes when the event loop runs.
+      if (sent >= flushBytes) await new Promise(setImmediate);
+      if (sent >= flushBytes) sent = 0;
     }
     return last;
   },
@@ -68,26 +69,26 @@ const ways: Record<string, Way> = {
   },
 };
 
-/** Returns the messages per second of each way, by rounds. */
+/** Returns each transport's messages per second, one value per round. */
 async function measure(bytes: number, count: number): Promise<Record<string, number[]>> {
   const message = new Uint8Array(bytes).fill(1);
-  const rates = Object.fromEntries(Object.keys(ways).map(name => [name, [] as number[]]));
+  const rates = Object.fromEntries(Object.keys(transports).map(name => [name, [] as number[]]));
   for (let round = -1; round < ROUNDS; round++) {
-    for (const [name, way] of Object.entries(ways)) {
+    for (const [name, transport] of Object.entries(transports)) {
       const start = nowNs();
-      const rate = (count * 1e9) / ((await way(message, count)) - start);
+      const rate = (count * 1e9) / ((await transport(message, count)) - start);
       if (round >= 0) rates[name]!.push(rate);
     }
   }
   return rates;
 }
 
-function row(what: string, rates: number[], beside: string, others: number[], goal?: [text: string, reached: boolean]) {
+function row(what: string, rates: number[], peer: string, others: number[], goal?: [text: string, reached: boolean]) {
   report({
     what,
     unit: "/s",
     measured: sampleOf(rates),
-    limit: { what: beside, measured: sampleOf(others) },
+    limit: { what: peer, measured: sampleOf(others) },
     ratio: sampleOf(quotients(rates, others)),
     ...(goal && { goal: goal[0], reached: goal[1] }),
   });
@@ -109,4 +110,4 @@ worker.terminate();
 closeSync(fd);
 rmSync(fifo);
 channel.close();
-endStore(store);
+destroyStore(store);

@@ -1,11 +1,11 @@
 /**
- * A lock that one process uses alone, that four processes want all the time, and whose owner is killed; then counters and rate limiters.
- * Redis does the same with its commands, through Bun's client. A lock there takes two of them.
+ * A lock uncontended, contended by four processes, and with its owner killed; also counters and rate limiters. The peer
+ * is Redis through Bun's client, where a lock takes two commands.
  */
 import { do_not_optimize } from "mitata";
 import { Counter, Lock, RateLimiter } from "../../src/sync/index.ts";
 import { RedisServer } from "../peers/redis.ts";
-import { endStore, folder, newStore, quick, times } from "../run/bench.ts";
+import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
@@ -18,15 +18,15 @@ const PROCESSES = 4;
 const WINDOW_MS = quick ? 300 : 1000;
 
 const store = newStore({ capacity: "16MiB" });
-await alone();
+await uncontended();
 await contended();
 await killed();
-endStore(store);
+destroyStore(store);
 
-async function alone(): Promise<void> {
+async function uncontended(): Promise<void> {
   const counter = new Counter(store, "hits");
   const limiter = new RateLimiter(store, "api", { limit: 1e9, window: "1m" });
-  await using server = await RedisServer.start(folder);
+  await using server = await RedisServer.start(directory);
   const redis = server && new Bun.RedisClient(server.url);
   const batches: Record<string, Batch> = {
     lock: async (count: number) => {
@@ -83,7 +83,7 @@ async function contended(): Promise<void> {
   for (let round = -1; round < times(10); round++) {
     const work: LockWork = { from: nowNs() + 20e6, ms: WINDOW_MS };
     const uses = await Promise.all(lockers.map(locker => locker.request<number>(work)));
-    // The first round compiles the code.
+    // The first round is a warm-up.
     if (round < 0) continue;
     totals.push((uses.reduce((a, b) => a + b) * 1000) / WINDOW_MS);
     evenness.push(Math.min(...uses) / Math.max(...uses));
@@ -114,7 +114,7 @@ async function killed(): Promise<void> {
     await owner.receive();
     await owner.request<boolean>({ hold: true } satisfies LockWork);
     const next = Lock.acquire(store, "job");
-    // The owner may die at any time between two looks for dead processes.
+    // Randomize when the owner dies relative to the periodic check for dead processes.
     await Bun.sleep(20 + 20 * Math.random());
     const died = nowNs();
     process.kill(owner.pid, "SIGKILL");

@@ -1,8 +1,8 @@
-/** Two web servers at one port, under the load of wrk: their pages are in a Map in each process, in a shared cache, or in Redis. */
+/** Two web servers on one port under load from wrk, serving pages from a per-process Map, a shared cache or Redis. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RedisServer } from "../peers/redis.ts";
-import { folder, times } from "../run/bench.ts";
+import { directory, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -11,22 +11,22 @@ const CONNECTIONS = 64;
 const SERVERS = 2;
 
 const wrk = Bun.which("wrk");
-if (wrk === null) console.error("wrk is not installed: the rows of web servers are missing");
+if (wrk === null) console.error("wrk is not installed: skipping the web server benchmark");
 else await measure(wrk);
 
 async function measure(wrk: string): Promise<void> {
-  const script = join(folder, "pages.lua");
+  const script = join(directory, "pages.lua");
   writeFileSync(script, 'request = function() return wrk.format(nil, "/" .. math.random(1000)) end\n');
-  await using redis = await RedisServer.start(folder);
+  await using redis = await RedisServer.start(directory);
   await using children = new AsyncDisposableStack();
-  const start = async (kind: string, place: string) => {
+  const start = async (kind: string, address: string) => {
     let port = 0;
     for (let i = 0; i < SERVERS; i++) {
-      port = await children.use(new Child("page-server", [kind, String(port), place])).receive<number>();
+      port = await children.use(new Child("page-server", [kind, String(port), address])).receive<number>();
     }
     return port;
   };
-  const ports: Record<string, number> = { map: await start("map", ""), cache: await start("cache", folder) };
+  const ports: Record<string, number> = { map: await start("map", ""), cache: await start("cache", directory) };
   if (redis !== undefined) ports.redis = await start("redis", redis.url);
 
   const served: Record<string, number[]> = { map: [], cache: [], redis: [] };
@@ -39,7 +39,7 @@ async function measure(wrk: string): Promise<void> {
   for (let round = 0; round < times(10); round++) {
     for (const [kind, port] of Object.entries(ports)) served[kind]!.push(await load(port, 1));
   }
-  const row = (what: string, peer: number[], least: number) => {
+  const row = (what: string, peer: number[], goalRatio: number) => {
     const ratio = sampleOf(quotients(served.cache!, peer));
     report({
       what: `pages of 4 KiB from ${SERVERS} web servers, beside ${what}`,
@@ -47,8 +47,8 @@ async function measure(wrk: string): Promise<void> {
       measured: sampleOf(served.cache!),
       limit: { what, measured: sampleOf(peer) },
       ratio,
-      goal: `${least} of it`,
-      reached: ratio.median >= least,
+      goal: `${goalRatio} of it`,
+      reached: ratio.median >= goalRatio,
     });
   };
   row("a Map in each process", served.map!, 0.97);

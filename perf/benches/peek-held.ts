@@ -1,6 +1,6 @@
-/** A peek of an array of 1 MiB that the process holds. Each peek returns a new view. */
+/** A peek of a 1 MiB array that the process already holds a view of. Each peek returns a new view. */
 import { do_not_optimize } from "mitata";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -10,7 +10,7 @@ const ref = store.put(new Float64Array(131_072).fill(1.5));
 const held = store.peek(ref)!;
 const again = store.peek(ref)!;
 if (again === held || again.buffer !== held.buffer)
-  throw new Error("each peek must give a view of its own on one buffer");
+  throw new Error("each peek must return a new view of the same buffer");
 
 const { peek, view } = await inRounds({
   peek: count => {
@@ -30,4 +30,4 @@ report({
   goal: "over 5,000,000/s",
   reached: measured.median > 5_000_000,
 });
-endStore(store);
+destroyStore(store);

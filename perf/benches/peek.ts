@@ -1,6 +1,6 @@
 /** A peek of a sealed object of 10 bytes, decoded. */
 import { do_not_optimize } from "mitata";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { nothing } from "../run/limits.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
@@ -35,4 +35,4 @@ for (const [name, value] of Object.entries(VALUES)) {
     reached: measured.median > GOAL,
   });
 }
-endStore(store);
+destroyStore(store);

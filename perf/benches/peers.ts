@@ -1,15 +1,15 @@
 /**
- * Sends bytes to a process that waits for them. The time ends when the receiver has read every page. Each peer is used in its fastest way,
- * and each round has a new random order, because a transfer leaves its traces in the caches of the next. Peers that are not installed are
- * named.
+ * Sends bytes to a waiting process, timed until the receiver has read every page. Each peer uses its fastest
+ * configuration. The order is shuffled every round, because one transfer affects the CPU caches of the next. Missing
+ * peers are reported as not installed.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { openLmdb } from "../peers/lmdb.ts";
 import { RedisServer } from "../peers/redis.ts";
-import { type Arrival, type Notice, sumOfPages, type Way } from "../peers/ways.ts";
+import { type Arrival, type Notice, sumOfPages, type Transport } from "../peers/transports.ts";
 import { sizeText } from "../probes/store.ts";
-import { endStore, folder, newStore, times } from "../run/bench.ts";
+import { destroyStore, directory, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { NotInstalled } from "../run/installed.ts";
 import { nowNs } from "../run/limits.ts";
@@ -17,13 +17,13 @@ import { report } from "../run/row.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
-const LARGEST = 2 ** 26;
+const MAX_BYTES = 2 ** 26;
 
-/** The sizes, with the rounds to warm up and to measure. The warm-up compiles our code, as that of the peers is compiled already. */
+/** Payload sizes and round counts. The warm-up JIT-compiles our code; the peers are native. */
 const SIZES = [
   { bytes: 1024, warmUps: 300, rounds: times(1_000) },
   { bytes: 2 ** 20, warmUps: 20, rounds: times(200) },
-  { bytes: LARGEST, warmUps: times(3, 1), rounds: times(30) },
+  { bytes: MAX_BYTES, warmUps: times(3, 1), rounds: times(30) },
 ];
 const TOTAL = SIZES.reduce((sum, { warmUps, rounds }) => sum + warmUps + rounds, 0);
 const NAMES = {
@@ -36,32 +36,32 @@ const NAMES = {
 } as const;
 type Name = keyof typeof NAMES;
 
-/** A way to send bytes to the receiver. */
+/** One transport's sending side. */
 interface Sender {
   send(bytes: Uint8Array<ArrayBuffer>): Promise<Arrival>;
   end(): Promise<void>;
 }
 
-async function receiver(way: Way, place: string): Promise<Child> {
-  const child = new Child("receiver", [way, place, String(TOTAL)], {
-    ipc: way !== "plasmid",
+async function receiver(transport: Transport, address: string): Promise<Child> {
+  const child = new Child("receiver", [transport, address, String(TOTAL)], {
+    ipc: transport !== "plasmid",
   });
   await child.receive();
   return child;
 }
 
-/** Makes a sender that writes the bytes somewhere and then notifies the receiver. */
-async function noticed(
-  way: Way,
-  place: string,
-  leave: (bytes: Uint8Array, notice: Notice, send: (notice: Notice) => void) => void,
+/** Creates a sender that writes the bytes and then notifies the receiver. */
+async function notifyingSender(
+  transport: Transport,
+  address: string,
+  write: (bytes: Uint8Array, notice: Notice, send: (notice: Notice) => void) => void,
   end = () => {},
 ): Promise<Sender> {
-  const child = await receiver(way, place);
+  const child = await receiver(transport, address);
   const send = (notice: Notice) => child.sendIpc(notice);
   return {
     async send(bytes) {
-      leave(bytes, { startNs: nowNs(), length: bytes.length }, send);
+      write(bytes, { startNs: nowNs(), length: bytes.length }, send);
       return await child.receive<Arrival>();
     },
     async end() {
@@ -72,7 +72,7 @@ async function noticed(
   };
 }
 
-await using redis = await RedisServer.start(folder);
+await using redis = await RedisServer.start(directory);
 
 const SENDERS: Record<Name, () => Promise<Sender>> = {
   async plasmid() {
@@ -84,13 +84,13 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
         const name = `handed/${i++}`;
         store.put({ startNs: nowNs(), bytes }, { name });
         const arrival = await child.receive<Arrival>();
-        // The next put uses the same pages, as the other senders overwrite theirs.
+        // Free it so that the next put reuses the pages, as the other senders do.
         store.free(name);
         return arrival;
       },
       async end() {
         await child[Symbol.asyncDispose]();
-        endStore(store);
+        destroyStore(store);
       },
     };
   },
@@ -98,10 +98,10 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
     if (redis === undefined) throw new NotInstalled("redis-server");
     const client = new Bun.RedisClient(redis.url);
     await client.connect();
-    return await noticed(
+    return await notifyingSender(
       "redis",
       redis.url,
-      // Without waiting in between, because the server keeps the order.
+      // Pipelined: the server runs the commands in order.
       (bytes, notice) => {
         void client.set("handed", bytes);
         void client.publish("notice", JSON.stringify(notice));
@@ -110,9 +110,9 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
     );
   },
   async lmdb() {
-    const path = join(folder, "lmdb");
+    const path = join(directory, "lmdb");
     const database = await openLmdb(path);
-    return await noticed(
+    return await notifyingSender(
       "lmdb",
       path,
       (bytes, notice, send) => {
@@ -123,23 +123,23 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
     );
   },
   async file() {
-    const path = join(folder, "handed");
-    writeFileSync(path, Buffer.alloc(LARGEST));
+    const path = join(directory, "handed");
+    writeFileSync(path, Buffer.alloc(MAX_BYTES));
     const mapped = Bun.mmap(path);
-    return await noticed("file", path, (bytes, notice, send) => {
+    return await notifyingSender("file", path, (bytes, notice, send) => {
       mapped.set(bytes);
       send(notice);
     });
   },
-  ipc: () => noticed("ipc", "-", (bytes, notice, send) => send({ ...notice, bytes })),
+  ipc: () => notifyingSender("ipc", "-", (bytes, notice, send) => send({ ...notice, bytes })),
   async thread() {
     const worker = new Worker(join(import.meta.dir, "children/thread.ts"));
-    const heard = () =>
+    const nextArrival = () =>
       new Promise<Arrival>(resolve => worker.addEventListener("message", ({ data }) => resolve(data), { once: true }));
-    const shared = new Uint8Array(new SharedArrayBuffer(LARGEST));
+    const shared = new Uint8Array(new SharedArrayBuffer(MAX_BYTES));
     return {
       async send(bytes) {
-        const arrival = heard();
+        const arrival = nextArrival();
         const startNs = nowNs();
         shared.set(bytes);
         worker.postMessage({ startNs, length: bytes.length, bytes: shared });
@@ -166,13 +166,13 @@ for (const sender of senders.values()) await sender.end();
 
 async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number]): Promise<void> {
   const us = new Map<Name, number[]>([...senders.keys()].map(name => [name, []]));
-  // One buffer for all rounds, so that no sender pays for the collection of old ones.
+  // One buffer for all rounds, so that no sender pays for collecting old ones.
   const bytes = new Uint8Array(size);
   for (let round = 0; round < warmUps + rounds; round++) {
     bytes.fill(round % 256);
     for (const [name, sender] of shuffle([...senders], random)) {
       const { ns, sum } = await sender.send(bytes);
-      if (sum !== sumOfPages(bytes)) throw new Error(`${NAMES[name]} gave other bytes`);
+      if (sum !== sumOfPages(bytes)) throw new Error(`${NAMES[name]} delivered the wrong bytes`);
       if (round >= warmUps) us.get(name)!.push(ns / 1e3);
     }
   }

@@ -1,10 +1,10 @@
 /**
- * This bench compares a program's first three starts with the capture preload to plain ones. The program is a copy of this package's own
- * source; the bench also measures zod, lodash-es and effect after `bun add --no-save zod lodash-es effect`.
+ * Compares an application's first three starts with and without the capture preload. The application is a copy of this
+ * package's source. After `bun add --no-save zod lodash-es effect`, those packages are measured too.
  */
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { diskFolder, times } from "../run/bench.ts";
+import { diskDirectory, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -12,7 +12,7 @@ const root = join(import.meta.dir, "../..");
 const preload = join(root, "src/capture/index.ts");
 const GOAL = 1.3;
 
-/** The folder of a program's source, and the module in it that loads the others. */
+/** Each application's source directory and entry module. */
 const PROGRAMS = {
   "Plasmid's source": ["src", "index.ts"],
   zod: ["node_modules/zod/src", "index.ts"],
@@ -22,11 +22,12 @@ const PROGRAMS = {
 
 for (const [name, [source, entry]] of Object.entries(PROGRAMS)) {
   if (!existsSync(join(root, source, entry))) continue;
-  const project = join(diskFolder, "preload");
+  const project = join(diskDirectory, "preload");
   mkdirSync(project, { recursive: true, mode: 0o700 });
   try {
     cpSync(join(root, source), join(project, "program"), { recursive: true });
-    // Without it, Bun installs the imported packages into a folder of its own, where the preload takes packages for files of the program.
+    // Without this link, Bun auto-installs imports into its own cache, where the preload mistakes them for application
+    // files.
     symlinkSync(join(root, "node_modules"), join(project, "node_modules"));
     writeFileSync(join(project, "package.json"), '{ "type": "module" }');
     writeFileSync(join(project, "main.ts"), `import * as all from "./program/${entry}"; if (!all) throw all;`);
@@ -36,7 +37,7 @@ for (const [name, [source, entry]] of Object.entries(PROGRAMS)) {
   }
 }
 
-/** The first start fills the cache, which takes long, so each round goes on with a copy of the filled cache. */
+/** Filling the cache on the first start is slow, so later rounds start from a copy of the filled cache. */
 function measure(name: string, project: string): void {
   const cache = join(project, "cache");
   const filled = join(project, "filled");
@@ -58,28 +59,28 @@ function measure(name: string, project: string): void {
     starts.second.push(start(project, preloaded));
     starts.third.push(start(project, preloaded));
   }
-  for (const [which, taken] of Object.entries(starts)) {
+  for (const [which, ms] of Object.entries(starts)) {
     const without = which === "first" ? plainFirst : plain;
-    const ratio = sampleOf(quotients(without, taken));
+    const ratio = sampleOf(quotients(without, ms));
     const goal = { goal: `at most ${GOAL} times as long`, reached: ratio.median >= 1 / GOAL };
     report({
       what: `${which} start of ${name} with the capture preload`,
       unit: "ms",
-      measured: sampleOf(taken),
+      measured: sampleOf(ms),
       limit: { what: "without it", measured: sampleOf(without) },
       ratio,
       ...(which === "first" ? {} : goal),
-      note: "time of all processors",
+      note: "CPU time",
     });
   }
 }
 
-/** Milliseconds of processor time that a start takes: less noisy than the clock. */
+/** Starts the application, and returns its CPU time in ms, which is less noisy than wall time. */
 function start(project: string, options: readonly string[]): number {
   const { success, stderr, resourceUsage } = Bun.spawnSync([process.execPath, ...options, "main.ts"], {
     cwd: project,
     env: { ...process.env, PLASMID_CAPTURE_CACHE: join(project, "cache") },
   });
-  if (!success) throw new Error(`the program ended badly: ${stderr}`);
+  if (!success) throw new Error(`the application failed: ${stderr}`);
   return Number(resourceUsage.cpuTime.total) / 1000;
 }

@@ -1,7 +1,7 @@
-/** A put of 800 MB (200 in a quick run) into a new store. The limit is the time to touch as many fresh pages. */
+/** A put of 800 MB (200 MB in a quick run) into a new store. The baseline is touching that many fresh pages. */
 import { ptr } from "bun:ffi";
 import { join } from "node:path";
-import { endStore, folder, newStore, quick, times } from "../run/bench.ts";
+import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { flightDoubles } from "../run/flights.ts";
 import { freshMs } from "../run/limits.ts";
 import { report } from "../run/row.ts";
@@ -16,11 +16,11 @@ function put(): number {
   const start = performance.now();
   store.put(source);
   const ms = performance.now() - start;
-  endStore(store);
+  destroyStore(store);
   return ms;
 }
 
-const file = join(folder, "fresh");
+const file = join(directory, "fresh");
 const puts: number[] = [];
 const touches: number[] = [];
 const copies: number[] = [];

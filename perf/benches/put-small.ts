@@ -1,15 +1,15 @@
 /** `put(0)` in a full store, without keeping the ref. The time includes garbage collection and eviction. */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { do_not_optimize } from "mitata";
-import { endStore, newStore, times } from "../run/bench.ts";
+import { destroyStore, newStore, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
 const CHUNK = 20_000;
 const store = newStore({ capacity: "64MiB" });
-const room = new Uint8Array(8);
-const at = ptr(room);
+const backing = new Uint8Array(8);
+const at = ptr(backing);
 const viewOf = toArrayBuffer as (at: Pointer, offset: number, bytes: number) => ArrayBuffer;
 
 function puts(): number {
@@ -18,7 +18,7 @@ function puts(): number {
   return performance.now() - start;
 }
 
-// The minimal cost of a ref that the collector ends.
+// Baseline: the minimum cost of a ref that is released by garbage collection.
 function buffers(): number {
   const start = performance.now();
   for (let i = 0; i < CHUNK; i++) do_not_optimize(viewOf(at, 0, 1));
@@ -36,17 +36,17 @@ for (let i = 0; i < chunks; i++) {
   bufferMs.push(buffers());
 }
 const evicted = store.stats().evictedTotal - before;
-endStore(store);
+destroyStore(store);
 
 const all = (chunks * CHUNK * 1e3) / putMs.reduce((a, b) => a + b);
 const rates = (ms: readonly number[]) => sampleOf(ms.map(value => (CHUNK * 1e3) / value));
 report({
-  what: `put(0), ref dropped, 64 MiB store: ${figure(chunks * CHUNK)} of them`,
+  what: `put(0), ref dropped, 64 MiB store: ${formatNumber(chunks * CHUNK)} of them`,
   unit: "/s",
   measured: exactly(all),
   limit: { what: "an ArrayBuffer of FFI", measured: rates(bufferMs) },
   ratio: sampleOf(quotients(bufferMs, putMs)),
   goal: "over 1,000,000/s",
   reached: all > 1_000_000,
-  note: `chunks of ${figure(CHUNK)}: ${figure(rates(putMs).low)}..${figure(rates(putMs).high)}/s; ${figure(evicted)} evicted`,
+  note: `chunks of ${formatNumber(CHUNK)}: ${formatNumber(rates(putMs).low)}..${formatNumber(rates(putMs).high)}/s; ${formatNumber(evicted)} evicted`,
 });

@@ -1,10 +1,10 @@
 /**
- * Puts and gets of Python, beside its own ways to share a value between processes: `multiprocessing.shared_memory`, which shares only bytes,
- * and pickle 5. The transfer of the pickled bytes is not part of the time.
+ * Puts and gets from Python, compared with `multiprocessing.shared_memory` (which shares only bytes) and pickle 5.
+ * Transferring the pickled bytes is not timed.
  */
 import { join } from "node:path";
 import { findPython } from "../../scripts/python.ts";
-import { folder, times } from "../run/bench.ts";
+import { directory, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -14,7 +14,7 @@ const PACKAGE = join(import.meta.dir, "..", "..", "python");
 type Times = Record<string, number[]>;
 
 async function measure(python: string): Promise<Times> {
-  const child = Bun.spawn([python, READER, folder, String(times(30))], {
+  const child = Bun.spawn([python, READER, directory, String(times(30))], {
     env: { ...process.env, PYTHONPATH: PACKAGE },
     stdio: ["ignore", "pipe", "inherit"],
   });

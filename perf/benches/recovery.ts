@@ -1,23 +1,23 @@
-/** How long the other processes wait when one dies, measured by perf/native/programs/recovery.c. */
+/** How long a process's death stalls the others, measured by perf/native/programs/recovery.c. */
 import { join } from "node:path";
-import { folder, times } from "../run/bench.ts";
-import { builtFolder } from "../run/limits.ts";
+import { directory, times } from "../run/bench.ts";
+import { buildDirectory } from "../run/limits.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
-const program = join(builtFolder, "perf_recovery");
+const program = join(buildDirectory, "perf_recovery");
 const LEASES = 10_000;
 
-/** Milliseconds of each round, in the order of the program's columns. */
+/** Runs the C program, and returns each of its columns in ms, one value per round. */
 function measure(
   objects: number,
   rounds: number,
 ): { recovery: number[]; rebuild: number[]; reap: number[]; scan: number[] } {
-  const { stdout, exitCode } = Bun.spawnSync([program, folder, String(objects), String(LEASES), String(rounds)], {
+  const { stdout, exitCode } = Bun.spawnSync([program, directory, String(objects), String(LEASES), String(rounds)], {
     stderr: "inherit",
   });
-  if (exitCode !== 0) throw new Error(`${program} ended with ${exitCode}`);
+  if (exitCode !== 0) throw new Error(`${program} exited with ${exitCode}`);
   const lines = stdout.toString().trim().split("\n");
   const column = (at: number) => lines.map(line => Number(line.split(" ")[at]));
   return { recovery: column(0), rebuild: column(1), reap: column(2), scan: column(3) };
@@ -31,18 +31,18 @@ for (const [objects, goal, rounds] of [
   const limit = { what: "reading all entries once", measured: sampleOf(scan) };
   const whole = sampleOf(recovery);
   report({
-    what: `recovery of ${figure(objects)} objects, from the death to the next call's end`,
+    what: `recovery of ${formatNumber(objects)} objects, from the death to the next call's end`,
     unit: "ms",
     measured: whole,
     limit,
     ratio: sampleOf(quotients(scan, recovery)),
-    goal: `under ${figure(goal)} ms`,
+    goal: `under ${formatNumber(goal)} ms`,
     reached: whole.median < goal,
-    note: `up to 4 ms until the owner of the lock is seen to be dead; ${figure(sampleOf(rebuild).median)} ms the rebuild`,
+    note: `includes up to 4 ms to detect the lock owner's death, and ${formatNumber(sampleOf(rebuild).median)} ms for the rebuild`,
   });
   const swept = sampleOf(reap);
   report({
-    what: `reap of a client with ${figure(LEASES)} leases, of ${figure(objects)} objects`,
+    what: `reap of a client with ${formatNumber(LEASES)} leases, of ${formatNumber(objects)} objects`,
     unit: "ms",
     measured: swept,
     limit,

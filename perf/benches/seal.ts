@@ -1,23 +1,23 @@
 /**
- * Allocates and seals an 800 MB object that is built in place. Writing 800 MB empties the caches, so most of the time goes into memory that
- * is fetched again. One peer is therefore Bun's own part: an ArrayBuffer over existing memory that is made and detached, with as much
- * written in between. The other is a draft of 8 bytes, with as much written elsewhere.
+ * Allocates and seals an 800 MB object that is built in place. Writing 800 MB flushes the CPU caches, so cache misses
+ * dominate the time. Both baselines therefore write the same amount in between: creating and detaching an ArrayBuffer
+ * over existing memory (Bun's part of the cost), and an 8-byte draft.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import type { Store } from "../../src/index.ts";
-import { endStore, newStore, times } from "../run/bench.ts";
+import { destroyStore, newStore, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { median } from "../stats/median.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const LENGTH = 100_000_000;
 const ROUNDS = times(25);
-const IN_A_ROUND = 10;
-const COMPILED_AFTER = 20_000;
+const CALLS_PER_ROUND = 10;
+const WARM_UP_CALLS = 20_000;
 
-/** The time to make one and to end it, in µs. */
-interface Took {
+/** Times to allocate (`begin`) and to seal or detach (`end`), in µs. */
+interface Timings {
   begin: number[];
   end: number[];
 }
@@ -27,7 +27,7 @@ const small = newStore({ capacity: "16MB" });
 const own = new Float64Array(LENGTH);
 const ownAt = ptr(own) as Pointer;
 
-/** Writes one cache line of each page, or all of it. */
+/** Writes to every page: the whole page, or only one cache line. */
 function write(view: Float64Array, whole: boolean): void {
   if (whole) view.fill(Math.random());
   else for (let i = 0; i < view.length; i += 512) view[i] = i;
@@ -40,49 +40,49 @@ function timed<T>(us: number[], work: () => T): T {
   return result;
 }
 
-function draft(of: Store, length: number, { begin, end }: Took, whole: boolean): void {
-  const made = timed(begin, () => of.allocateUnsafe(Float64Array, length));
-  write(length === LENGTH ? made.view : own, whole);
-  of.free(timed(end, () => made.seal()));
+function draft(of: Store, length: number, { begin, end }: Timings, whole: boolean): void {
+  const created = timed(begin, () => of.allocateUnsafe(Float64Array, length));
+  write(length === LENGTH ? created.view : own, whole);
+  of.free(timed(end, () => created.seal()));
 }
 
-function bare({ begin, end }: Took, whole: boolean): void {
+function bare({ begin, end }: Timings, whole: boolean): void {
   const view = timed(begin, () => new Float64Array(toArrayBuffer(ownAt, 0, own.byteLength)));
   write(view, whole);
   timed(end, () => view.buffer.transfer(0));
 }
 
-const ways = {
-  large: (took: Took, whole: boolean) => draft(store, LENGTH, took, whole),
-  small: (took: Took, whole: boolean) => draft(small, 1, took, whole),
+const variants = {
+  large: (timings: Timings, whole: boolean) => draft(store, LENGTH, timings, whole),
+  small: (timings: Timings, whole: boolean) => draft(small, 1, timings, whole),
   bare,
 };
-type Way = keyof typeof ways;
+type Variant = keyof typeof variants;
 
-for (let i = 0; i < times(COMPILED_AFTER); i++) {
+for (let i = 0; i < times(WARM_UP_CALLS); i++) {
   for (const of of [store, small]) of.free(of.allocateUnsafe(Float64Array, 1).seal());
 }
-const medians: Record<Way, Took> = {
+const medians: Record<Variant, Timings> = {
   large: { begin: [], end: [] },
   small: { begin: [], end: [] },
   bare: { begin: [], end: [] },
 };
-// The first round touches the pages.
+// Round 0 faults the pages in and is not recorded.
 for (let round = 0; round <= ROUNDS; round++) {
-  for (const [way, work] of Object.entries(ways) as [Way, (typeof ways)[Way]][]) {
-    const took: Took = { begin: [], end: [] };
-    // The collector works between turns of the event loop, as it does in programs.
+  for (const [variant, work] of Object.entries(variants) as [Variant, (typeof variants)[Variant]][]) {
+    const timings: Timings = { begin: [], end: [] };
+    // Yield to the event loop so that the garbage collector can run, as it would in an application.
     await Bun.sleep(0);
-    for (let i = 0; i < IN_A_ROUND; i++) work(took, i === 0);
+    for (let i = 0; i < CALLS_PER_ROUND; i++) work(timings, i === 0);
     if (round === 0) continue;
-    medians[way].begin.push(median(took.begin));
-    medians[way].end.push(median(took.end));
+    medians[variant].begin.push(median(timings.begin));
+    medians[variant].end.push(median(timings.end));
   }
 }
-endStore(small);
-endStore(store);
+destroyStore(small);
+destroyStore(store);
 
-function judge(what: string, part: keyof Took, limit: string): void {
+function reportStep(what: string, part: keyof Timings, limit: string): void {
   const measured = sampleOf(medians.large[part]);
   report({
     what,
@@ -92,8 +92,8 @@ function judge(what: string, part: keyof Took, limit: string): void {
     ratio: sampleOf(quotients(medians.bare[part], medians.large[part])),
     goal: "under 20 µs",
     reached: measured.median < 20,
-    note: `of 8 bytes, after as much was written elsewhere: ${figure(median(medians.small[part]))} µs`,
+    note: `an 8-byte draft with equally cold caches: ${formatNumber(median(medians.small[part]))} µs`,
   });
 }
-judge("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer over as much memory");
-judge("seal of 800 MB already written", "end", "detaching as much");
+reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer over as much memory");
+reportStep("seal of 800 MB already written", "end", "detaching as much");

@@ -1,21 +1,21 @@
-/** The start of the program that `bun run binary` builds: the time until its first answer, and its memory. Without that program, it has no rows. */
+/** Time to first response and memory use of the `bun run binary` executable. Skipped if it has not been built. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
-import { folder, times } from "../run/bench.ts";
+import { directory, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { sampleOf } from "../stats/sample.ts";
 
 const GOAL_MS = 150;
 const GOAL_MB = 80;
 const TIMEOUT_MS = 10_000;
-/** Until then the thread of the housekeeping has started, too. */
+/** Long enough for the housekeeping thread to start. */
 const SETTLE_MS = 500;
 
 const program = join(import.meta.dir, "../../build/plasmid");
-const socket = join(folder, "start.sock");
+const socket = join(directory, "start.sock");
 
-async function answers(): Promise<boolean> {
+async function isHealthy(): Promise<boolean> {
   try {
     return (await fetch("http://localhost/healthz", { unix: socket, signal: AbortSignal.timeout(TIMEOUT_MS) })).ok;
   } catch {
@@ -25,12 +25,12 @@ async function answers(): Promise<boolean> {
 
 async function start(): Promise<{ ms: number; megabytes: number }> {
   const begin = performance.now();
-  const command = [program, "serve", "start", "--directory", folder, "--socket", socket];
+  const command = [program, "serve", "start", "--directory", directory, "--socket", socket];
   const server = Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] });
   try {
-    while (!(await answers())) {
+    while (!(await isHealthy())) {
       if (server.exitCode !== null || performance.now() > begin + TIMEOUT_MS)
-        throw new Error(`${program} does not answer`);
+        throw new Error(`${program} does not respond`);
       await Bun.sleep(1);
     }
     const ms = performance.now() - begin;
@@ -40,7 +40,7 @@ async function start(): Promise<{ ms: number; megabytes: number }> {
   } finally {
     server.kill();
     await server.exited;
-    Store.destroy("start", { directory: folder });
+    Store.destroy("start", { directory });
   }
 }
 

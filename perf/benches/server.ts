@@ -1,14 +1,14 @@
 /**
- * `plasmid serve` over TCP on this machine. The limit of small requests is a route of the same server that returns a constant.
- * That of large ones is a C program that sends or receives as many bytes.
+ * `plasmid serve` over loopback TCP. The baseline for small requests is a constant route on the same server; for large
+ * ones, a C program that transfers the same number of bytes.
  */
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/own-bytes.ts";
-import { endStore, newStore, times } from "../run/bench.ts";
-import { builtFolder } from "../run/limits.ts";
+import { destroyStore, newStore, times } from "../run/bench.ts";
+import { buildDirectory } from "../run/limits.ts";
 import { report } from "../run/row.ts";
-import { type Blocked, serveStore, TOKEN } from "../run/served.ts";
-import { figure } from "../stats/figure.ts";
+import { type Stall, serveStore, TOKEN } from "../run/served.ts";
+import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
 const MIB = 2 ** 20;
@@ -17,10 +17,10 @@ const LARGE = 256 * MIB;
 const CONNECTIONS = 32;
 const WINDOW_MS = 200;
 const OBJECTS = 1_000_000;
-/** Between two looks at the memory of the server during a transfer. */
-const LOOK_MS = 2;
+/** Interval for sampling the server's memory during a transfer. */
+const SAMPLE_INTERVAL_MS = 2;
 
-const tcp = join(builtFolder, "perf_tcp");
+const tcp = join(buildDirectory, "perf_tcp");
 
 async function run(...args: (string | number)[]): Promise<string> {
   const child = Bun.spawn([tcp, ...args.map(String)], { stdio: ["ignore", "pipe", "inherit"] });
@@ -37,23 +37,23 @@ function request(method: string, path: string, headers: string[] = []): string {
 interface Transfer {
   /** GB/s. */
   rate: number;
-  /** The most memory that the server took in addition. */
+  /** The server's peak additional memory. */
   extraBytes: number;
 }
 
 /** Sends a request with a body, and reads until the server closes the connection. */
 async function transfer(port: number, pid: number, body: number, text: string, status: number): Promise<Transfer> {
   const before = ownBytes(pid);
-  let most = before;
+  let peak = before;
   const timer = setInterval(() => {
-    most = Math.max(most, ownBytes(pid));
-  }, LOOK_MS);
-  const [ns, received, answered] = (await run("transfer", port, body, text)).trim().split(" ").map(Number);
+    peak = Math.max(peak, ownBytes(pid));
+  }, SAMPLE_INTERVAL_MS);
+  const [ns, received, actualStatus] = (await run("transfer", port, body, text)).trim().split(" ").map(Number);
   clearInterval(timer);
-  if (answered !== status || Math.max(body, received!) < LARGE) {
-    throw new Error(`status ${answered} and ${received} bytes arrived instead of ${status}`);
+  if (actualStatus !== status || Math.max(body, received!) < LARGE) {
+    throw new Error(`status ${actualStatus} and ${received} bytes arrived instead of ${status}`);
   }
-  return { rate: LARGE / ns!, extraBytes: most - before };
+  return { rate: LARGE / ns!, extraBytes: peak - before };
 }
 
 const store = newStore({ capacity: "1GiB", maxObjects: OBJECTS + 65_536 });
@@ -75,7 +75,7 @@ await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
 await reportStore(`${OBJECT_PATH}?sort=bytes&limit=10000`, "the largest 10,000 of");
 await reportIdle();
 await server[Symbol.asyncDispose]();
-endStore(store);
+destroyStore(store);
 
 async function reportSmall(): Promise<void> {
   const perSecond = async (path: string) =>
@@ -134,27 +134,27 @@ async function reportLarge(): Promise<void> {
       ratio,
       goal: `${goal} of it, with at most 32 MB of memory`,
       reached: ratio.median >= goal && extra <= 32,
-      note: `${figure(extra)} MB more memory of the server`,
+      note: `${formatNumber(extra)} MB extra memory in the server`,
     });
   }
   raw.kill();
 }
 
-/** Asks for something that depends on all objects. */
-async function reportStore(path: string, what: string, mostMs?: number): Promise<void> {
-  const ask = async () => {
+/** Measures a request whose cost grows with the number of objects. */
+async function reportStore(path: string, what: string, maxMs?: number): Promise<void> {
+  const send = async () => {
     const response = await fetch(`http://localhost:${port}${path}`, { headers: { authorization: `Bearer ${TOKEN}` } });
     if ((await response.arrayBuffer()).byteLength === 0 || !response.ok) throw new Error(`${path}: ${response.status}`);
   };
-  const { ms, workMs, gapMs } = await watched(ask, times(50, 10));
+  const { ms, workMs, gapMs } = await watched(send, times(50, 10));
   const measured = sampleOf(ms);
   report({
-    what: `${what} ${figure(OBJECTS)} objects by HTTP`,
+    what: `${what} ${formatNumber(OBJECTS)} objects by HTTP`,
     unit: "ms",
     measured,
-    goal: `${mostMs === undefined ? "" : `under ${mostMs} ms, `}the event loop never works for 5 ms at a time`,
-    reached: measured.median < (mostMs ?? Number.POSITIVE_INFINITY) && Math.max(...workMs) < 5,
-    note: `it works for ${longestText(workMs)}, and its timer waits for ${longestText(gapMs)}`,
+    goal: `${maxMs === undefined ? "" : `under ${maxMs} ms, `}the event loop never works for 5 ms at a time`,
+    reached: measured.median < (maxMs ?? Number.POSITIVE_INFINITY) && Math.max(...workMs) < 5,
+    note: `longest CPU burst ${longestText(workMs)}, longest timer gap ${longestText(gapMs)}`,
   });
 }
 
@@ -164,32 +164,32 @@ async function reportLargeBlocked(): Promise<void> {
   reportGaps("during a GET of 256 MiB", gapMs);
 }
 
-/** The gaps that the machine causes by itself, in the time of a listing. */
+/** Baseline: timer gaps in an idle server, over about the duration of a listing. */
 async function reportIdle(): Promise<void> {
   const { gapMs } = await watched(() => Bun.sleep(200), times(50, 10));
   reportGaps("in an idle server", gapMs);
 }
 
 function reportGaps(when: string, gapMs: readonly number[]): void {
-  const note = `at most ${figure(Math.max(...gapMs))} ms`;
+  const note = `at most ${formatNumber(Math.max(...gapMs))} ms`;
   report({ what: `longest gap of a timer of 1 ms ${when}`, unit: "ms", measured: sampleOf(gapMs), note });
 }
 
-/** Repeats a request, while the server measures for how long its event loop is blocked. */
-async function watched(ask: () => Promise<unknown>, rounds: number): Promise<Record<"ms" | keyof Blocked, number[]>> {
-  for (let i = 0; i < 5; i++) await ask();
+/** Repeats a request while the server measures its event loop stalls. */
+async function watched(send: () => Promise<unknown>, rounds: number): Promise<Record<"ms" | keyof Stall, number[]>> {
+  for (let i = 0; i < 5; i++) await send();
   const ms: number[] = [];
-  const all: Blocked[] = [];
+  const all: Stall[] = [];
   for (let i = 0; i < rounds; i++) {
-    await server.request<Blocked>(true);
+    await server.request<Stall>(true);
     const start = performance.now();
-    await ask();
+    await send();
     ms.push(performance.now() - start);
-    all.push(await server.request<Blocked>(false));
+    all.push(await server.request<Stall>(false));
   }
   return { ms, workMs: all.map(({ workMs }) => workMs), gapMs: all.map(({ gapMs }) => gapMs) };
 }
 
 function longestText(ms: readonly number[]): string {
-  return `${figure(sampleOf(ms).median)} ms (at most ${figure(Math.max(...ms))})`;
+  return `${formatNumber(sampleOf(ms).median)} ms (at most ${formatNumber(Math.max(...ms))})`;
 }

@@ -1,26 +1,26 @@
 /**
- * Throughput of put, get and memcpy by size, in bytes per second. A get is measured for an array that the process holds, and for one that
- * it does not. The largest size shows the value of sharing without a copy. The limit is the better copy of that size.
+ * Throughput of put, get and memcpy by size. Gets are measured both with and without an existing view in the process.
+ * The largest size shows the benefit of zero-copy sharing. The baseline is the faster copy method at each size.
  */
 import { ptr } from "bun:ffi";
 import { do_not_optimize } from "mitata";
 import { sizeText } from "../probes/store.ts";
-import { endStore, newStore, quick } from "../run/bench.ts";
+import { destroyStore, newStore, quick } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
-/** Touches the pages first, which takes longer than everything that is measured. */
-const LARGEST = quick ? 2 ** 26 : 2 ** 30;
+/** Smaller in a quick run, because faulting the pages in takes longer than the measurement. */
+const MAX_BYTES = quick ? 2 ** 26 : 2 ** 30;
 const ROUNDS = quick ? 30 : 60;
 
 /** The factor between sizes. */
 const STEP = quick ? 16 : 4;
 
-for (let bytes = 64; bytes <= LARGEST; bytes *= STEP) await measure(bytes);
+for (let bytes = 64; bytes <= MAX_BYTES; bytes *= STEP) await measure(bytes);
 
-/** Measures a size in its own store, with space for the put, the get and the target of memcpy. The pages are warm. */
+/** Measures one size on warm pages, in a store with room for the put, the gets and the memcpy target. */
 async function measure(bytes: number): Promise<void> {
   const store = newStore({ capacity: Math.max(64 * 2 ** 20, Math.ceil(4.3 * bytes)) });
   const source = new Uint8Array(bytes).fill(7);
@@ -54,7 +54,7 @@ async function measure(bytes: number): Promise<void> {
   );
   draft.abort();
   do_not_optimize(held);
-  endStore(store);
+  destroyStore(store);
   const speeds = (ns: readonly number[]) => sampleOf(ns.map(value => bytes / value));
   const copies = ["memcpy", "non-temporal stores"] as const;
   const best = copies.toSorted((a, b) => speeds(times[b]).median - speeds(times[a]).median)[0]!;
@@ -73,7 +73,7 @@ async function measure(bytes: number): Promise<void> {
       point: { line, bytes },
     });
   }
-  if (bytes === LARGEST) {
+  if (bytes === MAX_BYTES) {
     for (const [line, about] of [
       ["lease", "zero-copy: bytes that a get makes readable"],
       ["put", "zero-copy: bytes that a put makes sharable"],

@@ -1,12 +1,12 @@
 /**
- * A working set of three times the capacity, so two thirds of it are on disk. Each step reads the oldest object, frees it and puts another
- * one. The limit is plain reads and writes of as many bytes in files of the same folder. They use as much memory as the store has, because
- * one small buffer would stay in the processor's cache.
+ * A working set of three times the capacity, so two thirds are on disk. Each step reads the oldest object, frees it and
+ * puts a new one. The baseline is plain file I/O of the same volume in the same directory. It cycles through as much
+ * memory as the store has, because one small buffer would stay in the CPU cache.
  */
 import { closeSync, mkdirSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import type { ObjectRef } from "../../src/index.ts";
-import { endStore, diskFolder as folder, newStore, quick, times } from "../run/bench.ts";
+import { destroyStore, diskDirectory as directory, newStore, quick, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
@@ -14,18 +14,17 @@ const BYTES = 1 << 20;
 const CAPACITY = (quick ? 16 : 64) * BYTES;
 const COUNT = (3 * CAPACITY) / BYTES;
 
-// An earlier run may have made it.
-mkdirSync(folder, { recursive: true, mode: 0o700 });
+mkdirSync(directory, { recursive: true, mode: 0o700 });
 const source = new Uint8Array(BYTES).map((_, i) => i * 31);
-const store = newStore({ capacity: CAPACITY, spill: folder });
+const store = newStore({ capacity: CAPACITY, spill: directory });
 const refs: ObjectRef<Uint8Array>[] = Array.from({ length: COUNT }, () => store.put(source, { pin: true }));
-const files = Array.from({ length: COUNT }, (_, i) => join(folder, `plain-${i}`));
+const files = Array.from({ length: COUNT }, (_, i) => join(directory, `plain-${i}`));
 const memory = new Uint8Array(CAPACITY).fill(1);
-const room = (i: number) => memory.subarray((i * BYTES) % CAPACITY, ((i * BYTES) % CAPACITY) + BYTES);
+const chunk = (i: number) => memory.subarray((i * BYTES) % CAPACITY, ((i * BYTES) % CAPACITY) + BYTES);
 
 function write(i: number): void {
   const fd = openSync(files[i]!, "w", 0o600);
-  writeSync(fd, room(i));
+  writeSync(fd, chunk(i));
   closeSync(fd);
 }
 
@@ -35,7 +34,7 @@ function spilled(): number {
   for (let i = 0; i < COUNT; i++) {
     {
       using lease = store.lease(refs[i]!);
-      if (lease.value[BYTES - 1] !== source[BYTES - 1]) throw new Error("the store returned other bytes");
+      if (lease.value[BYTES - 1] !== source[BYTES - 1]) throw new Error("the store returned the wrong bytes");
     }
     store.free(refs[i]!);
     refs[i] = store.put(source, { pin: true });
@@ -48,7 +47,7 @@ function plain(): number {
   const start = performance.now();
   for (let i = 0; i < COUNT; i++) {
     const fd = openSync(files[i]!, "r");
-    readSync(fd, room(i));
+    readSync(fd, chunk(i));
     closeSync(fd);
     unlinkSync(files[i]!);
     write(i);
@@ -65,7 +64,7 @@ for (let i = 0; i < times(9); i++) {
   ours.push(spilled());
   theirs.push(plain());
 }
-endStore(store);
+destroyStore(store);
 
 const ratio = sampleOf(quotients(theirs, ours));
 report({

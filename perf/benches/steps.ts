@@ -1,7 +1,4 @@
-/**
- * Where the time of one put and one get goes. The call is cut short after each step, in the same rounds, and the time of the loop is
- * subtracted.
- */
+/** Breaks down the time of one put and one get. The steps are timed in the same rounds, minus the loop overhead. */
 
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { randomUUID } from "node:crypto";
@@ -10,19 +7,19 @@ import { Decoder, Encoder } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
 import { Segment } from "../../src/native/segment.ts";
 import { openSettings } from "../../src/store/options.ts";
-import { folder } from "../run/bench.ts";
+import { directory } from "../run/bench.ts";
 import { nothing } from "../run/limits.ts";
 import { inRounds } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { exactly, sampleOf } from "../stats/sample.ts";
 
 const VALUE = { id: 7, b: "xyz" };
 const options = { capacity: "16MiB" };
 const name = `bench-${randomUUID()}`;
-const store = Store.open(name, { directory: folder, ...options });
-// Opens the store again, to call the core directly. A Segment that the program drops is closed.
-const segment = Segment.open(folder, name, openSettings(options));
+const store = Store.open(name, { directory, ...options });
+// Open the store a second time to call the core directly. Keep the Segment referenced, or it is closed.
+const segment = Segment.open(directory, name, openSettings(options));
 const { core, at, data } = segment;
 const ref = store.put(VALUE, { pin: true });
 
@@ -30,8 +27,8 @@ const encoder = new Encoder();
 const decoder = new Decoder();
 const bytes = encoder.encode(VALUE);
 const viewOf = toArrayBuffer as (at: Pointer, offset: number, bytes: number) => ArrayBuffer;
-const room = new Uint8Array(8);
-const roomAt = ptr(room);
+const backing = new Uint8Array(8);
+const backingAt = ptr(backing);
 const zeroBytes = encoder.encodeInto(0, data);
 // Fills the store, so that from now on each put evicts.
 while (store.stats().evictedTotal === 0) for (let i = 0; i < 10_000; i++) store.put(0);
@@ -52,12 +49,12 @@ const ns = await inRounds({
     encoder.encodeInto(0, data);
     core.plasmid_forget(at, core.plasmid_put_small(at, zeroBytes));
   }),
-  buffer: each(() => viewOf(roomAt, 0, 1)),
+  buffer: each(() => viewOf(backingAt, 0, 1)),
   put: each(() => store.put(0)),
 });
 segment.close();
 store.close();
-Store.destroy(name, { directory: folder });
+Store.destroy(name, { directory });
 
 const loop = sampleOf(ns.loop).median;
 const median = (key: keyof typeof ns) => Math.max(0, sampleOf(ns[key]).median - loop);
@@ -67,37 +64,37 @@ const rest = (whole: number, ...parts: number[]) =>
     parts.reduce((left, part) => left - part, whole),
   );
 
-function tell(whole: string, total: number, steps: Record<string, number>): void {
+function reportSteps(whole: string, total: number, steps: Record<string, number>): void {
   for (const [step, value] of Object.entries(steps)) {
     report({
       what: `${whole}: ${step}`,
       unit: "ns",
       measured: exactly(value),
-      note: `${figure((100 * value) / total)}% of it`,
+      note: `${formatNumber((100 * value) / total)}% of it`,
     });
   }
   report({ what: whole, unit: "ns", measured: exactly(total) });
 }
 
 report({ what: "the loop around each, taken off", unit: "ns", measured: exactly(loop) });
-const found = rest(median("peekCore"), median("call"));
-tell("one get (peek of 10 bytes)", median("peek"), {
+const lookupNs = rest(median("peekCore"), median("call"));
+reportSteps("one get (peek of 10 bytes)", median("peek"), {
   "the call into C": median("call"),
-  "find, copy out, check again": found,
+  "find, copy out, check again": lookupNs,
   decode: median("decode"),
-  "the rest: checks, exchange": rest(median("peek"), median("call"), found, median("decode")),
+  "the rest: checks, exchange": rest(median("peek"), median("call"), lookupNs, median("decode")),
 });
-const taken = rest(median("putCore"), median("encode"), 2 * median("call"));
-tell("one put (put(0), its ref dropped)", median("put"), {
+const coreNs = rest(median("putCore"), median("encode"), 2 * median("call"));
+reportSteps("one put (put(0), its ref dropped)", median("put"), {
   encode: median("encode"),
   "the call into C": median("call"),
-  "entry, copy, seal, name's place, eviction; ending the ref": taken,
+  "entry, copy, seal, name's place, eviction; ending the ref": coreNs,
   "an ArrayBuffer for the ref": median("buffer"),
   "the rest: the ref itself, the collector": rest(
     median("put"),
     median("encode"),
     median("call"),
-    taken,
+    coreNs,
     median("buffer"),
   ),
 });

@@ -1,4 +1,4 @@
-/** Tasks with an array of 100 MB as their parameter or result, beside a Worker that gets and returns a copy. */
+/** Tasks with a 100 MB array as argument or result, compared with copying it to a Worker and back. */
 import { ptr } from "bun:ffi";
 import { times } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
@@ -10,7 +10,7 @@ import { openPool } from "../tasks/pool.ts";
 const LENGTH = 12_500_000;
 const SMALL = 125;
 const WARM_UPS = 3;
-/** Short calls in a round. */
+/** Short calls per round. */
 const CALLS = 50;
 
 await using pool = await openPool({ capacity: "640MiB" });
@@ -74,13 +74,13 @@ async function msOf(work: () => Promise<void>): Promise<number> {
 
 async function readLast(ref: typeof large): Promise<void> {
   for (let i = 0; i < CALLS; i++)
-    if ((await pool.get(lastOf.submit(ref))) !== 0.5) throw new Error("another number came back");
+    if ((await pool.get(lastOf.submit(ref))) !== 0.5) throw new Error("the task returned the wrong number");
 }
 
 async function returnSame(): Promise<void> {
   const ref = same.submit(large);
   const found = await pool.get(ref);
-  if (found.length !== LENGTH || found[9] !== 0.5) throw new Error("another array came back");
+  if (found.length !== LENGTH || found[9] !== 0.5) throw new Error("received the wrong array");
   store.free(ref);
   // The next round needs the space.
   (found.buffer as ArrayBuffer).transfer(0);
@@ -90,5 +90,5 @@ async function postCopy(): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<Float64Array>();
   worker.onmessage = ({ data }: MessageEvent<Float64Array>) => resolve(data);
   worker.postMessage(values);
-  if ((await promise)[9] !== 0.5) throw new Error("another array came back");
+  if ((await promise)[9] !== 0.5) throw new Error("received the wrong array");
 }

@@ -1,4 +1,4 @@
-/** Calls of a null task and of an actor's method that does nothing, whose results are in the store. Other pools make as many calls. */
+/** Call rates of a no-op task and a no-op actor method, with results in the store, compared with other pools. */
 import { times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
@@ -9,8 +9,8 @@ import { openPool } from "../tasks/pool.ts";
 import { RAY } from "../tasks/ray.ts";
 
 const WARM_UPS = 5;
-const WAYS = { one: "one at a time", many: "many at once" } as const;
-type Way = keyof typeof WAYS;
+const MODES = { one: "one at a time", many: "many at once" } as const;
+type Mode = keyof typeof MODES;
 
 await using pool = await openPool({ capacity: "256MiB" });
 await using actor = await Nothing.create();
@@ -36,10 +36,10 @@ const rates = new Map(callers.map(caller => [caller, { one: [] as number[], many
 const random = randomFrom(1);
 for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
   for (const caller of shuffle([...callers], random)) {
-    for (const way of ["one", "many"] as const) {
+    for (const mode of ["one", "many"] as const) {
       const start = performance.now();
-      await run(caller, way);
-      if (round >= WARM_UPS) rates.get(caller)![way].push((caller.counts[way] / (performance.now() - start)) * 1000);
+      await run(caller, mode);
+      if (round >= WARM_UPS) rates.get(caller)![mode].push((caller.counts[mode] / (performance.now() - start)) * 1000);
     }
   }
 }
@@ -48,9 +48,9 @@ for (const peer of peers) await peer[Symbol.asyncDispose]();
 reportAll("null task", task, RAY.task, { one: 4000, many: 40_000 }, peers);
 reportAll("actor call", method, RAY.actor, { one: 15_000, many: 80_000 }, [worker]);
 
-async function run(caller: Caller, way: Way): Promise<void> {
-  const count = caller.counts[way];
-  if (way === "one") for (let i = 0; i < count; i++) await caller.call();
+async function run(caller: Caller, mode: Mode): Promise<void> {
+  const count = caller.counts[mode];
+  if (mode === "one") for (let i = 0; i < count; i++) await caller.call();
   else if (caller.callMany !== undefined) await caller.callMany(count);
   else await Promise.all(Array.from({ length: count }, () => caller.call()));
 }
@@ -58,21 +58,21 @@ async function run(caller: Caller, way: Way): Promise<void> {
 function reportAll(
   what: string,
   caller: Caller,
-  ray: Record<Way, number>,
-  goals: Record<Way, number>,
-  besides: readonly Caller[],
+  ray: Record<Mode, number>,
+  goals: Record<Mode, number>,
+  baselines: readonly Caller[],
 ): void {
-  for (const way of ["one", "many"] as const) {
-    const found = rates.get(caller)![way];
-    const row = { what: `${what}, ${WAYS[way]}`, unit: "/s", measured: sampleOf(found) };
+  for (const mode of ["one", "many"] as const) {
+    const found = rates.get(caller)![mode];
+    const row = { what: `${what}, ${MODES[mode]}`, unit: "/s", measured: sampleOf(found) };
     report({
       ...row,
-      limit: { what: "Ray, as published", measured: exactly(ray[way]) },
-      goal: `at least ${goals[way].toLocaleString("en")}/s`,
-      reached: row.measured.median >= goals[way],
+      limit: { what: "Ray, as published", measured: exactly(ray[mode]) },
+      goal: `at least ${goals[mode].toLocaleString("en")}/s`,
+      reached: row.measured.median >= goals[mode],
     });
-    for (const peer of besides) {
-      const others = rates.get(peer)![way];
+    for (const peer of baselines) {
+      const others = rates.get(peer)![mode];
       const limit = { what: peer.name, measured: sampleOf(others) };
       report({ ...row, limit, ratio: sampleOf(quotients(found, others)) });
     }

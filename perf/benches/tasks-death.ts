@@ -1,7 +1,7 @@
-/** The time from the death of a worker until its task begins in another one. */
+/** The time from a worker's death until its task restarts in another worker. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { folder, times } from "../run/bench.ts";
+import { directory, times } from "../run/bench.ts";
 import { nowNs } from "../run/limits.ts";
 import { report } from "../run/row.ts";
 import { sampleOf } from "../stats/sample.ts";
@@ -9,14 +9,14 @@ import { surviveDeath } from "../tasks/defined.ts";
 import { openPool } from "../tasks/pool.ts";
 
 const LIMIT_MS = 150;
-/** By then, the worker that replaces the dead one has started. */
+/** Long enough for the replacement worker to start. */
 const PAUSE_MS = 500;
 
 for (const workers of [2, 1]) {
   await using pool = await openPool({ capacity: "16MiB", workers });
   const ms: number[] = [];
   for (let round = 0; round < times(20, 5); round++) {
-    const file = join(folder, `death-${workers}-${round}`);
+    const file = join(directory, `death-${workers}-${round}`);
     const begun = surviveDeath.submit(file);
     while (!existsSync(file) || !readFileSync(file, "utf8").includes("\n")) await Bun.sleep(1);
     const killed = nowNs();

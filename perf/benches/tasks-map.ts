@@ -1,6 +1,7 @@
 /**
- * `map` over 200 chunks of 3,000,000 flights with two workers, beside the same function in this process, and in two threads that have half of
- * the chunks each. These show how much two cores can do at the moment. The pool gets values, which it must put first, or refs.
+ * `map` over 3,000,000 flights in 200 chunks with two workers, given either values (which it must put first) or refs.
+ * The baselines are the same function in this process, and in two threads that hold half of the chunks each, which
+ * shows what two cores can currently achieve.
  */
 import { times } from "../run/bench.ts";
 import { flightColumns } from "../run/flights.ts";
@@ -23,28 +24,28 @@ await using pool = await openPool({ capacity: "256MiB" });
 const threads = await Promise.all([chunks.slice(0, CHUNKS / 2), chunks.slice(CHUNKS / 2)].map(startThread));
 const refs = pool.store.putMany(chunks);
 const expected = chunks.map(chunk => findLateAirports.run(chunk));
-const ways = {
+const variants = {
   values: () => pool.map(findLateAirports, chunks),
   refs: () => pool.map(findLateAirports, refs),
   here: async () => chunks.map(chunk => findLateAirports.run(chunk)),
-  threads: () => Promise.all(threads.map(thread => ask(thread, null))),
+  threads: () => Promise.all(threads.map(thread => request(thread, null))),
 };
-const ms: Record<keyof typeof ways, number[]> = { values: [], refs: [], here: [], threads: [] };
+const ms: Record<keyof typeof variants, number[]> = { values: [], refs: [], here: [], threads: [] };
 for (let round = 0; round < WARM_UPS + times(20, 5); round++) {
-  for (const name of Object.keys(ways) as (keyof typeof ways)[]) {
+  for (const name of Object.keys(variants) as (keyof typeof variants)[]) {
     const start = performance.now();
-    const found = await ways[name]();
+    const found = await variants[name]();
     if (round >= WARM_UPS) ms[name].push(performance.now() - start);
-    if (name !== "threads" && !Bun.deepEquals(found, expected)) throw new Error("the pool has found other delays");
+    if (name !== "threads" && !Bun.deepEquals(found, expected)) throw new Error("the pool returned the wrong delays");
   }
 }
 for (const thread of threads) thread.terminate();
 reportMap("map over 200 chunks of 3,000,000 flights", ms.values);
 reportMap("map over refs to these chunks", ms.refs);
 
-function reportMap(what: string, taken: number[]): void {
-  const row = { what, unit: "ms", measured: sampleOf(taken) };
-  const ratio = sampleOf(quotients(ms.here, taken));
+function reportMap(what: string, elapsed: number[]): void {
+  const row = { what, unit: "ms", measured: sampleOf(elapsed) };
+  const ratio = sampleOf(quotients(ms.here, elapsed));
   report({
     ...row,
     limit: { what: "one process", measured: sampleOf(ms.here) },
@@ -55,18 +56,18 @@ function reportMap(what: string, taken: number[]): void {
   report({
     ...row,
     limit: { what: "two threads that have the chunks", measured: sampleOf(ms.threads) },
-    ratio: sampleOf(quotients(ms.threads, taken)),
+    ratio: sampleOf(quotients(ms.threads, elapsed)),
   });
 }
 
 async function startThread(part: typeof chunks): Promise<Worker> {
   const thread = new Worker(new URL("../tasks/late-worker.ts", import.meta.url));
-  await ask(thread, part);
+  await request(thread, part);
   return thread;
 }
 
-/** Sends a message, and waits for the answer. */
-function ask(thread: Worker, message: unknown): Promise<void> {
+/** Sends a message and waits for the reply. */
+function request(thread: Worker, message: unknown): Promise<void> {
   return new Promise(resolve => {
     thread.onmessage = () => resolve();
     thread.postMessage(message);

@@ -1,9 +1,9 @@
-/** The memory of 100,000 tasks that wait for a worker, whose program keeps the refs to their results. */
+/** Memory use of 100,000 queued tasks while the driver holds refs to their results. */
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/own-bytes.ts";
-import { folder } from "../run/bench.ts";
+import { directory } from "../run/bench.ts";
 import { report } from "../run/row.ts";
-import { figure } from "../stats/figure.ts";
+import { formatNumber } from "../stats/format.ts";
 import { exactly } from "../stats/sample.ts";
 import { nothing, waitFor } from "../tasks/defined.ts";
 import { openPool } from "../tasks/pool.ts";
@@ -14,14 +14,14 @@ const ALL_BYTES = 1000;
 
 await using pool = await openPool({ capacity: "256MiB", maxObjects: 4 * TASKS, queue: 2 * TASKS });
 const { store } = pool;
-const file = join(folder, "queue-ends");
+const file = join(directory, "queue-ends");
 // The first calls import modules and compile code.
 await store.get(Array.from({ length: TASKS / 10 }, () => nothing.submit()));
 const held = [waitFor.submit(file), waitFor.submit(file)];
 await Bun.sleep(100);
-const before = await taken();
+const before = await memoryUse();
 const refs = Array.from({ length: TASKS }, () => nothing.submit());
-const after = await taken();
+const after = await memoryUse();
 await Bun.write(file, "");
 await store.get(held);
 await store.get(refs);
@@ -41,11 +41,11 @@ report({
   measured: exactly(driver + inStore),
   goal: `at most ${ALL_BYTES} bytes`,
   reached: driver + inStore <= ALL_BYTES,
-  note: `${figure(inStore)} bytes in the store, for the parameters and the result`,
+  note: `${formatNumber(inStore)} bytes in the store, for the arguments and the result`,
 });
 
-async function taken(): Promise<{ driver: number; store: number }> {
-  // The allocator gives pages back some time after a collection.
+async function memoryUse(): Promise<{ driver: number; store: number }> {
+  // The allocator returns pages to the OS some time after a collection, so take the minimum of several samples.
   let driver = Number.POSITIVE_INFINITY;
   for (let i = 0; i < 10; i++) {
     Bun.gc(true);

@@ -1,4 +1,4 @@
-/** A sum as a tree of 10,000 tasks, whose parameters are results that are not there yet. */
+/** A tree reduction of 10,000 tasks, whose arguments are pending results of other tasks. */
 import { times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { sampleOf } from "../stats/sample.ts";
@@ -13,7 +13,7 @@ const rates: number[] = [];
 for (let round = 0; round < WARM_UPS + times(30, 5); round++) {
   const start = performance.now();
   const level = Array.from({ length: TASKS / 2 }, (_, i) => add.submit(i, 1));
-  // Each task takes two refs, so one is left after all tasks but the first half.
+  // Each task consumes two refs and appends one, until only the root is left.
   for (let next = 0; next < level.length - 1; next += 2) level.push(add.submit(level[next]!, level[next + 1]!));
   const sum = await pool.get(level.at(-1)!);
   const ms = performance.now() - start;

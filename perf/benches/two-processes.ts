@@ -1,11 +1,11 @@
-/** Small gets and puts of two processes at once, compared with one process alone. A pure computation shows what the second core adds. */
-import { endStore, newStore, times } from "../run/bench.ts";
+/** Small gets and puts in two processes against one. A CPU-only loop shows the best speed-up from a second core. */
+import { destroyStore, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
 import { report } from "../run/row.ts";
 import { quotients, type Sample, sampleOf } from "../stats/sample.ts";
 
-type What = "get" | "put" | "compute";
+type Operation = "get" | "put" | "compute";
 
 const WINDOW_MS = 200;
 const store = newStore({ capacity: "64MiB" });
@@ -18,8 +18,8 @@ async function together(children: readonly Child[]): Promise<number> {
   return (counts.reduce((a, b) => a + b) * 1e3) / WINDOW_MS;
 }
 
-/** Alternates between one child alone, each in turn, and both at once. */
-async function measure(what: What): Promise<{ one: number[]; both: number[] }> {
+/** Alternates between each child running alone and both running together. */
+async function measure(what: Operation): Promise<{ one: number[]; both: number[] }> {
   await using first = new Child("worker", [what, store.name]);
   await using second = new Child("worker", [what, store.name]);
   await Promise.all([first.receive(), second.receive()]);
@@ -34,7 +34,7 @@ async function measure(what: What): Promise<{ one: number[]; both: number[] }> {
 }
 
 const cores = await measure("compute");
-const worth = sampleOf(quotients(cores.both, cores.one));
+const speedUp = sampleOf(quotients(cores.both, cores.one));
 for (const [what, goal] of [
   ["get", 1.6],
   ["put", 1.2],
@@ -57,6 +57,6 @@ report({
   unit: "/s",
   measured: sampleOf(cores.both),
   limit: { what: "one process", measured: sampleOf(cores.one) },
-  ratio: worth,
+  ratio: speedUp,
 });
-endStore(store);
+destroyStore(store);

@@ -1,6 +1,6 @@
-/** A wait for 1,000 refs that are ready, or of which one is sealed during the wait. The peer is as many promises of this process. */
+/** A wait for 1,000 refs that are all ready, or all but one. The peer is `Promise.all` of 1,000 promises. */
 import { do_not_optimize } from "mitata";
-import { endStore, newStore } from "../run/bench.ts";
+import { destroyStore, newStore } from "../run/bench.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
@@ -10,11 +10,11 @@ const refs = store.putMany(Array.from({ length: 1_000 }, (_, i) => i));
 
 const settled = Array.from({ length: 1_000 }, (_, i) => Promise.resolve(i));
 
-const { there, coming, allSettled, oneSettles } = await inRounds({
-  there: async count => {
+const { allReady, onePending, allSettled, oneSettles } = await inRounds({
+  allReady: async count => {
     for (let i = 0; i < count; i++) do_not_optimize(await store.wait(refs));
   },
-  coming: async count => {
+  onePending: async count => {
     for (let i = 0; i < count; i++) {
       const draft = store.allocateUnsafe(Uint8Array, 8);
       const waiting = store.wait([...refs.slice(1), draft.ref]);
@@ -34,21 +34,21 @@ const { there, coming, allSettled, oneSettles } = await inRounds({
     }
   },
 });
-const measured = sampleOf(perSecond(there));
+const measured = sampleOf(perSecond(allReady));
 report({
   what: "wait on 1,000 refs, all there",
   unit: "/s",
   measured,
   limit: { what: "Promise.all of as many, settled", measured: sampleOf(perSecond(allSettled)) },
-  ratio: sampleOf(quotients(allSettled, there)),
+  ratio: sampleOf(quotients(allSettled, allReady)),
   goal: "over 2,000/s",
   reached: measured.median > 2_000,
 });
 report({
   what: "  the same, one sealed meanwhile",
   unit: "/s",
-  measured: sampleOf(perSecond(coming)),
+  measured: sampleOf(perSecond(onePending)),
   limit: { what: "Promise.all, one settled meanwhile", measured: sampleOf(perSecond(oneSettles)) },
-  ratio: sampleOf(quotients(oneSettles, coming)),
+  ratio: sampleOf(quotients(oneSettles, onePending)),
 });
-endStore(store);
+destroyStore(store);

@@ -3,7 +3,7 @@ import { type ParseArgsConfig, parseArgs } from "node:util";
 /** The arguments of a command. */
 export interface Call {
   names: string[];
-  /** Options such as `--json`. `numberOf` reads numbers. */
+  /** Options such as `--json`. Use `integerOption` for numeric ones. */
   options: Record<string, string | boolean | undefined>;
 }
 
@@ -14,13 +14,13 @@ export interface Command {
   /** The text of `--help`. */
   help: string;
   options: ParseArgsConfig["options"];
-  /** The most names that it takes, and a hint for a user who gives more. */
-  names: { most: number; instead?: string };
+  /** The maximum number of positional arguments, and a hint to show if there are more. */
+  names: { max: number; hint?: string };
   /** Runs the command and returns the exit code. */
   run(call: Call): Promise<number>;
 }
 
-/** The user has made a mistake. Only the message is shown. */
+/** Invalid usage. Only the message is printed, without a stack trace. */
 export class UsageError extends Error {}
 
 /** Runs a command with its arguments. */
@@ -36,18 +36,18 @@ export async function call(command: Command, args: string[]): Promise<number> {
     console.log(command.help);
     return 0;
   }
-  const { most, instead } = command.names;
-  const surplus = parsed.positionals[most];
-  if (surplus !== undefined) throw new UsageError(`${surplus} is a name too many: ${instead ?? "see --help"}`);
+  const { max, hint } = command.names;
+  const surplus = parsed.positionals[max];
+  if (surplus !== undefined) throw new UsageError(`unexpected argument ${surplus}: ${hint ?? "see --help"}`);
   return await command.run({ names: parsed.positionals, options: parsed.values as Call["options"] });
 }
 
-/** Reads the integer of an option. @throws UsageError if it is not an integer, or less than `least` */
-export function numberOf({ options }: Call, name: string, usual: number, least = 1): number {
+/** Reads an integer option. @throws UsageError if it is not an integer of at least `min` */
+export function integerOption({ options }: Call, name: string, fallback: number, min = 1): number {
   const text = options[name];
-  if (text === undefined) return usual;
+  if (text === undefined) return fallback;
   const number = Number(text);
-  if (!Number.isInteger(number) || number < least)
-    throw new UsageError(`--${name} takes a whole number from ${least} up`);
+  if (!Number.isInteger(number) || number < min)
+    throw new UsageError(`--${name} must be an integer of at least ${min}`);
   return number;
 }

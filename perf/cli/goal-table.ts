@@ -1,12 +1,12 @@
 import type { Row } from "../run/row.ts";
-import { textOf } from "../stats/figure.ts";
+import { textOf } from "../stats/format.ts";
 import { columns } from "./columns.ts";
 
-/** Lists the rows that have a goal, with what they reached. */
+/** Lists the rows that have a goal, with their results. */
 export function goalTable(rows: readonly Row[]): string[] {
   const judged = rows.filter(row => row.goal !== undefined);
   return columns(
-    ["goal", "", "reached", "times as good"],
+    ["goal", "", "reached", "speed-up"],
     judged.map(row => [
       row.what.trim(),
       row.goal ?? "",
@@ -16,7 +16,7 @@ export function goalTable(rows: readonly Row[]): string[] {
   );
 }
 
-/** A busy machine can leave it open whether a goal is reached. */
+/** On a busy machine the verdict can be inconclusive. */
 function verdictOf({ reached }: Row): string {
   if (reached === undefined) return "unsure";
   return reached ? "reached" : "MISSED";

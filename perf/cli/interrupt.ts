@@ -1,6 +1,6 @@
 /**
- * Handles signals. The first Ctrl-C aborts the current work, and the command saves and shows its results so far. The second one, or another
- * signal, cleans up and ends the process.
+ * Signal handling. The first Ctrl-C aborts the current work, and the command saves and prints its partial results. A
+ * second Ctrl-C, SIGTERM or SIGHUP cleans up and exits.
  */
 export class Interrupt implements Disposable {
   readonly #controller = new AbortController();
@@ -10,9 +10,9 @@ export class Interrupt implements Disposable {
   };
   readonly #onInt = () => {
     if (this.#controller.signal.aborted) process.exit(130);
-    process.stderr.write("\nstopping; the results so far are kept (Ctrl-C again ends at once)\n");
+    process.stderr.write("\nstopping; partial results are saved (press Ctrl-C again to exit now)\n");
     this.#controller.abort();
-    // The results are incomplete, even if the command succeeds with them.
+    // Exit with 130 even if the command succeeds, because its results are incomplete.
     process.once("exit", () => {
       process.exitCode = 130;
     });
@@ -28,7 +28,7 @@ export class Interrupt implements Disposable {
     return this.#controller.signal;
   }
 
-  /** Adds work that is done if the process ends before this is disposed. */
+  /** Registers a callback that runs if the process exits before this object is disposed. */
   cleanUp(work: () => void): void {
     this.#cleanUps.push(work);
   }

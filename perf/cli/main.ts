@@ -1,7 +1,7 @@
 /** `bun perf`: measures Plasmid, and the effect of changes with their uncertainty. */
 import { RevisionError } from "../compare/revision.ts";
 import { HistoryError } from "../history/line.ts";
-import { KeptFileError } from "../run/kept.ts";
+import { SavedFileError } from "../run/saved.ts";
 import { type Command, call, UsageError } from "./command.ts";
 import { bisectCommand } from "./run-bisect.ts";
 import { compareCommand } from "./run-compare.ts";
@@ -26,7 +26,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 
 function help(): string {
   const commands = Object.entries(COMMANDS).map(([name, { about }]) => `  bun perf ${name.padEnd(10)} ${about}`);
-  return `${suiteCommand.help}\n\nMore:\n${commands.join("\n")}\n\nEach says more with --help. docs/performance.md says how to read what they say.`;
+  return `${suiteCommand.help}\n\nMore:\n${commands.join("\n")}\n\nUse --help with any command for details. docs/performance.md explains the output.`;
 }
 
 const [first = "", ...rest] = process.argv.slice(2);
@@ -36,7 +36,7 @@ try {
     ? call({ ...suiteCommand, help: help() }, process.argv.slice(2))
     : call(command, rest));
 } catch (error) {
-  if (![UsageError, RevisionError, HistoryError, KeptFileError].some(known => error instanceof known)) throw error;
+  if (![UsageError, RevisionError, HistoryError, SavedFileError].some(known => error instanceof known)) throw error;
   console.error((error as Error).message);
   process.exitCode = 2;
 }

@@ -1,6 +1,6 @@
 const WIDTH = 24;
 
-/** Shows the progress in one line of the terminal, if there is one. */
+/** A one-line progress bar, shown only if stderr is a terminal. */
 export class Progress {
   readonly #start = performance.now();
   /** Whether there is a terminal. */

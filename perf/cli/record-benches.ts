@@ -6,13 +6,13 @@ import type { Session } from "./session.ts";
 export interface BenchRuns {
   /** The rows of each run. */
   runs: RecordedRow[][];
-  /** Benches that failed, with the reasons. `runs` has no rows of them. */
+  /** Failed benchmarks and their errors. Their rows are excluded from `runs`. */
   failed: ReadonlyMap<string, string>;
 }
 
-/** Runs quick benches in turns, `times` times each, so that other work on the machine affects all of them. */
+/** Runs each benchmark `times` times in quick mode, interleaved so that background load affects them equally. */
 export async function runBenches(
-  { folders, signal }: Session,
+  { directories, signal }: Session,
   benches: readonly string[],
   times: number,
 ): Promise<BenchRuns> {
@@ -25,7 +25,7 @@ export async function runBenches(
     if (failed.has(bench)) continue;
     progress.show(bench, done, times * benches.length);
     const onRow = (row: RecordedRow) => runs.at(-1)!.push(row);
-    const why = await runBench(bench, { folders, quick: true, signal, onRow });
+    const why = await runBench(bench, { directories, quick: true, signal, onRow });
     if (why !== undefined) failed.set(bench, why);
   }
   progress.clear();

@@ -1,11 +1,11 @@
 import type { Row } from "../run/row.ts";
-import { textOf } from "../stats/figure.ts";
+import { textOf } from "../stats/format.ts";
 import { columns } from "./columns.ts";
 import { throughputOf } from "./throughput.ts";
 
-const HEADS = ["what", "measured", "throughput", "limit or peer", "times as good", "goal", "reached"];
+const HEADS = ["what", "measured", "throughput", "limit or peer", "speed-up", "goal", "reached"];
 
-/** Formats rows as a table. The note of a row is below it. */
+/** Formats rows as a table, with each row's note below it. */
 export function rowTable(rows: readonly Row[]): string {
   const [head, rule, ...lines] = columns(HEADS, rows.map(cellsOf));
   const noted = lines.flatMap((line, i) => [line, ...(rows[i]!.note?.split("\n") ?? []).map(note => `    ${note}`)]);

@@ -1,64 +1,64 @@
 import { join } from "node:path";
 import type { RecordedRow } from "../history/recording.ts";
 import type { Row } from "../run/row.ts";
-import type { RunFolders } from "../run/run-folders.ts";
-import { BENCH_FOLDER } from "./suite.ts";
+import type { RunDirectories } from "../run/run-directories.ts";
+import { BENCH_DIRECTORY } from "./suite.ts";
 
 /** Only a very busy machine needs longer. */
 const QUICK_TIMEOUT_MS = 300_000;
 const TIMEOUT_MS = 1_200_000;
 
 export interface BenchOptions {
-  folders: RunFolders;
+  directories: RunDirectories;
   quick: boolean;
   signal: AbortSignal;
   onRow(row: RecordedRow): void;
   timeoutMs?: number;
-  /** More arguments of the bench. */
+  /** Extra arguments for the benchmark. */
   args?: readonly string[];
-  /** The folder of the benches. */
+  /** The directory that contains the benchmarks. */
   from?: string;
 }
 
-/** Runs a bench in its own process, and passes its rows on as they come. Returns the reason of a failure, or undefined. */
+/** Runs a benchmark in its own process, streaming its rows to `onRow`. Returns the failure reason, if any. */
 export async function runBench(bench: string, options: BenchOptions): Promise<string | undefined> {
-  const { folders, quick, signal, onRow, from = BENCH_FOLDER, args = [] } = options;
+  const { directories, quick, signal, onRow, from = BENCH_DIRECTORY, args = [] } = options;
   const { timeoutMs = quick ? QUICK_TIMEOUT_MS : TIMEOUT_MS } = options;
   const [file, ...variant] = bench.split(":");
   const child = Bun.spawn([process.execPath, join(from, `${file}.ts`), ...variant, ...args], {
     env: {
       ...process.env,
-      PLASMID_PERF_FOLDER: folders.memory,
-      PLASMID_PERF_DISK_FOLDER: folders.disk,
+      PLASMID_PERF_FOLDER: directories.memory,
+      PLASMID_PERF_DISK_FOLDER: directories.disk,
       PLASMID_PERF_QUICK: quick ? "1" : "0",
     },
     stdio: ["ignore", "pipe", "inherit"],
-    // In its own process group, so that one signal ends it with all its children.
+    // Own process group, so that one signal kills the benchmark and all of its children.
     detached: true,
   });
   let why: string | undefined;
-  const end = (reason?: string) => {
+  const stop = (reason?: string) => {
     why ??= reason;
-    endGroup(child);
+    killGroup(child);
   };
-  const onAbort = () => end("it was broken off");
-  const onExit = () => end();
+  const onAbort = () => stop("interrupted");
+  const onExit = () => stop();
   signal.addEventListener("abort", onAbort, { once: true });
-  // The bench must end before its folders are removed.
+  // Prepended, because the benchmark must be killed before its directories are removed.
   process.prependOnceListener("exit", onExit);
-  const timer = setTimeout(() => end(`it did not end within ${timeoutMs / 1000} s`), timeoutMs);
+  const timer = setTimeout(() => stop(`timed out after ${timeoutMs / 1000} s`), timeoutMs);
   for await (const line of linesOf(child.stdout)) {
     const row = rowOf(line);
     if (row !== undefined) onRow({ bench, ...row });
-    else end(`it printed a line that is not a row: ${line}`);
+    else stop(`printed a line that is not a row: ${line}`);
   }
   const code = await child.exited;
   clearTimeout(timer);
   signal.removeEventListener("abort", onAbort);
   process.off("exit", onExit);
-  // Its children must not outlive it.
-  endGroup(child);
-  return why ?? (code === 0 ? undefined : `it ended with ${child.signalCode ?? code}`);
+  // Kill any children that it left behind.
+  killGroup(child);
+  return why ?? (code === 0 ? undefined : `exited with ${child.signalCode ?? code}`);
 }
 
 function rowOf(line: string): Row | undefined {
@@ -81,10 +81,10 @@ async function* linesOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<stri
   if (rest !== "") yield rest;
 }
 
-function endGroup(child: Bun.Subprocess): void {
+function killGroup(child: Bun.Subprocess): void {
   try {
     process.kill(-child.pid, "SIGKILL");
   } catch {
-    // The group has already ended.
+    // The group has already exited.
   }
 }

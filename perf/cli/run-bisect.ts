@@ -11,22 +11,22 @@ import { Session } from "./session.ts";
 
 const HELP = `bun perf bisect PROBE --good REVISION [--bad REVISION] [options]
 
-Finds the commit that made a probe slower. First a comparison must confirm that the bad revision, by default HEAD, is slower than the good
-one. Then it halves the commits between them, and calls a commit bad if its time is nearer to that of the bad revision. A neighbour
-replaces a commit that does not build or run. If several commits are left, it names them all. The exit code is 0 if it finds a single
-commit, otherwise 1.
+Finds the commit that made a probe slower. It first confirms that the bad revision (default HEAD) is slower than the
+good one, then bisects the commits between them. A commit is bad if its time is closer to the bad revision's. A commit
+that does not build or run is replaced by a neighbour. If several candidates remain, all are listed. The exit code is 0
+if a single commit is found, otherwise 1.
 
 ${PAIR_HELP}`;
 
 export const bisectCommand: Command = {
-  about: "which commit made a probe slower",
+  about: "find the commit that made a probe slower",
   help: HELP,
-  names: { most: 1, instead: "--good and --bad name revisions" },
+  names: { max: 1, hint: "use --good and --bad to name revisions" },
   options: { ...PAIR_OPTIONS, good: { type: "string" }, bad: { type: "string" } },
   async run(call) {
     const [probe] = call.names;
     if (probe === undefined) throw new UsageError("bisect takes a probe; see bun perf compare --list");
-    if (!Object.hasOwn(PROBES, probe)) throw new UsageError(`no probe is called ${probe}; see bun perf compare --list`);
+    if (!Object.hasOwn(PROBES, probe)) throw new UsageError(`unknown probe ${probe}; see bun perf compare --list`);
     if (typeof call.options.good !== "string") throw new UsageError("bisect needs --good REVISION");
     const good = await resolveRevision(call.options.good);
     const bad = await resolveRevision((call.options.bad as string | undefined) ?? "HEAD");
@@ -37,7 +37,7 @@ export const bisectCommand: Command = {
   },
 };
 
-/** The comparison of a revision with the good one, or the reason why it failed. Neither is set if it was aborted. */
+/** A revision's comparison with the good one, or the failure reason. Neither is set if it was aborted. */
 interface Measured {
   found?: Judgement;
   why?: string;
@@ -46,12 +46,17 @@ interface Measured {
 async function search(probe: string, revisions: readonly string[], call: Call): Promise<number> {
   using session = new Session();
   const { signal } = session;
-  const { progress, ...options } = pairOptions(call, { pairs: 10, most: 20 }, session.folders, session.interrupt);
-  const say = (text: string) => {
+  const { progress, ...options } = pairOptions(
+    call,
+    { pairs: 10, maxPairs: 20 },
+    session.directories,
+    session.interrupt,
+  );
+  const log = (text: string) => {
     progress.clear();
     if (!call.options.json) console.log(text);
   };
-  const tell = (document: object) => {
+  const printJson = (document: object) => {
     if (call.options.json) console.log(JSON.stringify({ probe, ...document }));
   };
   const good = await builtBase(revisions[0]!, progress, signal);
@@ -67,15 +72,15 @@ async function search(probe: string, revisions: readonly string[], call: Call): 
   };
   const { found: whole, why } = await against(revisions.at(-1)!);
   if (signal.aborted) {
-    say("broken off");
-    tell({ steps: [], brokenOff: true });
+    log("interrupted");
+    printJson({ steps: [], brokenOff: true });
     return 130;
   }
-  if (whole === undefined) throw new UsageError(`the last against the first can't be measured: ${why}`);
-  say(`${revisions.length - 1} commits; the last against the first: ${told(whole)}`);
+  if (whole === undefined) throw new UsageError(`cannot compare the bad revision with the good one: ${why}`);
+  log(`${revisions.length - 1} commits; bad against good: ${formatChange(whole)}`);
   if (whole.verdict !== "regressed") {
-    say("that is no regression, so there is nothing to bisect");
-    tell({ whole });
+    log("no regression found, so there is nothing to bisect");
+    printJson({ whole });
     return 1;
   }
   const half = Math.sqrt(1 + whole.change) - 1;
@@ -86,17 +91,17 @@ async function search(probe: string, revisions: readonly string[], call: Call): 
       const here = await against(revision);
       if (signal.aborted) return "can't be measured";
       measured.set(revision, here);
-      const said = here.found === undefined ? `can't be measured: ${here.why}` : told(here.found);
-      say(`${revision.slice(0, 10)}  ${said}  ${await subjectOf(revision)}`);
+      const summary = here.found === undefined ? `can't be measured: ${here.why}` : formatChange(here.found);
+      log(`${revision.slice(0, 10)}  ${summary}  ${await subjectOf(revision)}`);
       if (here.found === undefined) return "can't be measured";
       return here.found.change > half ? "bad" : "good";
     },
     signal,
   );
-  tell({ whole, ...result, steps: steps.map(step => ({ ...step, ...measured.get(step.revision) })) });
-  if (result.brokenOff) say("broken off");
-  say(result.among.length === 1 ? "first slower:" : "the first slower one is among:");
-  for (const revision of result.among) say(`${revision.slice(0, 10)} ${await subjectOf(revision)}`);
+  printJson({ whole, ...result, steps: steps.map(step => ({ ...step, ...measured.get(step.revision) })) });
+  if (result.brokenOff) log("interrupted");
+  log(result.among.length === 1 ? "first slow commit:" : "the first slow commit is one of:");
+  for (const revision of result.among) log(`${revision.slice(0, 10)} ${await subjectOf(revision)}`);
   if (result.brokenOff) return 130;
   return result.among.length === 1 ? 0 : 1;
 }
@@ -106,7 +111,7 @@ async function measure(
   sides: readonly [good: Side, other: Side],
   options: Omit<ComparisonOptions, "probes" | "sides">,
 ): Promise<Measured> {
-  let why = "it was not run";
+  let why = "not run";
   const onFailure = (_: string, error: unknown) => {
     why = String((error as Error).message);
   };
@@ -114,6 +119,6 @@ async function measure(
   return found === undefined ? { why } : { found };
 }
 
-function told(found: Judgement): string {
+function formatChange(found: Judgement): string {
   return `${(found.change * 100).toFixed(1)}% (${(found.low * 100).toFixed(1)} .. ${(found.high * 100).toFixed(1)}), ${found.verdict}`;
 }

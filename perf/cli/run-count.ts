@@ -3,32 +3,32 @@ import { thisTree } from "../compare/revision.ts";
 import { type CountChange, counting } from "../count/change.ts";
 import { COUNTED } from "../count/counted.ts";
 import { type Count, CountError, count } from "../count/counting.ts";
-import { figure } from "../stats/figure.ts";
-import { chosen, partsOf } from "./chosen.ts";
+import { formatNumber } from "../stats/format.ts";
 import { columns } from "./columns.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { Progress } from "./progress.ts";
 import { builtBase } from "./run-compare.ts";
+import { patternsOf, selectNames } from "./select.ts";
 import { Session } from "./session.ts";
 
-const HELP = `bun perf count [base] [--only part of a name,...] [--functions] [--json]
+const HELP = `bun perf count [base] [--only PATTERN,...] [--functions] [--json]
 
-Counts the instructions of one repetition with Callgrind (Debian: apt-get install valgrind), in the whole process and in the functions of
-the core. Each probe is compiled first. Then it runs N times and 2N times, and the difference leaves out the costs around it.
-With a base it reports changes of more than 1% in the process or 0.5% in the core, if two more counts of both sides confirm them.
-It takes a quarter of a minute per probe and side.
+Counts the instructions per repetition with Callgrind (Debian: apt-get install valgrind), for the whole process and for
+the C core. Each probe is warmed up, then run N and 2N times; the difference cancels the fixed costs. With a base, it
+reports changes above 1% in the process or 0.5% in the core, if two more counts of both sides confirm them. It takes
+about 15 seconds per probe and side.
 
-  --only A,B     the probes with these names, or else those whose names contain one; ${Object.keys(COUNTED).slice(0, 5).join(", ")} and more
-  --functions    also the functions of the core
-  --json         the counts as JSON`;
+  --only A,B     select probes by exact name, or else by substring; ${Object.keys(COUNTED).slice(0, 5).join(", ")} and more
+  --functions    break the core's count down by function
+  --json         print the counts as JSON`;
 
 export const countCommand: Command = {
-  about: "instructions by Callgrind, against a revision or alone",
+  about: "count instructions with Callgrind, optionally against a revision",
   help: HELP,
-  names: { most: 1, instead: "--only A,B chooses probes" },
+  names: { max: 1, hint: "use --only A,B to select probes" },
   options: { json: { type: "boolean" }, only: { type: "string" }, functions: { type: "boolean" } },
   async run(call) {
-    const probes = countedLike(call);
+    const probes = countableProbes(call);
     using session = new Session();
     const { counts, changes } = await countSides(session, call.names[0], probes);
     if (call.options.json) {
@@ -37,30 +37,30 @@ export const countCommand: Command = {
     }
     console.log(changes === undefined ? countTable(counts) : changeTable(changes));
     if (call.options.functions) console.log(`\n${functionTable(counts)}`);
-    if (session.signal.aborted) console.log("broken off");
+    if (session.signal.aborted) console.log("interrupted");
     return 0;
   },
 };
 
 export interface Counted {
   counts: Count[];
-  /** Only with a base. */
+  /** Only set when comparing with a base. */
   changes?: CountChange[];
 }
 
-/** The countable probes that `--only` chooses. */
-function countedLike({ options }: Call): string[] {
+/** The countable probes selected by `--only`. */
+function countableProbes({ options }: Call): string[] {
   const all = Object.keys(COUNTED);
-  return chosen(
+  return selectNames(
     all,
-    partsOf(options.only),
-    part => `nothing is counted that is called ${part}; there are ${all.join(", ")}`,
+    patternsOf(options.only),
+    pattern => `unknown countable probe ${pattern}; choose from ${all.join(", ")}`,
   );
 }
 
 /** Counts the probes of this checkout, and of the base if there is one. */
 export async function countSides(
-  { folders, signal }: Session,
+  { directories, signal }: Session,
   base: string | undefined,
   probes: readonly string[],
 ): Promise<Counted> {
@@ -72,7 +72,7 @@ export async function countSides(
     if (signal.aborted) break;
     progress.show(probe, i, probes.length);
     try {
-      const counted = (side: Side) => count(probe, side, folders.memory, signal);
+      const counted = (side: Side) => count(probe, side, directories.memory, signal);
       if (other === undefined) counts.push(await counted(thisTree()));
       else {
         const change = await counting(() => Promise.all([counted(other), counted(thisTree())]));
@@ -90,21 +90,20 @@ export async function countSides(
 }
 
 function countTable(counts: readonly Count[]): string {
-  const rows = counts.map(({ probe, total, core }) => [probe, figure(total), figure(core)]);
-  return columns(["probe", "instructions of one", "in the core"], rows).join("\n");
+  const rows = counts.map(({ probe, total, core }) => [probe, formatNumber(total), formatNumber(core)]);
+  return columns(["probe", "instructions per call", "in the core"], rows).join("\n");
 }
 
-/** Formats the changes of the counts. */
 export function changeTable(changes: readonly CountChange[]): string {
-  const share = (value: number) => `${value < 0 ? "-" : "+"}${Math.abs(value * 100).toFixed(2)}%`;
+  const percent = (value: number) => `${value < 0 ? "-" : "+"}${Math.abs(value * 100).toFixed(2)}%`;
   const rows = changes.map(({ probe, base, count, total, core, verdict }) => [
     probe,
-    figure(base.total),
-    figure(count.total),
-    share(total),
-    figure(base.core),
-    figure(count.core),
-    share(core),
+    formatNumber(base.total),
+    formatNumber(count.total),
+    percent(total),
+    formatNumber(base.core),
+    formatNumber(count.core),
+    percent(core),
     verdict === "more" ? "MORE" : verdict,
   ]);
   return columns(["probe", "base", "this", "change", "core: base", "this", "change", "verdict"], rows).join("\n");
@@ -114,7 +113,7 @@ function functionTable(counts: readonly Count[]): string {
   const rows = counts.flatMap(({ probe, functions }) =>
     Object.entries(functions)
       .sort(([, a], [, b]) => b - a)
-      .map(([name, each]) => [probe, name, figure(each)]),
+      .map(([name, each]) => [probe, name, formatNumber(each)]),
   );
-  return columns(["probe", "function", "instructions of one"], rows).join("\n");
+  return columns(["probe", "function", "instructions per call"], rows).join("\n");
 }

@@ -5,23 +5,24 @@ import type { DashboardData } from "../dashboard/data.ts";
 import { pageOf } from "../dashboard/page.ts";
 import { HISTORY } from "../history/line.ts";
 import { MARKS } from "../history/marks.ts";
-import { keptFile } from "../run/kept.ts";
-import { type Command, numberOf, UsageError } from "./command.ts";
+import { savedPath } from "../run/saved.ts";
+import { type Command, integerOption, UsageError } from "./command.ts";
 
 const HELP = `bun perf dashboard [--serve] [options]
 
-Writes one HTML file that needs no other: the last run of the suite, the last comparison, the history and the noise.
+Writes a self-contained HTML file with the last suite run, the last comparison, the history and the noise.
 
-  --out PATH      the file, by default build/perf/dashboard.html
-  --serve         serves it on this machine only, with new data for each visit, until Ctrl-C
-  --port N        the port, by default any free one
-  --history PATH  another history than perf/history.jsonl; --marks PATH: other marks
-  --json          the data as JSON; with --serve the address`;
+  --out PATH      output file (default build/perf/dashboard.html)
+  --serve         serve it on localhost, with fresh data on every request, until Ctrl-C
+  --port N        port to serve on (default: any free port)
+  --history PATH  history file (default perf/history.jsonl)
+  --marks PATH    marks file (default perf/marks.json)
+  --json          print the data as JSON; with --serve, the URL`;
 
 export const dashboardCommand: Command = {
-  about: "charts of all that was measured, in one file",
+  about: "chart all results in one HTML file",
   help: HELP,
-  names: { most: 0, instead: "--out PATH says where" },
+  names: { max: 0, hint: "use --out PATH to name the output file" },
   options: {
     json: { type: "boolean" },
     serve: { type: "boolean" },
@@ -34,10 +35,10 @@ export const dashboardCommand: Command = {
     const { history = HISTORY, marks = MARKS, out } = call.options as Record<string, string | undefined>;
     const data = () => collect(history, marks);
     if (call.options.serve) {
-      // Reports unreadable files here, and not to each visitor.
+      // Fail now on unreadable files, instead of on every request.
       data();
-      const server = serve(() => pageOf(data()), numberOf(call, "port", 0, 0));
-      console.log(call.options.json ? JSON.stringify({ url: server.url }) : `${server.url}  (Ctrl-C ends it)`);
+      const server = serve(() => pageOf(data()), integerOption(call, "port", 0, 0));
+      console.log(call.options.json ? JSON.stringify({ url: server.url }) : `${server.url}  (Ctrl-C to stop)`);
       await interrupted();
       await server.stop(true);
       return 0;
@@ -52,7 +53,7 @@ export const dashboardCommand: Command = {
 };
 
 /** Writes the page, and returns its path. */
-export async function writeDashboard(data: DashboardData, out = keptFile("dashboard.html")): Promise<string> {
+export async function writeDashboard(data: DashboardData, out = savedPath("dashboard.html")): Promise<string> {
   const file = resolve(out);
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, await pageOf(data));
@@ -61,14 +62,14 @@ export async function writeDashboard(data: DashboardData, out = keptFile("dashbo
 
 /** @throws UsageError if the port is not available */
 function serve(page: () => Promise<string>, port: number): Bun.Server<undefined> {
-  const answer = async ({ url }: Request) => {
-    if (new URL(url).pathname !== "/") return new Response("not here\n", { status: 404 });
+  const handle = async ({ url }: Request) => {
+    if (new URL(url).pathname !== "/") return new Response("not found\n", { status: 404 });
     return new Response(await page(), { headers: { "content-type": "text/html; charset=utf-8" } });
   };
   try {
-    return Bun.serve({ hostname: "127.0.0.1", port, fetch: answer });
+    return Bun.serve({ hostname: "127.0.0.1", port, fetch: handle });
   } catch (error) {
-    throw new UsageError(`port ${port} can't be had: ${(error as Error).message}`);
+    throw new UsageError(`cannot listen on port ${port}: ${(error as Error).message}`);
   }
 }
 

@@ -1,36 +1,43 @@
-import { USUAL_PAIRS } from "../compare/comparison.ts";
+import { DEFAULT_PAIRS } from "../compare/comparison.ts";
 import { pairsToDetectOne } from "../compare/interim-analyses.ts";
 import { machineName } from "../compare/machine.ts";
 import { thisTree } from "../compare/revision.ts";
-import { isUsual, mayAlarm, type SelfTestPart, type SelfTestResult, selfTest } from "../compare/self-test.ts";
+import {
+  hasDefaultBudget,
+  maxFalseAlarms,
+  type SelfTestPart,
+  type SelfTestResult,
+  selfTest,
+} from "../compare/self-test.ts";
 import { artifactOf } from "../history/artifact.ts";
 import { CHEAP, PROBES } from "../probes/list.ts";
-import { RunFolders } from "../run/run-folders.ts";
-import { type Call, type Command, numberOf } from "./command.ts";
+import { RunDirectories } from "../run/run-directories.ts";
+import { type Call, type Command, integerOption } from "./command.ts";
 import { PAIR_HELP, PAIR_OPTIONS, pairOptions } from "./comparison-options.ts";
 import { Interrupt } from "./interrupt.ts";
 import { probesOf } from "./run-compare.ts";
 import { verdictTable } from "./verdict-table.ts";
 
-const HELP = `bun perf self-test [--runs N] [--take N] [--only part of a name,...] [options]
+const HELP = `bun perf self-test [--runs N] [--take N] [--only PATTERN,...] [options]
 
-Tests whether comparisons can be trusted on this machine. It compares this checkout with itself, 20 times, by the cheap probes
-(${CHEAP.join(", ")}) or those that --only names. At most one run in twenty may report a change, with an equivalence margin of 3%.
-The differences are saved as the probes' own noise (build/perf/noise.json), which \`bun perf compare\` uses, unless the runs are shorter
-than usual. Then it injects a regression of a tenth into peek, once in C and once in TypeScript, and has to find each.
+Checks that comparisons are reliable on this machine. It compares this checkout with itself 20 times, using the cheap
+probes (${CHEAP.join(", ")}) or those selected by --only. At most one run in twenty may report a change, at an
+equivalence margin of 3%. Unless the runs are shorter than the default, the differences are saved as each probe's noise
+(build/perf/noise.json), which \`bun perf compare\` uses. It then injects a 10% regression into peek, once in C and once
+in TypeScript, and must detect both.
 
-A part takes about a minute and is saved. After Ctrl-C the same command continues with the next part, as long as the code is the same.
+Each part takes about a minute and is saved. After Ctrl-C, the same command resumes as long as the code is unchanged.
 
-  --runs N         how often it compares the checkout with itself, 20
-  --take N         parts that it does in this call; all that are left
-  --only A,B       compare with itself by the probes whose names contain one of these
-  --all            by all probes
+  --runs N         number of self-comparisons (default 20)
+  --take N         maximum number of parts to run now (default: all that remain)
+  --only A,B       select the probes for the self-comparisons
+  --all            use all probes
 ${PAIR_HELP}`;
 
 export const selfTestCommand: Command = {
-  about: "whether comparisons can be trusted on this machine",
+  about: "check that comparisons are reliable on this machine",
   help: HELP,
-  names: { most: 0, instead: "--runs N says how often" },
+  names: { max: 0, hint: "use --runs N to set the number of runs" },
   options: {
     ...PAIR_OPTIONS,
     only: { type: "string" },
@@ -39,43 +46,49 @@ export const selfTestCommand: Command = {
     take: { type: "string" },
   },
   async run(call) {
-    using folders = new RunFolders();
+    using directories = new RunDirectories();
     using interrupt = new Interrupt();
-    interrupt.cleanUp(() => folders[Symbol.dispose]());
+    interrupt.cleanUp(() => directories[Symbol.dispose]());
     const probes = probesFor(call);
     // With fewer pairs no change could be reported, so the test would prove nothing.
-    const usual = Math.max(USUAL_PAIRS, pairsToDetectOne(probes.length, 1));
-    const { progress, ...options } = pairOptions(call, { pairs: usual, most: usual }, folders, interrupt);
-    const { pairs, most, budget } = options;
-    const runs = numberOf(call, "runs", 20, 0);
+    const defaultPairs = Math.max(DEFAULT_PAIRS, pairsToDetectOne(probes.length, 1));
+    const { progress, ...options } = pairOptions(
+      call,
+      { pairs: defaultPairs, maxPairs: defaultPairs },
+      directories,
+      interrupt,
+    );
+    const { pairs, maxPairs, budget } = options;
+    const runs = integerOption(call, "runs", 20, 0);
     const parts: SelfTestPart[] = [];
     const result = await selfTest({
       ...options,
       probes,
       runs,
-      // The harness itself is tested, so its code is part of the key.
+      // The harness is what is being tested, so its code is part of the key.
       key: JSON.stringify([
         artifactOf(thisTree(), "{src,perf}/**/*.ts"),
         machineName(),
         probes,
         runs,
         pairs,
-        most,
+        maxPairs,
         budget,
       ]),
-      take: numberOf(call, "take", runs + 2),
-      onPart(part) {
-        parts.push(part);
+      take: integerOption(call, "take", runs + 2),
+      onPart(pattern) {
+        parts.push(pattern);
         progress.clear();
-        if (!call.options.json) show(part);
+        if (!call.options.json) show(pattern);
       },
     });
     progress.clear();
     const good = isGood(result, runs);
     if (call.options.json) console.log(JSON.stringify({ ...result, good, parts }));
     else {
-      sumUp(result);
-      if (!isUsual(options)) console.log("not kept as noise: the pairs were fewer or shorter than usual");
+      printSummary(result);
+      if (!hasDefaultBudget(options))
+        console.log("not saved as noise: the pairs were fewer or shorter than the default");
     }
     return good || (result.left > 0 && isGoodSoFar(result, runs)) ? 0 : 1;
   },
@@ -86,22 +99,22 @@ function probesFor(call: Call): readonly string[] {
   return call.options.only === undefined ? CHEAP : probesOf(call);
 }
 
-/** Whether the parts that have run are right, for a test of `runs` runs. */
+/** Whether the parts completed so far have passed, in a test of `runs` runs. */
 function isGoodSoFar({ alarms, foundInC, foundInTypeScript }: SelfTestResult, runs: number): boolean {
-  return alarms <= mayAlarm(runs) && foundInC !== false && foundInTypeScript !== false;
+  return alarms <= maxFalseAlarms(runs) && foundInC !== false && foundInTypeScript !== false;
 }
 
 function isGood(result: SelfTestResult, runs: number): boolean {
   return isGoodSoFar(result, runs) && result.foundInC === true && result.foundInTypeScript === true;
 }
 
-function sumUp({ runs, alarms, foundInC, foundInTypeScript, left }: SelfTestResult): void {
-  const said = (found?: boolean) => (found === undefined ? "not tested yet" : found ? "found" : "NOT FOUND");
-  console.log(`${alarms} of ${runs} runs of the same code raised an alarm`);
-  console.log(`an injected regression of a tenth in C: ${said(foundInC)}; in TypeScript: ${said(foundInTypeScript)}`);
-  if (left > 0) console.log(`${left} parts are left: the same command goes on`);
+function printSummary({ runs, alarms, foundInC, foundInTypeScript, left }: SelfTestResult): void {
+  const outcome = (found?: boolean) => (found === undefined ? "not tested yet" : found ? "found" : "NOT FOUND");
+  console.log(`${alarms} of ${runs} self-comparisons raised a false alarm`);
+  console.log(`injected 10% regression in C: ${outcome(foundInC)}; in TypeScript: ${outcome(foundInTypeScript)}`);
+  if (left > 0) console.log(`${left} parts remain: run the same command to resume`);
 }
 
 function show({ what, good, judgements }: SelfTestPart): void {
-  console.log(`${what}: ${good ? "as it must be" : "NOT as it must be"}\n${verdictTable(judgements)}\n`);
+  console.log(`${what}: ${good ? "passed" : "FAILED"}\n${verdictTable(judgements)}\n`);
 }

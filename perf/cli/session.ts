@@ -1,13 +1,13 @@
-import { RunFolders } from "../run/run-folders.ts";
+import { RunDirectories } from "../run/run-directories.ts";
 import { Interrupt } from "./interrupt.ts";
 
-/** The shared resources of all parts of a command: the folder for its stores, and the handler of Ctrl-C. */
+/** Resources shared by all parts of a command: its temporary directories and the Ctrl-C handler. */
 export class Session implements Disposable {
-  readonly folders = new RunFolders();
+  readonly directories = new RunDirectories();
   readonly interrupt = new Interrupt();
 
   constructor() {
-    this.interrupt.cleanUp(() => this.folders[Symbol.dispose]());
+    this.interrupt.cleanUp(() => this.directories[Symbol.dispose]());
   }
 
   get signal(): AbortSignal {
@@ -16,6 +16,6 @@ export class Session implements Disposable {
 
   [Symbol.dispose](): void {
     this.interrupt[Symbol.dispose]();
-    this.folders[Symbol.dispose]();
+    this.directories[Symbol.dispose]();
   }
 }

@@ -2,10 +2,10 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { DATA } from "../codec/data.ts";
 
-export const BENCH_FOLDER = join(import.meta.dir, "../benches");
+export const BENCH_DIRECTORY = join(import.meta.dir, "../benches");
 
-/** The order of the benches in the table. Others follow after them. */
-const FIRST = [
+/** The order of benchmarks in the table. Unlisted ones come last. */
+const ORDER = [
   "sizes",
   "put-warm",
   "put-fresh",
@@ -32,17 +32,17 @@ const FIRST = [
   "preload",
 ];
 
-/** The variants of a bench, which are named after a colon. */
-const GIVEN: Readonly<Record<string, readonly string[]>> = { codec: Object.keys(DATA) };
+/** Benchmark variants, named as `benchmark:variant`. */
+const VARIANTS: Readonly<Record<string, readonly string[]>> = { codec: Object.keys(DATA) };
 
-/** All benches. Each file of benches/ is one, or several if it has variants, such as `codec:a`. */
+/** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:a`. */
 export function allBenches(): string[] {
-  const files = readdirSync(BENCH_FOLDER)
+  const files = readdirSync(BENCH_DIRECTORY)
     .filter(file => file.endsWith(".ts"))
     .map(file => file.slice(0, -3))
     .sort();
-  const place = (file: string) => (FIRST.indexOf(file) + 1 || FIRST.length + 1) + (file === "codec" ? 1 : 0);
+  const position = (file: string) => (ORDER.indexOf(file) + 1 || ORDER.length + 1) + (file === "codec" ? 1 : 0);
   return files
-    .sort((a, b) => place(a) - place(b))
-    .flatMap(file => GIVEN[file]?.map(name => `${file}:${name}`) ?? [file]);
+    .sort((a, b) => position(a) - position(b))
+    .flatMap(file => VARIANTS[file]?.map(name => `${file}:${name}`) ?? [file]);
 }

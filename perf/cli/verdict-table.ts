@@ -1,8 +1,8 @@
 import type { Judgement, Verdict } from "../compare/verdict.ts";
-import { timeText } from "../stats/figure.ts";
+import { timeText } from "../stats/format.ts";
 import { columns } from "./columns.ts";
 
-const HEADS = ["probe", "base", "this", "change", "95% interval", "q", "margin", "could see", "pairs", "verdict"];
+const HEADS = ["probe", "base", "this", "change", "95% interval", "q", "margin", "detectable", "pairs", "verdict"];
 const ORDER: readonly Verdict[] = ["regressed", "unsure", "improved", "same"];
 
 /** Formats judgements as a table, the most important first, with a summary line. */
@@ -11,25 +11,25 @@ export function verdictTable(judgements: readonly Judgement[]): string {
     (a, b) => ORDER.indexOf(a.verdict) - ORDER.indexOf(b.verdict) || Math.abs(b.change) - Math.abs(a.change),
   );
   const counts = ORDER.map(verdict => `${judgements.filter(one => one.verdict === verdict).length} ${verdict}`);
-  return [...columns(HEADS, sorted.map(cellsOf)), "", `${counts.join(", ")}; a change up is slower`].join("\n");
+  return [...columns(HEADS, sorted.map(cellsOf)), "", `${counts.join(", ")}; a positive change is slower`].join("\n");
 }
 
 function cellsOf(found: Judgement): string[] {
   return [
     found.probe,
     timeText(found.baseNs),
-    // The change gives the time, because the median of this side can contradict the pairs if slices have two typical times.
+    // Derived from the change, because with bimodal slice times this side's own median can contradict the pairs.
     timeText(found.baseNs * (1 + found.change)),
-    share(found.change),
-    `${share(found.low)} .. ${share(found.high)}`,
+    percent(found.change),
+    `${percent(found.low)} .. ${percent(found.high)}`,
     found.q.toPrecision(2),
     `±${(found.margin * 100).toFixed(1)}%`,
-    found.detectable === null ? "nothing" : `${(found.detectable * 100).toFixed(1)}%`,
+    found.detectable === null ? "none" : `${(found.detectable * 100).toFixed(1)}%`,
     String(found.pairs),
     found.verdict === "regressed" ? "REGRESSED" : found.verdict,
   ];
 }
 
-function share(value: number): string {
+function percent(value: number): string {
   return `${value < 0 ? "-" : "+"}${Math.abs(value * 100).toFixed(1)}%`;
 }

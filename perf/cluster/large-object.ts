@@ -2,20 +2,20 @@ import type { ObjectRef, Store } from "../../src/index.ts";
 
 const PAGE = 1 << 20;
 
-/** Makes a large object without filling it. Only one byte of each MiB belongs to this round. */
+/** Creates a large object without filling it. One byte per MiB is set to identify the round. */
 export function largeObject(store: Store, bytes: number, round: number): ObjectRef<Uint8Array> {
   const draft = store.allocateUnsafe(Uint8Array, bytes);
   for (let at = round; at < bytes; at += PAGE) draft.view[at] = round;
   return draft.seal();
 }
 
-/** @throws if the bytes of the round are not there */
+/** @throws if the size or the round's marker bytes are wrong */
 export function checkLargeObject(value: Uint8Array, bytes: number, round: number): void {
   if (value.length !== bytes) throw new Error(`${value.length} bytes arrived instead of ${bytes}`);
   for (let at = round; at < bytes; at += PAGE) if (value[at] !== round) throw new Error(`byte ${at} is wrong`);
 }
 
-/** Frees an object on several nodes at once, so that the next round has the same memory. */
+/** Frees objects on several nodes, so that the next round reuses the same memory. */
 export function freeEverywhere(refs: readonly (readonly [Store, ObjectRef])[]): void {
   for (const [store, ref] of refs) {
     try {

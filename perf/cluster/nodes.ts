@@ -4,13 +4,13 @@ import { ownBytes } from "../../scripts/own-bytes.ts";
 import { root } from "../../scripts/paths.ts";
 import { type ObjectRef, Store } from "../../src/index.ts";
 import { RedisServer } from "../peers/redis.ts";
-import { folder } from "../run/bench.ts";
+import { directory as runDirectory } from "../run/bench.ts";
 
 const STORE = "node";
-/** Between two looks at the memory of a server. */
-const LOOK_MS = 2;
+/** Interval for sampling a server's memory. */
+const SAMPLE_INTERVAL_MS = 2;
 
-/** A `plasmid serve` in a process of its own, and its store, which this process uses as a program of that node. */
+/** A `plasmid serve` subprocess and its store, which this process opens as a local client. */
 export class BenchNode implements AsyncDisposable {
   readonly #directory: string;
   readonly #arguments: readonly string[];
@@ -18,7 +18,7 @@ export class BenchNode implements AsyncDisposable {
   #store: Store | undefined;
 
   private constructor(name: string, capacity: string) {
-    this.#directory = join(folder, name);
+    this.#directory = join(runDirectory, name);
     mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
     const tokens = join(this.#directory, "tokens");
     writeFileSync(tokens, "write only-known-in-this-run\n", { mode: 0o600 });
@@ -26,7 +26,7 @@ export class BenchNode implements AsyncDisposable {
     this.#arguments = ["serve", STORE, "--directory", this.#directory, "--capacity", capacity, ...listen];
   }
 
-  /** Starts a node. Without a directory it is a server that belongs to no cluster. */
+  /** Starts a node, or a standalone server if no cluster directory is given. */
   static async start(name: string, capacity: string, directory?: RedisServer): Promise<BenchNode> {
     const node = new BenchNode(name, capacity);
     await node.serve(directory);
@@ -38,47 +38,47 @@ export class BenchNode implements AsyncDisposable {
     return this.#store!;
   }
 
-  /** Starts the server, in place of one that runs. */
+  /** Starts or restarts the server. */
   async serve(directory?: RedisServer): Promise<void> {
-    await this.#end();
+    await this.#stop();
     const program = [process.execPath, join(root, "src", "cli", "main.ts"), ...this.#arguments];
     const cluster = directory === undefined ? [] : ["--cluster", directory.url];
     this.#server = Bun.spawn([...program, ...cluster], { stdio: ["ignore", "ignore", "pipe"] });
     const log = this.#server.stderr.pipeThrough(new TextDecoderStream())[Symbol.asyncIterator]();
     for (let text = ""; !text.includes(" ready "); ) {
       const { value, done } = await log.next();
-      if (done) throw new Error(`the server of ${this.#directory} does not start: ${text}`);
+      if (done) throw new Error(`the server of ${this.#directory} failed to start: ${text}`);
       text += value;
     }
   }
 
-  /** Returns the most memory that the server takes in addition during some work, without the pages of its store. */
+  /** The server's peak additional private memory while `work` runs. */
   async extraBytes(work: Promise<unknown>): Promise<number> {
     const { pid } = this.#server!;
     const before = ownBytes(pid);
-    let most = before;
+    let peak = before;
     const timer = setInterval(() => {
-      most = Math.max(most, ownBytes(pid));
-    }, LOOK_MS);
+      peak = Math.max(peak, ownBytes(pid));
+    }, SAMPLE_INTERVAL_MS);
     await work;
     clearInterval(timer);
-    return most - before;
+    return peak - before;
   }
 
-  async #end(): Promise<void> {
+  async #stop(): Promise<void> {
     this.#server?.kill();
     await this.#server?.exited;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#store?.close();
-    await this.#end();
-    // The next bench makes its own stores.
+    await this.#stop();
+    // Free the memory for the next benchmark.
     rmSync(this.#directory, { recursive: true, force: true });
   }
 }
 
-/** Nodes on this machine, and their directory. */
+/** Nodes on this machine, and their cluster directory. */
 export class BenchCluster implements AsyncDisposable {
   readonly directory: RedisServer;
   readonly nodes: readonly BenchNode[];
@@ -88,9 +88,9 @@ export class BenchCluster implements AsyncDisposable {
     this.nodes = nodes;
   }
 
-  /** Starts nodes that know each other. Ends the bench without a row if redis-server is missing. */
+  /** Starts a connected cluster. Exits the benchmark without results if redis-server is missing. */
   static async start(count: number, capacity: string): Promise<BenchCluster> {
-    const directory = await RedisServer.start(folder);
+    const directory = await RedisServer.start(runDirectory);
     if (directory === undefined) {
       console.error("a cluster needs redis-server, which is not installed");
       process.exit(0);
@@ -99,22 +99,22 @@ export class BenchCluster implements AsyncDisposable {
       Array.from({ length: count }, (_, i) => BenchNode.start(`node-${i}`, capacity, directory)),
     );
     const cluster = new BenchCluster(directory, nodes);
-    await cluster.#meet();
+    await cluster.#awaitDiscovery();
     return cluster;
   }
 
-  /** Each node fetches an object of the first one, so that all of them know each other. */
-  async #meet(): Promise<void> {
+  /** Waits until every node can fetch an object from the first one. */
+  async #awaitDiscovery(): Promise<void> {
     const [home, ...others] = this.nodes.map(({ store }) => store);
     const ref = home!.put("hello");
     for (const other of others) {
       for (const end = performance.now() + 10_000; ; await Bun.sleep(50)) {
-        const found = await Promise.try(() => other.get(sent(ref, other))).catch(error => String(error));
+        const found = await Promise.try(() => other.get(refOn(ref, other))).catch(error => String(error));
         if (found === "hello") break;
-        if (performance.now() > end) throw new Error(`the nodes do not find each other: ${found}`);
+        if (performance.now() > end) throw new Error(`the nodes have not discovered each other: ${found}`);
       }
     }
-    // A small object in the middle of a store leaves no space for one that takes most of it.
+    // A small object left in the middle of the heap would block an allocation of most of the store.
     home!.free(ref);
   }
 
@@ -124,7 +124,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 }
 
-/** The same object, as a program of another node refers to it. */
-export function sent<T>(ref: ObjectRef<T>, to: Store): ObjectRef<T> {
+/** Converts a ref for use on another node, through its string form. */
+export function refOn<T>(ref: ObjectRef<T>, to: Store): ObjectRef<T> {
   return to.parse<T>(ref.toString());
 }

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { builtFolder } from "../run/limits.ts";
+import { buildDirectory } from "../run/limits.ts";
 
-const tcp = join(builtFolder, "perf_tcp");
+const tcp = join(buildDirectory, "perf_tcp");
 
-/** A C program that sends so many bytes to each connection, and another one that receives them: the limit of a transfer. */
+/** The transfer baseline: a C server that sends `bytes` bytes on each connection, and a C client that receives them. */
 export class RawStream implements Disposable {
   readonly #bytes: number;
   readonly #sender: Bun.Subprocess<"ignore", "pipe", "inherit">;
@@ -21,7 +21,7 @@ export class RawStream implements Disposable {
     return new RawStream(bytes, sender, new TextDecoder().decode(value).trim());
   }
 
-  /** Receives all bytes once. Returns the nanoseconds, without the start of the program. */
+  /** Runs one transfer, and returns its time in ns, excluding process startup. */
   async receive(): Promise<number> {
     const receiver = Bun.spawn([tcp, "transfer", this.#port, "0", "g"], { stdio: ["ignore", "pipe", "inherit"] });
     const [ns, received] = (await receiver.stdout.text()).trim().split(" ").map(Number);

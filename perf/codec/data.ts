@@ -5,13 +5,13 @@ import { arrowColumns, flightColumns } from "../run/flights.ts";
 /** One value to encode. */
 export interface DataSet {
   readonly about: string;
-  /** Too large for peers that write texts. */
-  readonly bytesAlone?: true;
-  /** The value, or a promise of it. */
+  /** Too large for text-based peers. */
+  readonly binaryOnly?: true;
+  /** Builds the value; may return a promise. */
   make(): unknown;
 }
 
-/** The data sets. They come from this file and the pinned development dependencies only, so that they are equal on every machine. */
+/** The data sets. They depend only on this file and pinned dev dependencies, so they are identical on every machine. */
 export const DATA: Readonly<Record<string, DataSet>> = {
   a: { about: "an object of 10 fields", make: flatObject },
   b: { about: "10,000 records with a Date", make: () => list(10_000, record) },
@@ -26,7 +26,7 @@ export const DATA: Readonly<Record<string, DataSet>> = {
   h2: { about: "5,000 rows of a package list", make: () => list(5000, packageRow) },
   flights: { about: "20,000 flights, as objects", make: () => vega("flights-20k.json") },
   "flights-arrow": { about: "200,000 flights, as three columns", make: arrowColumns },
-  "flights-parquet": { about: "3,000,000 flights, as five columns", bytesAlone: true, make: flightColumns },
+  "flights-parquet": { about: "3,000,000 flights, as five columns", binaryOnly: true, make: flightColumns },
   movies: { about: "3,201 films, as objects", make: () => vega("movies.json") },
   orders: { about: "2,000 orders with an address and a list of lines", make: () => list(2000, order) },
   points: { about: "1,000 objects, each with a Float64Array of 3", make: () => list(1000, point) },
@@ -77,7 +77,7 @@ interface Node {
   children: Node[];
 }
 
-/** A tree whose nodes refer to their children, their parent and a random node. Its depth is one that recursive peers can encode. */
+/** A tree whose nodes refer to their children, their parent and a random node. Shallow enough for recursive peers. */
 function graph(count: number): Node[] {
   const all = list<Node>(count, i => ({ id: i, label: `n${i % 50}`, parent: null, peer: null, children: [] }));
   all.forEach((node, i) => {
@@ -115,11 +115,11 @@ function manifests(): unknown[] {
   return found;
 }
 
-function manifestPaths(folder: string): string[] {
+function manifestPaths(directory: string): string[] {
   const paths: string[] = [];
-  for (const name of readdirSync(folder).sort()) {
+  for (const name of readdirSync(directory).sort()) {
     if (name.startsWith(".")) continue;
-    const inner = join(folder, name);
+    const inner = join(directory, name);
     if (name.startsWith("@")) paths.push(...manifestPaths(inner));
     else if (statSync(join(inner, "package.json"), { throwIfNoEntry: false })) paths.push(join(inner, "package.json"));
   }
@@ -165,11 +165,11 @@ function tree(depth: number): Branch {
 }
 
 function vega(name: string): unknown {
-  const folder = dirname(Bun.resolveSync("vega-datasets/package.json", import.meta.dir));
-  return JSON.parse(readFileSync(join(folder, "data", name), "utf8"));
+  const directory = dirname(Bun.resolveSync("vega-datasets/package.json", import.meta.dir));
+  return JSON.parse(readFileSync(join(directory, "data", name), "utf8"));
 }
 
-/** A number of 31 bits that looks random and is always the same. */
+/** A deterministic pseudo-random 31-bit number. */
 function hash(i: number): number {
   let mixed = Math.imul(i ^ (i >>> 15), 0x2c1b3c6d);
   mixed = Math.imul(mixed ^ (mixed >>> 12), 0x297a2d39);

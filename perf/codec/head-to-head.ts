@@ -1,6 +1,6 @@
 /**
- * `bun perf/codec/head-to-head.ts DATA OURS PEER`: a fresh process in which an encoder of ours and a peer take turns with one data set. It prints
- * a line of JSON with the nanoseconds of each, and whether the peer returns an equal value.
+ * `bun perf/codec/head-to-head.ts DATA OURS PEER`: alternates between our codec and a peer on one data set. Prints a
+ * JSON line with both timings, and whether the peer round-trips the value.
  */
 import { quick } from "../run/bench.ts";
 import { NotInstalled } from "../run/installed.ts";
@@ -10,13 +10,13 @@ import { DATA } from "./data.ts";
 import { COPIES, type Implementation, OURS, PEERS } from "./implementations.ts";
 import { isSame } from "./same.ts";
 
-/** Nanoseconds, ours first: the median of the process, or in a quick run, which has one process, the time of each round. */
+/** Timings in ns, ours first: the process's median, or one per round in a quick run, which uses a single process. */
 export interface Outcome {
-  /** Whether the peer returns an equal value. "wrong" means that it silently returns another one, "cannot" that it throws. */
+  /** Whether the peer round-trips the value: "wrong" if it silently changes it, "cannot" if it throws. */
   peer: "right" | "wrong" | "cannot" | "not installed";
   encode?: [ours: number[], peer: number[]];
   decode?: [ours: number[], peer: number[]];
-  /** The sizes of the encoded value; 0 if it is no text or bytes. */
+  /** The encoded sizes; 0 if the output is neither a string nor bytes. */
   bytes: [number, number];
 }
 
@@ -25,7 +25,7 @@ const ROUNDS = 30;
 export async function headToHead(data: string, oursName: string, peerName: string): Promise<Outcome> {
   const value = await DATA[data]!.make();
   const ours = OURS[oursName]!();
-  if (check(ours, value) !== "right") throw new Error(`${oursName} is not right on ${data}`);
+  if (check(ours, value) !== "right") throw new Error(`${oursName} does not round-trip ${data}`);
   const peer = await loadPeer(peerName);
   if (peer === undefined) return { peer: "not installed", bytes: [0, 0] };
   const verdict = COPIES.includes(peerName) ? "right" : check(peer, value);
@@ -33,7 +33,7 @@ export async function headToHead(data: string, oursName: string, peerName: strin
   try {
     return await timeBoth(ours, peer, value);
   } catch (error) {
-    // A recursive peer may overflow the stack only when it is compiled, because its frames grow.
+    // A recursive peer may overflow the stack only after JIT compilation, which enlarges its frames.
     if (error instanceof RangeError) return { peer: "cannot", bytes: [0, 0] };
     throw error;
   }
@@ -52,21 +52,21 @@ async function loadPeer(peer: string): Promise<Implementation | undefined> {
 async function timeBoth(ours: Implementation, peer: Implementation, value: unknown): Promise<Outcome> {
   const [mine, theirs] = [ours.encode(value), peer.encode(value)];
   const bytes: [number, number] = [sizeOf(mine), sizeOf(theirs)];
-  // A peer without a separate decoder is timed with both steps, and so are we.
+  // If the peer has no separate decode step, time the round trip on both sides.
   if (peer.decode === undefined) {
-    const encode = await timeInTurns(
+    const encode = await timeAlternating(
       () => ours.decode!(ours.encode(value) as never),
       () => peer.encode(value),
     );
     return { peer: "right", encode, bytes };
   }
-  const encode = await timeInTurns(
+  const encode = await timeAlternating(
     () => ours.encode(value),
     () => peer.encode(value),
   );
-  const kept = copyOf(mine);
-  const decode = await timeInTurns(
-    () => ours.decode!(kept as never),
+  const encoded = copyOf(mine);
+  const decode = await timeAlternating(
+    () => ours.decode!(encoded as never),
     () => peer.decode!(theirs as never),
   );
   return { peer: "right", encode, decode, bytes };
@@ -81,7 +81,7 @@ function check(one: Implementation, value: unknown): Outcome["peer"] {
   }
 }
 
-async function timeInTurns(ours: () => unknown, peer: () => unknown): Promise<[number[], number[]]> {
+async function timeAlternating(ours: () => unknown, peer: () => unknown): Promise<[number[], number[]]> {
   const times = await inRounds({ ours: repeat(ours), peer: repeat(peer) }, ROUNDS);
   if (quick) return [times.ours, times.peer];
   return [[sampleOf(times.ours).median], [sampleOf(times.peer).median]];

@@ -2,17 +2,17 @@ import { deserialize, serialize } from "bun:jsc";
 import { decode, Encoder, encode } from "../../src/codec/index.ts";
 import { installed } from "../run/installed.ts";
 
-/** A way to encode values for another process, and to decode them. */
+/** A serializer under test. */
 export interface Implementation {
   encode(value: unknown): unknown;
-  /** Without it, `encode` does both steps and returns a copy of the value. */
+  /** If absent, `encode` does the whole round trip and returns a copy of the value. */
   decode?(encoded: never): unknown;
 }
 
-/** The target of an encoder that reuses its buffer. It is as large as the largest data set. */
+/** The output buffer for the encoder that reuses one, sized for the largest data set. */
 const target = new Uint8Array(1 << 24);
 
-/** Our own codec, in several ways. */
+/** Configurations of our own codec. */
 export const OURS: Readonly<Record<string, () => Implementation>> = {
   plasmid: () => ({ encode: value => encode(value), decode: (bytes: Uint8Array) => decode(bytes) }),
   "plasmid, into a kept buffer": () => {
@@ -29,8 +29,8 @@ export const OURS: Readonly<Record<string, () => Implementation>> = {
 };
 
 /**
- * The peers, each used in the way that its documentation calls fastest. `structuredClone` and the copies do both steps at once. A package
- * is loaded only for its own head-to-head, so that a missing one does not affect the others.
+ * The peers, each in the configuration that its documentation recommends for speed. `structuredClone` and the copies do
+ * the round trip in one step. Packages load lazily, so that a missing one does not affect the others.
  */
 export const PEERS: Readonly<Record<string, () => Implementation | Promise<Implementation>>> = {
   msgpackr: () => msgpackr({}),
@@ -40,7 +40,7 @@ export const PEERS: Readonly<Record<string, () => Implementation | Promise<Imple
   structuredClone: () => ({ encode: value => structuredClone(value) }),
   "@msgpack/msgpack": async () => {
     const msgpack = await installed("@msgpack/msgpack", () => import("@msgpack/msgpack"));
-    // Both are reused, which is a fifth faster than encode() and decode(), by its README.
+    // Reuse both instances, which its README says is 20% faster than encode() and decode().
     const [encoder, decoder] = [new msgpack.Encoder(), new msgpack.Decoder()];
     return { encode: value => encoder.encode(value), decode: (bytes: Uint8Array) => decoder.decode(bytes) };
   },
@@ -77,8 +77,8 @@ export const PEERS: Readonly<Record<string, () => Implementation | Promise<Imple
 /** Peers that only copy bytes or do nothing, so there is no result to check. */
 export const COPIES: readonly string[] = ["copy, warm", "copy, fresh", "nobody"];
 
-/** Peers that write texts. They refuse a typed array, or turn it into an object with as many fields. */
-export const TEXTS: readonly string[] = ["JSON", "seroval", "devalue"];
+/** Text-based peers. They reject typed arrays, or expand them into objects with one field per element. */
+export const TEXT_PEERS: readonly string[] = ["JSON", "seroval", "devalue"];
 
 async function msgpackr(options: { structures?: [] }): Promise<Implementation> {
   const { Packr } = await installed("msgpackr", () => import("msgpackr"));
@@ -86,7 +86,7 @@ async function msgpackr(options: { structures?: [] }): Promise<Implementation> {
 }
 
 async function cborX(options: { structures?: [] }): Promise<Implementation> {
-  // Its native addon is an extra that most installs lack.
+  // Its native addon is optional, and most installations lack it.
   process.env.CBOR_NATIVE_ACCELERATION_DISABLED = "true";
   const cbor = await installed("cbor-x", () => import("cbor-x"));
   return packer(new cbor.Encoder({ structuredClone: true, ...options }));

@@ -1,6 +1,6 @@
-"""Measures pickle 5, with buffers out of band, on 100 arrays of 10,000 doubles.
+"""Measures pickle 5, with out-of-band buffers, on 100 arrays of 10,000 doubles.
 
-Writes a line of JSON: the nanoseconds to dump and to load.
+Prints one JSON line: the nanoseconds to dump and to load.
 """
 
 import json

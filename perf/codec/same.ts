@@ -1,18 +1,18 @@
 /**
- * Whether `b` equals `a` in types, prototypes, order of keys, holes, -0 and bytes. Both must also be the same graph: references to one
- * object in `a` are references to one object in `b`.
+ * Deep equality, including types, prototypes, key order, holes, -0 and bytes. The object graphs must also match:
+ * references shared in `a` must be shared in `b`.
  */
 export function isSame(a: unknown, b: unknown): boolean {
-  const twins = new Map<unknown, unknown>();
+  const forward = new Map<unknown, unknown>();
   const back = new Map<unknown, unknown>();
   const queue: [unknown, unknown][] = [[a, b]];
   for (const [left, right] of queue) {
     if (typeof left !== "object" || left === null || typeof right !== "object" || right === null) {
       if (!Object.is(left, right)) return false;
-    } else if (twins.has(left) || back.has(right)) {
-      if (twins.get(left) !== right || back.get(right) !== left) return false;
+    } else if (forward.has(left) || back.has(right)) {
+      if (forward.get(left) !== right || back.get(right) !== left) return false;
     } else {
-      twins.set(left, right);
+      forward.set(left, right);
       back.set(right, left);
       if (Object.getPrototypeOf(left) !== Object.getPrototypeOf(right)) return false;
       const [mine, theirs] = [partsOf(left), partsOf(right)];

@@ -15,17 +15,17 @@ export interface Bisection {
   among: string[];
   /** The measured revisions, in order. */
   steps: Step[];
-  /** Whether the signal ended it early. */
+  /** Whether the search was aborted. */
   brokenOff: boolean;
 }
 
 /**
- * Searches for the first bad revision. The revisions are in order of age; the first is known to be good, and the last to be bad. Each step
- * halves the candidates, so 1,000 revisions take 10 steps. If a revision can't be measured, its nearest neighbour takes its place.
+ * Bisects for the first bad revision. `revisions` is oldest first; the first is known to be good and the last bad. A
+ * revision that can't be measured is replaced by its nearest neighbour.
  */
 export async function bisect(
   revisions: readonly string[],
-  ask: (revision: string) => Promise<Answer>,
+  test: (revision: string) => Promise<Answer>,
   signal?: AbortSignal,
 ): Promise<Bisection> {
   let [good, bad] = [0, revisions.length - 1];
@@ -42,7 +42,7 @@ export async function bisect(
     if (next === undefined) return found(false);
     if (signal?.aborted) return found(true);
     const revision = revisions[next]!;
-    const answer = await ask(revision);
+    const answer = await test(revision);
     if (signal?.aborted) return found(true);
     steps.push({ revision, answer });
     if (answer === "good") good = next;
@@ -53,8 +53,8 @@ export async function bisect(
 
 /** Finds the index nearest to the middle that is between `good` and `bad`, and not skipped. */
 function nearest(middle: number, good: number, bad: number, skipped: ReadonlySet<number>): number | undefined {
-  for (let away = 0; away < bad - good; away++) {
-    for (const at of [middle - away, middle + away]) {
+  for (let offset = 0; offset < bad - good; offset++) {
+    for (const at of [middle - offset, middle + offset]) {
       if (at > good && at < bad && !skipped.has(at)) return at;
     }
   }

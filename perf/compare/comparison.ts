@@ -10,28 +10,28 @@ export interface ComparisonOptions {
   sides: readonly [base: Side, other: Side];
   pin: Pin;
   budget: Budget;
-  /** Pairs of a probe before the first interim analysis. */
+  /** Pairs per probe before the first interim analysis. */
   pairs: number;
-  /** The most pairs of a probe that stays unsure. */
-  most: number;
-  folder: string;
-  /** How far apart two runs of the same code lie, as a share. By default this is what self-tests on this machine have measured. */
+  /** Maximum pairs for a probe whose verdict stays unsure. */
+  maxPairs: number;
+  directory: string;
+  /** A probe's run-to-run noise, as a fraction. Defaults to what self-tests have measured on this machine. */
   noiseOf?: (probe: string) => number;
   seed?: number;
-  /** When it aborts, the pairs that were run are judged. */
+  /** On abort, the pairs completed so far are judged. */
   signal?: AbortSignal;
-  /** Called when a probe fails, because one side may lack what it needs. The comparison goes on without it. */
+  /** Called when a probe fails, for example because one side lacks a feature. The comparison continues without it. */
   onFailure?(probe: string, error: unknown): void;
-  /** Called before each pair with the number of pairs that are done, and of those planned so far. */
+  /** Called before each pair, with the number of pairs completed and planned so far. */
   onPair?(probe: string, done: number, of: number): void;
 }
 
-export const USUAL_BUDGET: Budget = { warmUpMs: 300, sliceMs: 10, slices: 40 };
+export const DEFAULT_BUDGET: Budget = { warmUpMs: 300, sliceMs: 10, slices: 40 };
 
-/** Pairs of a probe before the first interim analysis. */
-export const USUAL_PAIRS = 10;
+/** Default pairs per probe before the first interim analysis. */
+export const DEFAULT_PAIRS = 10;
 
-/** Compares two sides by all probes. Their pairs take turns, so that other work on the machine disturbs all of them alike. */
+/** Compares two sides on all probes. The probes are interleaved, so that background load affects them equally. */
 export async function compare(options: ComparisonOptions): Promise<Judgement[]> {
   const { probes, seed = Date.now() } = options;
   const random = randomFrom(seed);
@@ -47,7 +47,7 @@ async function addPairs(
   probes: readonly string[],
   until: number,
   evidence: ReadonlyMap<string, Pair[]>,
-  { sides, pin, budget, folder, signal, onPair, onFailure }: ComparisonOptions,
+  { sides, pin, budget, directory, signal, onPair, onFailure }: ComparisonOptions,
   random: () => number,
 ): Promise<void> {
   const failed = new Set<string>();
@@ -59,9 +59,9 @@ async function addPairs(
       if (signal?.aborted) return;
       onPair?.(probe, done++, of);
       try {
-        evidence.get(probe)!.push(await runPair(probe, sides, pin, budget, folder, random, signal));
+        evidence.get(probe)!.push(await runPair(probe, sides, pin, budget, directory, random, signal));
       } catch (error) {
-        // The signal ends the workers, which is no failure of the probe.
+        // An abort kills the workers, which is not the probe's failure.
         if (signal?.aborted) return;
         failed.add(probe);
         evidence.get(probe)!.length = 0;

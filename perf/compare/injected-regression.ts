@@ -7,10 +7,10 @@ import { type Budget, runPair, type Side } from "./pair.ts";
 import type { Pin } from "./pin.ts";
 import { RevisionError, thisTree } from "./revision.ts";
 
-/** The variable that says by how many loop turns an injected regression slows `peek`. With 0 it does not slow it. */
-const TURNS = "PLASMID_PERF_TURNS";
+/** The environment variable with the number of extra iterations that slow `peek` down; 0 disables them. */
+const ITERATIONS_VARIABLE = "PLASMID_PERF_TURNS";
 
-/** Builds the core with a regression in `plasmid_peek`: a loop of as many turns as the variable says (perf/native/slowed.c). */
+/** Builds a core whose `plasmid_peek` first runs a delay loop (perf/native/slowed.c). */
 async function slowedInC(): Promise<Side> {
   const command = ["cmake", "--build", join(root, "build", "release"), "--target", "plasmid_slowed", "-j", "2"];
   const { code, output } = await run(command, { timeoutMs: 600_000 });
@@ -19,8 +19,8 @@ async function slowedInC(): Promise<Side> {
 }
 
 /**
- * Copies the sources below build/ and injects a regression into the copy: each tenth peek of its Store does so many more. One extra peek is
- * a tenth by itself. The turns of a loop would run in parallel with a peek, and cost nothing or much by chance.
+ * Copies the sources into build/ and injects a regression: every tenth peek does the configured number of extra peeks,
+ * so one extra peek is exactly 10%. A delay loop would overlap with the peek in the CPU and have an unpredictable cost.
  */
 export function slowedInTypeScript(): Side {
   const tree = join(root, "build", "perf", "slowed");
@@ -35,7 +35,7 @@ export function slowedInTypeScript(): Side {
 const SLOWED = `
 export * from "./unslowed.ts";
 import { Store } from "./unslowed.ts";
-const more = Number(process.env.${TURNS} ?? 0);
+const more = Number(process.env.${ITERATIONS_VARIABLE} ?? 0);
 const peek = Store.prototype.peek;
 let left = 10;
 Store.prototype.peek = function (target) {
@@ -47,35 +47,41 @@ Store.prototype.peek = function (target) {
 };
 `;
 
-/** Both sides of a comparison with an injected regression of a tenth in TypeScript. */
+/** The two sides for a 10% regression injected in TypeScript. */
 export function tenthInTypeScript(): [base: Side, slower: Side] {
   const slowed = slowedInTypeScript();
-  return [withTurns(slowed, 0), withTurns(slowed, 1)];
+  return [withIterations(slowed, 0), withIterations(slowed, 1)];
 }
 
-/** Enough turns that noise cannot hide them on any machine. The turns that make a tenth are computed from their cost. */
-const MANY = 400;
+/** Enough iterations to stand out from noise on any machine. The count for 10% is extrapolated from their cost. */
+const CALIBRATION_ITERATIONS = 400;
 const PAIRS = 3;
 
 /**
- * Both sides of a comparison with an injected regression of a tenth in C. The turns for a tenth are measured first, because the machine
- * decides how long a turn takes. Both sides use the slowed library, so that the comparison has to find the turns alone.
+ * The two sides for a 10% regression injected in C. The iteration count is calibrated first, because its cost depends
+ * on the machine. Both sides use the slowed library, so that the loop is their only difference.
  */
 export async function tenthInC(
   pin: Pin,
   budget: Budget,
-  folder: string,
+  directory: string,
   random: () => number,
 ): Promise<[base: Side, slower: Side]> {
   const slowed = await slowedInC();
-  const base = withTurns(slowed, 0);
+  const base = withIterations(slowed, 0);
   const ratios: number[] = [];
   for (let i = 0; i < PAIRS; i++) {
-    ratios.push((await runPair("peek", [base, withTurns(slowed, MANY)], pin, budget, folder, random)).ratio);
+    ratios.push(
+      (await runPair("peek", [base, withIterations(slowed, CALIBRATION_ITERATIONS)], pin, budget, directory, random))
+        .ratio,
+    );
   }
-  return [base, withTurns(slowed, Math.max(1, Math.round((MANY * 0.1) / Math.expm1(median(ratios)))))];
+  return [
+    base,
+    withIterations(slowed, Math.max(1, Math.round((CALIBRATION_ITERATIONS * 0.1) / Math.expm1(median(ratios))))),
+  ];
 }
 
-export function withTurns(side: Side, turns: number): Side {
-  return { ...side, env: { [TURNS]: String(turns) } };
+export function withIterations(side: Side, iterations: number): Side {
+  return { ...side, env: { [ITERATIONS_VARIABLE]: String(iterations) } };
 }

@@ -1,44 +1,42 @@
 import type { Pair } from "./pair.ts";
-import { type Judgement, judge, leastPairs } from "./verdict.ts";
+import { type Judgement, judge, minPairs } from "./verdict.ts";
 
-/** The chance that all interim analyses together report a change where there is none. */
+/** The false positive rate of all interim analyses together. */
 const ALPHA = 0.05;
 
-/** The most interim analyses: one of the first pairs, and two more of the probes that stay unsure. */
+/** The maximum number of interim analyses: one after the first pairs, and two more for probes that stay unsure. */
 const ANALYSES = 3;
 
-/** The fewest pairs with which `analyses` analyses can tell a change of one probe among `probes` from chance. */
+/** The minimum pairs needed to detect a change in one of `probes` probes, with `analyses` interim analyses. */
 export function pairsToDetectOne(probes: number, analyses: number): number {
-  return leastPairs(ALPHA / analyses, probes);
+  return minPairs(ALPHA / analyses, probes);
 }
 
 export interface InterimOptions {
   probes: readonly string[];
-  /** Pairs of a probe before the first interim analysis. */
+  /** Pairs per probe before the first interim analysis. */
   pairs: number;
-  /** The most pairs of a probe that stays unsure. */
-  most: number;
-  /** How far apart two runs of the same code lie, as a share. */
+  /** Maximum pairs for a probe whose verdict stays unsure. */
+  maxPairs: number;
+  /** A probe's run-to-run noise, as a fraction. */
   noiseOf: (probe: string) => number;
-  /** When it aborts, the pairs that were run are judged. */
+  /** On abort, the pairs completed so far are judged. */
   signal?: AbortSignal | undefined;
 }
 
 /**
- * Runs pairs of all probes, judges them in an interim analysis, and runs more pairs of the probes that are unsure. Each analysis may spend a
- * third of the false alarms.
+ * Group sequential test: runs pairs of all probes, judges them, and runs more pairs of those that are unsure. Each
+ * analysis spends a third of alpha.
  *
- * A suspected change is confirmed with as many fresh pairs, judged on their own. A verdict is final: a probe that gets no more pairs is not
- * judged again when the results of others change. Its p still counts in later analyses.
- *
- * `run` brings the pairs of some probes up to a number, and returns those of all.
+ * A suspected change must be confirmed by `pairs` fresh pairs, judged on their own. Verdicts are final: a decided probe
+ * is not judged again, although its p-value still counts in later adjustments.
  */
 export async function runInterimAnalyses(
-  { probes, pairs, most, noiseOf, signal }: InterimOptions,
+  { probes, pairs, maxPairs, noiseOf, signal }: InterimOptions,
   run: Run,
 ): Promise<Judgement[]> {
   const decided = new Map<string, Judgement>();
-  const points = analysisPoints(pairs, most, probes.length);
+  const points = analysisPoints(pairs, maxPairs, probes.length);
   const alpha = points.length > 1 ? ALPHA / ANALYSES : ALPHA;
   let found: Judgement[] = [];
   for (const until of points) {
@@ -52,7 +50,7 @@ export async function runInterimAnalyses(
   return found.map(one => decided.get(one.probe) ?? (isChange(one) ? { ...one, verdict: "unsure" } : one));
 }
 
-/** Brings the pairs of some probes up to a number, and returns those of all. */
+/** Runs `probes` until each has `until` pairs, and returns the pairs of all probes. */
 type Run = (probes: readonly string[], until: number) => Promise<ReadonlyMap<string, readonly Pair[]>>;
 
 function isChange({ verdict }: Judgement): boolean {
@@ -60,8 +58,8 @@ function isChange({ verdict }: Judgement): boolean {
 }
 
 /**
- * Runs fresh pairs of the probes with a suspected change, and returns those whose fresh pairs have the same verdict. They are now judged by all
- * their pairs, but p and q stay those of the interim analysis.
+ * Runs fresh pairs of the probes with a suspected change, and returns those whose fresh pairs give the same verdict.
+ * Their estimates then use all pairs, but p and q remain those of the interim analysis.
  */
 async function confirm(
   changed: readonly Judgement[],
@@ -84,11 +82,11 @@ async function confirm(
 }
 
 /**
- * The numbers of pairs after which there is an interim analysis. The second one is halfway, but not before a change of one probe alone can be
- * detected.
+ * The pair counts at which interim analyses take place. The second is halfway, but no earlier than the point where a
+ * change in a single probe becomes detectable.
  */
-export function analysisPoints(pairs: number, most: number, probes: number): number[] {
-  if (most <= pairs) return [pairs];
-  const middle = Math.max(Math.round((pairs + most) / 2), Math.min(most, pairsToDetectOne(probes, ANALYSES)));
-  return middle < most && middle > pairs ? [pairs, middle, most] : [pairs, most];
+export function analysisPoints(pairs: number, maxPairs: number, probes: number): number[] {
+  if (maxPairs <= pairs) return [pairs];
+  const middle = Math.max(Math.round((pairs + maxPairs) / 2), Math.min(maxPairs, pairsToDetectOne(probes, ANALYSES)));
+  return middle < maxPairs && middle > pairs ? [pairs, middle, maxPairs] : [pairs, maxPairs];
 }

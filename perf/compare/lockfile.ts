@@ -1,41 +1,41 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { Lock } from "./lock.ts";
 
-/** The lockfile of a folder, and the marker that says that the folder is complete. Both are beside it. */
-const lockfileOf = (folder: string) => `${folder}.lock`;
-const markerOf = (folder: string) => `${folder}.finished`;
+/** The paths of a directory's lockfile and completion marker, both siblings of the directory. */
+const lockfileOf = (directory: string) => `${directory}.lock`;
+const markerOf = (directory: string) => `${directory}.finished`;
 
 /**
- * Makes a folder unless it is complete. One process makes it while the others wait. If that process does not
- * finish, the next one starts again. The folder is not removed while the returned lock is held.
+ * Creates a directory unless it is already complete. One process creates it while the others wait; if that process
+ * dies, the next one starts over. The directory is not removed while the returned lock is held.
  *
- * Returns undefined if other processes hold the lockfile for `waitS` seconds, or if the signal aborts the wait.
+ * Returns undefined after waiting `waitS` seconds for the lock, or if the signal aborts.
  */
-export async function makeOnce(
-  folder: string,
+export async function createOnce(
+  directory: string,
   make: () => Promise<void>,
   waitS: number,
   signal?: AbortSignal,
 ): Promise<Lock | undefined> {
-  // Somebody may have removed the folder by hand.
-  const isMade = () => existsSync(markerOf(folder)) && existsSync(folder);
+  // The directory may have been deleted manually.
+  const isComplete = () => existsSync(markerOf(directory)) && existsSync(directory);
   for (;;) {
-    const shared = await Lock.take(lockfileOf(folder), "shared", waitS, signal);
-    if (shared === undefined || isMade()) return shared;
+    const shared = await Lock.take(lockfileOf(directory), "shared", waitS, signal);
+    if (shared === undefined || isComplete()) return shared;
     await shared[Symbol.asyncDispose]();
-    await using exclusive = await Lock.take(lockfileOf(folder), "exclusive", waitS, signal);
+    await using exclusive = await Lock.take(lockfileOf(directory), "exclusive", waitS, signal);
     if (exclusive === undefined) return undefined;
-    if (isMade()) continue;
+    if (isComplete()) continue;
     await make();
-    // The marker comes last, because a folder without it is made again.
-    writeFileSync(markerOf(folder), "");
+    // Write the marker last: a directory without one is rebuilt.
+    writeFileSync(markerOf(directory), "");
   }
 }
 
-/** Removes a folder, unless a process holds its lockfile. */
-export async function removeUnused(folder: string, remove: () => Promise<void>): Promise<void> {
-  await using exclusive = await Lock.take(lockfileOf(folder), "exclusive", 0);
+/** Removes a directory, unless a process holds its lockfile. */
+export async function removeUnused(directory: string, remove: () => Promise<void>): Promise<void> {
+  await using exclusive = await Lock.take(lockfileOf(directory), "exclusive", 0);
   if (exclusive === undefined) return;
-  rmSync(markerOf(folder), { force: true });
+  rmSync(markerOf(directory), { force: true });
   await remove();
 }

@@ -4,7 +4,7 @@ import { quantile } from "../stats/sample.ts";
 export interface Difference {
   /** ISO 8601. */
   at: string;
-  /** As a share: 0.01 is 1% slower than itself. */
+  /** As a fraction: 0.01 means 1% slower. */
   change: number;
 }
 

@@ -1,23 +1,23 @@
-import { keep, kept } from "../run/kept.ts";
+import { readSaved, save } from "../run/saved.ts";
 import { machineName, withoutKernel } from "./machine.ts";
 import { type Difference, noiseLevel } from "./noise-level.ts";
 
-/** The differences between equal code on this machine, measured with the usual budget. Each probe has a list, with the newest last. */
+/** Self-comparison results on this machine with the default budget, per probe, oldest first. */
 export interface Noise {
   schema: number;
   machine: string;
   changes: Record<string, Difference[]>;
 }
 
-/** The most differences of a probe. Older ones are dropped. */
-const KEPT = 60;
+/** Results retained per probe; older ones are dropped. */
+const MAX_DIFFERENCES = 60;
 const FILE = "noise.json";
 const SCHEMA = 2;
 
-/** Reads the noise of this machine. The noise of another machine is ignored. */
+/** Reads this machine's noise. Data from another machine is ignored. */
 export function readNoise(): Noise {
   const machine = machineName();
-  const noise = kept<Noise>(FILE);
+  const noise = readSaved<Noise>(FILE);
   const isOurs = noise?.schema === SCHEMA && withoutKernel(noise.machine) === withoutKernel(machine);
   return isOurs ? noise : { schema: SCHEMA, machine, changes: {} };
 }
@@ -26,9 +26,9 @@ export function readNoise(): Noise {
 export function addNoise(changes: ReadonlyMap<string, number>, at = new Date().toISOString()): void {
   const noise = readNoise();
   for (const [probe, change] of changes) {
-    noise.changes[probe] = [...(noise.changes[probe] ?? []), { at, change }].slice(-KEPT);
+    noise.changes[probe] = [...(noise.changes[probe] ?? []), { at, change }].slice(-MAX_DIFFERENCES);
   }
-  keep(FILE, noise);
+  save(FILE, noise);
 }
 
 /** The 95th percentile of the differences of a probe, or 0 if there are fewer than five. */

@@ -8,15 +8,15 @@ import type { Pin } from "./pin.ts";
 export interface Side {
   tree: string;
   library: string;
-  /** Variables for the processes of this side. */
+  /** Environment variables for this side's processes. */
   env?: Record<string, string>;
 }
 
 /** The purpose of a slice. */
-export type Turn = "warm up" | "measure";
+export type Phase = "warm up" | "measure";
 
 export interface Budget {
-  /** For each side. It spends a third alone, and the rest in turns with the other side. */
+  /** Warm-up per side: a third alone, and the rest alternating with the other side. */
   warmUpMs: number;
   sliceMs: number;
   /** Slices of each side in a pair. */
@@ -28,21 +28,21 @@ export interface Pair {
   /** Median nanoseconds. */
   baseNs: number;
   ns: number;
-  /** The median log ratio of neighbouring slices. Above 0, the second side is slower. */
+  /** The median log ratio of adjacent slices. Positive means that the second side is slower. */
   ratio: number;
 }
 
 const WORKER = join(import.meta.dir, "worker.ts");
 
-/** The share of the warm-up that a side does alone. */
-const ALONE = 1 / 3;
+/** The fraction of the warm-up that each side runs alone. */
+const SOLO_WARM_UP = 1 / 3;
 
 /**
- * Compiles on the main thread. A pair has one core, which a compiler thread would take from either side at times. Such a thread also
- * compiles at random moments, with more or less profiling data: peeks of one checkout differed by 7% between processes with it, and by 3%
- * without.
+ * JIT-compile on the main thread. A pair shares one core, which a compiler thread would steal from either side. It
+ * would also compile at random moments, with varying profile data: peeks of one checkout differed by 7% between
+ * processes with it, and by 3% without.
  */
-const ONE_THREAD = { BUN_JSC_useConcurrentJIT: "0" };
+const NO_CONCURRENT_JIT = { BUN_JSC_useConcurrentJIT: "0" };
 
 /** A process of a pair and its measurements. */
 interface Running {
@@ -51,16 +51,16 @@ interface Running {
 }
 
 /**
- * Runs two fresh processes that take turns on one core, in a random order for each two slices. They warm up in turns too. Otherwise the
- * first one to be ready would wait for the other, and a process that has waited is slower for about 100 ms, by up to a third. The rest of
- * this effect falls on either side, because the side that starts first is random as well.
+ * Runs two fresh processes that alternate on one core, in a new random order for every two slices. The warm-up
+ * alternates too, because a process that has been idle is up to a third slower for about 100 ms. The start order is
+ * also random, so any remaining bias falls on either side.
  */
 export async function runPair(
   probe: string,
   sides: readonly [base: Side, other: Side],
   pin: Pin,
   budget: Budget,
-  folder: string,
+  directory: string,
   random: Random,
   signal?: AbortSignal,
 ): Promise<Pair> {
@@ -68,9 +68,9 @@ export async function runPair(
   await using processes = new AsyncDisposableStack();
   const start = async ({ tree, library, env }: Side): Promise<Running> => {
     const child = processes.use(
-      new Child(WORKER, [tree, probe, String(warmUpMs * ALONE), String(sliceMs)], {
-        under: pin.under,
-        env: { PLASMID_PERF_FOLDER: folder, PLASMID_LIBRARY: library, ...ONE_THREAD, ...env },
+      new Child(WORKER, [tree, probe, String(warmUpMs * SOLO_WARM_UP), String(sliceMs)], {
+        commandPrefix: pin.commandPrefix,
+        env: { PLASMID_PERF_FOLDER: directory, PLASMID_LIBRARY: library, ...NO_CONCURRENT_JIT, ...env },
         timeoutMs: 60_000,
         signal,
       }),
@@ -80,14 +80,14 @@ export async function runPair(
   };
   const both: Running[] = [];
   for (const i of shuffle([0, 1], random)) both[i] = await start(sides[i]!);
-  await inTurns(both, "warm up", Math.ceil((warmUpMs * (1 - ALONE)) / sliceMs), random);
-  await inTurns(both, "measure", slices, random);
+  await alternate(both, "warm up", Math.ceil((warmUpMs * (1 - SOLO_WARM_UP)) / sliceMs), random);
+  await alternate(both, "measure", slices, random);
   const [base, other] = both.map(({ ns }) => ns.slice(-slices)) as [number[], number[]];
   return { baseNs: median(base), ns: median(other), ratio: median(logRatios(base, other)) };
 }
 
-async function inTurns(both: readonly Running[], turn: Turn, count: number, random: Random): Promise<void> {
+async function alternate(both: readonly Running[], phase: Phase, count: number, random: Random): Promise<void> {
   for (let i = 0; i < count; i++) {
-    for (const { child, ns } of shuffle([...both], random)) ns.push(await child.request<number>(turn));
+    for (const { child, ns } of shuffle([...both], random)) ns.push(await child.request<number>(phase));
   }
 }

@@ -4,15 +4,15 @@ import { readFileSync } from "node:fs";
 export interface Pin {
   /** Undefined without taskset(1). */
   core: number | undefined;
-  /** The command that starts a pinned program. */
-  under: readonly string[];
+  /** The command prefix that pins a process to the core. */
+  commandPrefix: readonly string[];
 }
 
 /** Pins to the last core that this process may use, because the first ones handle the interrupts. */
 export function pinToOneCore(): Pin {
   const taskset = Bun.which("taskset");
   const core = taskset === null ? undefined : coresOf(readFileSync("/proc/self/status", "utf8")).at(-1);
-  return core === undefined ? { core, under: [] } : { core, under: [taskset!, "-c", String(core)] };
+  return core === undefined ? { core, commandPrefix: [] } : { core, commandPrefix: [taskset!, "-c", String(core)] };
 }
 
 /** Parses the cores of a line such as `Cpus_allowed_list: 0-3,8`. */

@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { run, tail } from "../../scripts/command.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import type { Lock } from "./lock.ts";
-import { makeOnce, removeUnused } from "./lockfile.ts";
+import { createOnce, removeUnused } from "./lockfile.ts";
 import type { Side } from "./pair.ts";
 
 const TREES = join(root, "build", "perf", "trees");
-const KEPT_TREES = 6;
+const MAX_TREES = 6;
 /** How long to wait for another process that builds the same tree. */
 const WAIT_S = 1200;
 
@@ -18,12 +18,12 @@ export class RevisionError extends Error {}
 /** Returns the full hash of a revision. @throws RevisionError */
 export async function resolveRevision(name: string): Promise<string> {
   const { code, output } = await git("rev-parse", "--verify", "--quiet", `${name}^{commit}`);
-  if (code !== 0) throw new RevisionError(`git knows no revision ${name}`);
+  if (code !== 0) throw new RevisionError(`unknown revision ${name}`);
   return output.trim();
 }
 
-/** The default base of a comparison: the last commit, or the one before if there are no uncommitted changes. */
-export async function usualBase(): Promise<string> {
+/** The default base of a comparison: HEAD, or HEAD~1 if there are no uncommitted changes. */
+export async function defaultBase(): Promise<string> {
   return (await isDirty()) ? "HEAD" : "HEAD~1";
 }
 
@@ -32,7 +32,7 @@ export async function isDirty(): Promise<boolean> {
   return (await git("status", "--porcelain", "--untracked-files=no")).output.trim() !== "";
 }
 
-/** The commits after `good` up to `bad`, oldest first, along the line of first parents. */
+/** The first-parent commits in `good..bad`, oldest first. */
 export async function between(good: string, bad: string): Promise<string[]> {
   const { code, output } = await git("rev-list", "--first-parent", "--reverse", `${good}..${bad}`);
   if (code !== 0) throw new RevisionError(`git rev-list failed:\n${tail(output, 5)}`);
@@ -50,33 +50,33 @@ export function thisTree(): Side {
 }
 
 /**
- * Checks out a revision in a worktree below build/, with its library in release mode. The worktree stays, so that the next comparison
- * with it starts at once. It uses the packages of this checkout.
+ * Checks out a revision in a worktree under build/, with a release build of its library. The worktree is cached for
+ * later comparisons, and uses this checkout's node_modules.
  */
 export async function checkOut(revision: string, signal?: AbortSignal): Promise<Side> {
   const sha = await resolveRevision(revision);
   const tree = join(TREES, sha);
-  const { code: lacking } = await git("cat-file", "-e", `${sha}:CMakeLists.txt`);
-  if (lacking !== 0) throw new RevisionError(`that revision has no core to build: ${sha.slice(0, 10)}`);
+  const { code: missing } = await git("cat-file", "-e", `${sha}:CMakeLists.txt`);
+  if (missing !== 0) throw new RevisionError(`that revision has no core to build: ${sha.slice(0, 10)}`);
   mkdirSync(TREES, { recursive: true });
   if (!inUse.has(sha)) {
-    const lock = await makeOnce(tree, () => make(tree, sha, signal), WAIT_S, signal);
+    const lock = await createOnce(tree, () => createTree(tree, sha, signal), WAIT_S, signal);
     if (lock === undefined)
       throw new RevisionError(`another process has been building ${sha} for ${WAIT_S / 60} minutes`);
     inUse.set(sha, lock);
   }
-  await forgetOldest();
+  await pruneTrees();
   return { tree, library: join(tree, "build", "release", "libplasmid.so") };
 }
 
-/** The locks on the worktrees that this process uses. A bisection needs its good revision in every step, so it must stay. */
+/** Locks that protect the worktrees in use from removal; a bisection needs its good revision in every step. */
 const inUse = new Map<string, Lock>();
 
 /** Removes the oldest worktrees, except for the last few and those in use. */
-async function forgetOldest(): Promise<void> {
-  const madeAt = (name: string) => statSync(join(TREES, name), { throwIfNoEntry: false })?.birthtimeMs ?? 0;
+async function pruneTrees(): Promise<void> {
+  const createdAt = (name: string) => statSync(join(TREES, name), { throwIfNoEntry: false })?.birthtimeMs ?? 0;
   const others = readdirSync(TREES).filter(name => /^[0-9a-f]{40}$/.test(name) && !inUse.has(name));
-  for (const name of others.sort((a, b) => madeAt(b) - madeAt(a)).slice(KEPT_TREES - 1)) {
+  for (const name of others.sort((a, b) => createdAt(b) - createdAt(a)).slice(MAX_TREES - 1)) {
     await removeUnused(join(TREES, name), () => remove(join(TREES, name)));
   }
 }
@@ -87,32 +87,32 @@ async function remove(tree: string): Promise<void> {
   await git("worktree", "prune");
 }
 
-async function make(tree: string, sha: string, signal?: AbortSignal): Promise<void> {
-  // Removes the remains of a process that did not finish.
+async function createTree(tree: string, sha: string, signal?: AbortSignal): Promise<void> {
+  // Remove leftovers of an interrupted build.
   await remove(tree);
   const { code, output } = await git("worktree", "add", "--detach", "--force", tree, sha);
   if (code !== 0) throw new RevisionError(`git worktree add failed:\n${tail(output, 10)}`);
-  const folder = join(tree, "build", "release");
-  if (await hasCoreOf(sha)) {
-    mkdirSync(folder, { recursive: true });
-    copyFileSync(builtLibrary("release"), join(folder, "libplasmid.so"));
+  const directory = join(tree, "build", "release");
+  if (await hasSameCore(sha)) {
+    mkdirSync(directory, { recursive: true });
+    copyFileSync(builtLibrary("release"), join(directory, "libplasmid.so"));
     return;
   }
-  await build(tree, folder, signal);
+  await build(tree, directory, signal);
 }
 
-/** Whether the core's sources in this checkout are those of a revision. Most changes are to TypeScript, and a build takes half a minute. */
-async function hasCoreOf(sha: string): Promise<boolean> {
+/** Whether a revision has the same C sources as this checkout, which is common and saves a 30-second build. */
+async function hasSameCore(sha: string): Promise<boolean> {
   const sources = ["csrc", "CMakeLists.txt", "CMakePresets.json"];
   const added = await git("ls-files", "--others", "--exclude-standard", ...sources);
   return added.output.trim() === "" && (await git("diff", "--quiet", sha, "--", ...sources)).code === 0;
 }
 
-async function build(tree: string, folder: string, signal?: AbortSignal): Promise<void> {
+async function build(tree: string, directory: string, signal?: AbortSignal): Promise<void> {
   const jobs = String(availableParallelism());
   for (const command of [
-    ["cmake", "-S", tree, "-B", folder, "-DCMAKE_BUILD_TYPE=Release"],
-    ["cmake", "--build", folder, "--target", "plasmid", "-j", jobs],
+    ["cmake", "-S", tree, "-B", directory, "-DCMAKE_BUILD_TYPE=Release"],
+    ["cmake", "--build", directory, "--target", "plasmid", "-j", jobs],
   ]) {
     const { code, output } = await run(command, { timeoutMs: 600_000, ...(signal && { signal }) });
     if (code !== 0) throw new RevisionError(`${command.join(" ")} failed:\n${tail(output, 20)}`);

@@ -1,6 +1,6 @@
-import { keep, kept } from "../run/kept.ts";
+import { readSaved, save } from "../run/saved.ts";
 import { randomFrom } from "../stats/random.ts";
-import { type ComparisonOptions, compare, USUAL_BUDGET, USUAL_PAIRS } from "./comparison.ts";
+import { type ComparisonOptions, compare, DEFAULT_BUDGET, DEFAULT_PAIRS } from "./comparison.ts";
 import { tenthInC, tenthInTypeScript } from "./injected-regression.ts";
 import { addNoise } from "./noise.ts";
 import { thisTree } from "./revision.ts";
@@ -8,27 +8,27 @@ import type { Judgement } from "./verdict.ts";
 
 export type SelfTestOptions = Omit<ComparisonOptions, "sides" | "seed" | "noiseOf"> & {
   seed: number;
-  /** How often the checkout is compared with itself. */
+  /** The number of self-comparisons. */
   runs: number;
-  /** Identifies the code, the machine and the options: only a test with the same key is continued. */
+  /** Identifies the code, the machine and the options. Only a test with the same key is resumed. */
   key: string;
-  /** The most parts that this call does. */
+  /** The maximum number of parts to run in this call. */
   take: number;
   /** Called after each part. */
   onPart?(part: SelfTestPart): void;
 };
 
-type What = "same code" | "regression in C" | "regression in TypeScript";
+type PartKind = "same code" | "regression in C" | "regression in TypeScript";
 
 export interface SelfTestPart {
-  what: What;
-  /** Whether the verdicts are right: no change in the same code, and a regression where one was injected. */
+  what: PartKind;
+  /** Whether the verdicts are correct: no change for identical code, and a regression where one was injected. */
   good: boolean;
   judgements: Judgement[];
 }
 
 export interface SelfTestResult {
-  /** Comparisons of the same code, and how many of them reported a change. */
+  /** The number of self-comparisons, and how many of them reported a change. */
   runs: number;
   alarms: number;
   /** Whether the injected regression was found. Undefined if that part has not run yet. */
@@ -38,8 +38,8 @@ export interface SelfTestResult {
   left: number;
 }
 
-/** The parts of a test that have run. */
-interface Kept {
+/** The saved progress of a test. */
+interface SavedProgress {
   key: string;
   parts: SelfTestPart[];
 }
@@ -47,55 +47,56 @@ interface Kept {
 const FILE = "self-test.json";
 
 /** How many false alarms are acceptable: one in twenty runs. */
-export function mayAlarm(runs: number): number {
+export function maxFalseAlarms(runs: number): number {
   return Math.floor(runs / 20);
 }
 
-/** Whether the pairs are as many and as long as usual. Only then do they measure the noise of usual comparisons. */
-export function isUsual({ pairs, budget }: Pick<ComparisonOptions, "pairs" | "budget">): boolean {
-  return pairs >= USUAL_PAIRS && Bun.deepEquals(budget, USUAL_BUDGET);
+/** Whether the pair count and budget match the defaults. Only then is the noise representative. */
+export function hasDefaultBudget({ pairs, budget }: Pick<ComparisonOptions, "pairs" | "budget">): boolean {
+  return pairs >= DEFAULT_PAIRS && Bun.deepEquals(budget, DEFAULT_BUDGET);
 }
 
 type Sides = ComparisonOptions["sides"];
-const REGRESSIONS: Readonly<Record<Exclude<What, "same code">, (options: PairOptions) => Promise<Sides>>> = {
-  "regression in C": ({ pin, budget, folder, seed }) => tenthInC(pin, budget, folder, randomFrom(seed)),
+const REGRESSIONS: Readonly<Record<Exclude<PartKind, "same code">, (options: PairOptions) => Promise<Sides>>> = {
+  "regression in C": ({ pin, budget, directory, seed }) => tenthInC(pin, budget, directory, randomFrom(seed)),
   "regression in TypeScript": async () => tenthInTypeScript(),
 };
 
 /**
- * Tests whether comparisons can be trusted: they report no change in the same code, and they find an injected regression of a tenth in either
- * language. Each part is saved, and the next call continues after it. A complete test starts again. Each part has its own random order.
+ * Checks that comparisons are reliable: they must report no change for identical code, and detect a 10% regression
+ * injected in either language. Progress is saved after each part, and the next call resumes from it unless the test was
+ * complete. Each part uses its own seed.
  */
 export async function selfTest({ runs, key, take, onPart, ...options }: SelfTestOptions): Promise<SelfTestResult> {
-  const all: What[] = [
-    ...Array<What>(runs).fill("same code"),
+  const all: PartKind[] = [
+    ...Array<PartKind>(runs).fill("same code"),
     ...(Object.keys(REGRESSIONS) as (keyof typeof REGRESSIONS)[]),
   ];
-  const before = kept<Kept>(FILE);
-  const goesOn = before?.key === key && before.parts.length < all.length;
-  const parts = goesOn ? before.parts : [];
+  const before = readSaved<SavedProgress>(FILE);
+  const resumes = before?.key === key && before.parts.length < all.length;
+  const parts = resumes ? before.parts : [];
   for (const what of all.slice(parts.length, parts.length + take)) {
-    const drawn = { ...options, seed: options.seed + parts.length };
-    const judgements = await (what === "same code" ? sameCode(drawn) : injected(REGRESSIONS[what], drawn));
+    const seeded = { ...options, seed: options.seed + parts.length };
+    const judgements = await (what === "same code" ? sameCode(seeded) : injected(REGRESSIONS[what], seeded));
     if (options.signal?.aborted) break;
     const part = { what, good: isGood(what, judgements), judgements };
     parts.push(part);
-    keep(FILE, { key, parts } satisfies Kept);
-    if (what === "same code" && isUsual(options))
+    save(FILE, { key, parts } satisfies SavedProgress);
+    if (what === "same code" && hasDefaultBudget(options))
       addNoise(new Map(judgements.map(({ probe, change }) => [probe, change])));
     onPart?.(part);
   }
   return resultOf(parts, all.length);
 }
 
-function isGood(what: What, judgements: readonly Judgement[]): boolean {
+function isGood(what: PartKind, judgements: readonly Judgement[]): boolean {
   if (what !== "same code") return judgements[0]?.verdict === "regressed";
   return judgements.every(({ verdict }) => verdict === "same" || verdict === "unsure");
 }
 
 function resultOf(parts: readonly SelfTestPart[], of: number): SelfTestResult {
   const same = parts.filter(({ what }) => what === "same code");
-  const found = (what: What) => parts.find(part => part.what === what)?.good;
+  const found = (what: PartKind) => parts.find(part => part.what === what)?.good;
   const [foundInC, foundInTypeScript] = [found("regression in C"), found("regression in TypeScript")];
   return {
     runs: same.length,
@@ -108,14 +109,14 @@ function resultOf(parts: readonly SelfTestPart[], of: number): SelfTestResult {
 
 type PairOptions = Omit<SelfTestOptions, "runs" | "key" | "take" | "onPart">;
 
-/** Uses the least equivalence margin, because a margin that earlier parts have widened would hide false alarms. */
+/** Uses the minimum equivalence margin, because one widened by earlier parts would hide false alarms. */
 function sameCode(options: PairOptions): Promise<Judgement[]> {
   return compare({ ...options, noiseOf: () => 0, sides: [thisTree(), thisTree()] });
 }
 
 async function injected(inject: (options: PairOptions) => Promise<Sides>, options: PairOptions): Promise<Judgement[]> {
-  const { pairs, most } = options;
+  const { pairs, maxPairs } = options;
   const sides = await inject(options);
-  // A comparison that stays unsure runs as many pairs.
-  return await compare({ ...options, most: Math.max(most, 3 * pairs), probes: ["peek"], sides });
+  // Allow as many pairs as a normal comparison runs for an unsure probe.
+  return await compare({ ...options, maxPairs: Math.max(maxPairs, 3 * pairs), probes: ["peek"], sides });
 }

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Tree } from "../probes/probe.ts";
 
-/** Loads the code of a checkout. PLASMID_LIBRARY names its library, and its stores are in the folder of the run. */
+/** Loads a checkout's code. PLASMID_LIBRARY selects its library, and its stores go in the run's directory. */
 export async function loadTree(tree: string): Promise<Tree> {
   const [{ Store }, { encode, decode }] = await Promise.all([
     import(join(tree, "src/index.ts")),

@@ -2,12 +2,12 @@ import { medianInterval } from "../stats/bootstrap.ts";
 import { smallestDetectable } from "../stats/detectable.ts";
 import { falseDiscovery } from "../stats/false-discovery.ts";
 import { median } from "../stats/median.ts";
-import { fewestForSignedRank, signedRank } from "../stats/signed-rank.ts";
+import { minPairsForSignedRank, signedRank } from "../stats/signed-rank.ts";
 import type { Pair } from "./pair.ts";
 
 export type Verdict = "regressed" | "improved" | "same" | "unsure";
 
-/** The verdict on one probe. Changes are shares of the base's time: 0.1 is a tenth slower, -0.1 a tenth faster. */
+/** The verdict on one probe. Changes are fractions of the base's time: 0.1 is 10% slower, -0.1 is 10% faster. */
 export interface Judgement {
   probe: string;
   verdict: Verdict;
@@ -21,8 +21,8 @@ export interface Judgement {
   /** The equivalence margin: a smaller change counts as none. */
   margin: number;
   /**
-   * The smallest change that nine such analyses in ten detect, if no other probe has changed. Four in five detect and confirm it. Null if
-   * the pairs are too few to detect any change.
+   * The smallest change detected with 90% power (80% including the confirmation), if no other probe has changed. Null
+   * if there are too few pairs to detect any change.
    */
   detectable: number | null;
   pairs: number;
@@ -33,21 +33,21 @@ export interface Judgement {
   nsHigh: number;
 }
 
-/** The least equivalence margin. */
-export const LEAST_MARGIN = 0.03;
+/** The minimum equivalence margin. */
+export const MIN_MARGIN = 0.03;
 
 /** With fewer pairs, the confidence interval is unreliable. */
-const LEAST_PAIRS = 6;
+const MIN_PAIRS = 6;
 
-/** The fewest pairs with which a change of one probe among `probes` can be significant. */
-export function leastPairs(alpha: number, probes: number): number {
-  return Math.max(LEAST_PAIRS, fewestForSignedRank(alpha / probes));
+/** The minimum pairs with which a change in one of `probes` probes can be significant. */
+export function minPairs(alpha: number, probes: number): number {
+  return Math.max(MIN_PAIRS, minPairsForSignedRank(alpha / probes));
 }
 
 export interface JudgeOptions {
-  /** The largest q of a change. */
+  /** The significance threshold for q. */
   alpha: number;
-  /** How far apart two runs of the same code lie, as a share. */
+  /** A probe's run-to-run noise, as a fraction. */
   noiseOf(probe: string): number;
 }
 
@@ -60,8 +60,8 @@ export function judge(evidence: ReadonlyMap<string, readonly Pair[]>, { alpha, n
     const ratios = pairs.map(pair => pair.ratio);
     const interval = medianInterval(ratios);
     const times = medianInterval(pairs.map(pair => pair.ns));
-    const margin = Math.max(LEAST_MARGIN, noiseOf(probe));
-    // The adjustment compares the least p of all with this alpha.
+    const margin = Math.max(MIN_MARGIN, noiseOf(probe));
+    // The false discovery adjustment compares the smallest p-value with this alpha.
     const detectable = smallestDetectable(ratios, { alpha: alpha / entries.length, margin: Math.log1p(margin) });
     const found = {
       change: Math.expm1(median(ratios)),
@@ -70,7 +70,7 @@ export function judge(evidence: ReadonlyMap<string, readonly Pair[]>, { alpha, n
       p: ps[i]!,
       q: qs[i]!,
       margin,
-      detectable: pairs.length < LEAST_PAIRS || !Number.isFinite(detectable) ? null : detectable,
+      detectable: pairs.length < MIN_PAIRS || !Number.isFinite(detectable) ? null : detectable,
       pairs: pairs.length,
       baseNs: median(pairs.map(pair => pair.baseNs)),
       ns: median(pairs.map(pair => pair.ns)),
@@ -83,7 +83,7 @@ export function judge(evidence: ReadonlyMap<string, readonly Pair[]>, { alpha, n
 
 function verdictOf(found: Omit<Judgement, "probe" | "verdict">, alpha: number): Verdict {
   const { change, low, high, q, margin, pairs } = found;
-  if (pairs < LEAST_PAIRS) return "unsure";
+  if (pairs < MIN_PAIRS) return "unsure";
   const changed = q <= alpha;
   if (changed && low > 0 && change > margin) return "regressed";
   // The margin is symmetric as a ratio: 1.03 up, 1 / 1.03 down.

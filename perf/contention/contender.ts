@@ -4,83 +4,83 @@ import type { Store } from "../../src/index.ts";
 import type { Barrier } from "../run/barrier.ts";
 import { nowNs } from "../run/limits.ts";
 import type { HistogramJson } from "../stats/histogram.ts";
-import type { Absences } from "./absences.ts";
+import type { Preemptions } from "./preemptions.ts";
 import { StepLog } from "./step-log.ts";
-import { arithmetic, WORKS, type WorkName } from "./works.ts";
+import { arithmetic, WORKLOADS, type WorkloadName } from "./workloads.ts";
 
-/** The task of a thread in one window: a work of the store, or only arithmetic. */
-export type Task = WorkName | "arithmetic";
+/** What a thread runs in one window: a store workload, or the arithmetic baseline. */
+export type Task = WorkloadName | "arithmetic";
 
-/** Asks for one window, in which these threads work at once. */
-export interface Order {
+/** A request to run one window on these threads concurrently. */
+export interface WindowRequest {
   task: Task;
   threads: readonly number[];
   ms: number;
-  /** Whether each thread can have a core. Then only the time counts in which all of them had one. */
+  /** Whether there is a core for every thread. If so, only time in which all of them were running counts. */
   together: boolean;
 }
 
 /** The result of one thread in a window. */
-export interface Share {
+export interface WindowResult {
   calls: number;
-  /** The nanoseconds of these calls. */
+  /** The total duration of those calls. */
   ns: number;
-  /** The nanoseconds in which the thread had a core. */
+  /** The thread's CPU time. */
   coreNs: number;
-  /** The nanoseconds of single calls. */
+  /** Latencies of the sampled calls, in ns. */
   waits: HistogramJson;
 }
 
-/** The longest that a thread waits for the others. */
+/** How long a thread waits at the barrier for the others. */
 const BARRIER_MS = 20_000;
-/** A step that takes longer may be an absence: another program had the core, or the thread has slept. */
+/** A step longer than this suggests that the thread was preempted or slept. */
 const LONG_NS = 100_000;
 
-/** One thread of the benchmark, with a store for each work. */
+/** One thread of the benchmark, with one store per workload. */
 export class Contender {
   readonly #barrier: Barrier;
-  readonly #absences: Absences;
+  readonly #preemptions: Preemptions;
   readonly #thread: number;
   readonly #tasks = new Map<Task, { run: (count: number) => void; every: number }>();
   readonly #log = new StepLog();
 
-  constructor(barrier: Barrier, absences: Absences, thread: number, stores: ReadonlyMap<WorkName, Store>) {
+  constructor(barrier: Barrier, preemptions: Preemptions, thread: number, stores: ReadonlyMap<WorkloadName, Store>) {
     this.#barrier = barrier;
-    this.#absences = absences;
+    this.#preemptions = preemptions;
     this.#thread = thread;
     this.#tasks.set("arithmetic", { run: arithmetic, every: 64 });
     for (const [name, store] of stores) {
-      this.#tasks.set(name, { run: WORKS[name].start(store, thread), every: WORKS[name].every });
+      this.#tasks.set(name, { run: WORKLOADS[name].start(store, thread), every: WORKLOADS[name].every });
     }
   }
 
-  /** Repeats each task so often that its code is compiled. */
+  /** Runs each task `calls` times to JIT-compile it. */
   warmUp(calls: number): void {
     for (const { run } of this.#tasks.values()) run(calls);
   }
 
-  /** Works for one window, which starts when all threads are ready. Returns undefined if the benchmark has ended meanwhile. */
-  take({ task, threads, ms, together }: Order): Share | undefined {
+  /** Runs one window, starting when all threads are ready. Returns undefined if the benchmark was stopped. */
+  runWindow({ task, threads, ms, together }: WindowRequest): WindowResult | undefined {
     const { run, every } = this.#tasks.get(task)!;
-    this.#absences.clear(this.#thread);
+    this.#preemptions.clear(this.#thread);
     const startNs = this.#barrier.join(threads.length, BARRIER_MS);
     if (startNs === undefined) return undefined;
     const untilNs = startNs + ms * 1e6;
     const before = scheduled();
     this.#work(run, every, startNs, untilNs);
     const coreNs = scheduled().coreNs - before.coreNs;
-    // The absences of the others are complete when they are here.
+    // After this barrier, the other threads have recorded all of their preemptions.
     if (this.#barrier.join(threads.length, BARRIER_MS) === undefined) return undefined;
-    const { steps, ns, waits } = this.#log.count(together ? this.#absences.of(threads) : [], untilNs);
+    const { steps, ns, waits } = this.#log.count(together ? this.#preemptions.of(threads) : [], untilNs);
     return { calls: steps * every, ns: together ? ns : ms * 1e6, coreNs, waits: waits.toJSON() };
   }
 
   #work(run: (count: number) => void, every: number, startNs: number, untilNs: number): void {
-    // This clock costs less than the one that all processes share.
+    // The process-local clock is cheaper to read than the shared one.
     const offset = nowNs() - now();
     let { delayNs } = scheduled();
     let at = now();
-    this.#absences.add(this.#thread, { from: startNs, to: at + offset });
+    this.#preemptions.add(this.#thread, { from: startNs, to: at + offset });
     this.#log.start(at + offset);
     while (at + offset < untilNs && !this.#log.isFull) {
       run(1);
@@ -90,10 +90,12 @@ export class Contender {
       this.#log.add(end + offset, wait);
       if (end - at > LONG_NS) {
         const later = scheduled().delayNs;
-        // A thread that has slept was waiting for the lock, which is a part of the work.
-        if (later - delayNs > (end - at) / 2) this.#absences.add(this.#thread, { from: at + offset, to: end + offset });
+        // Count only run queue delay. Time asleep was spent waiting for the store's lock, which is part of the
+        // workload.
+        if (later - delayNs > (end - at) / 2)
+          this.#preemptions.add(this.#thread, { from: at + offset, to: end + offset });
         delayNs = later;
-        // Reading the file takes some 50 µs. They are no part of the next call, whose step would be long again.
+        // Reading schedstat takes about 50 µs. Exclude it, or the next step would look long too.
         at = now();
       } else {
         at = end;
@@ -102,7 +104,7 @@ export class Contender {
   }
 }
 
-/** How long this thread had a core since its start, and how long it has waited for one. */
+/** This thread's total CPU time and run queue delay. */
 function scheduled(): { coreNs: number; delayNs: number } {
   const [coreNs, delayNs] = readFileSync("/proc/thread-self/schedstat", "latin1").split(" ").map(Number);
   return { coreNs: coreNs!, delayNs: delayNs! };

@@ -7,16 +7,16 @@ export interface Rates {
 }
 
 /**
- * How many times one process a team is, for each round. It is scaled by what the team gains with plain arithmetic, because a second core
- * rarely doubles anything. So 2 means as good as arithmetic on two cores, however little that is.
+ * A team's speed-up over one process, per round. It is normalized by the speed-up of plain arithmetic, because a second
+ * core rarely doubles throughput. So 2 means that the workload scales as well as arithmetic on two cores.
  */
 export function besideOne(work: Rates, arithmetic: Rates, coresUsed: number): number[] {
-  const gain = sampleOfKnown(besideMedian(arithmetic.team, arithmetic.one)).median;
-  return besideMedian(work.team, work.one).map(ratio => (ratio / gain) * coresUsed);
+  const gain = sampleOfKnown(relativeToMedian(arithmetic.team, arithmetic.one)).median;
+  return relativeToMedian(work.team, work.one).map(ratio => (ratio / gain) * coresUsed);
 }
 
-/** The values of each round beside the median of others, whose windows were in the same rounds but not at the same moment. */
-export function besideMedian(rounds: readonly number[], others: readonly number[]): number[] {
+/** Divides each round's value by the median of `others`, whose windows did not run at the same moment. */
+export function relativeToMedian(rounds: readonly number[], others: readonly number[]): number[] {
   const { median } = sampleOfKnown(others);
   return rounds.map(value => value / median);
 }
@@ -26,14 +26,14 @@ export function coresUsed(count: number, cores: number): number {
   return Math.min(count, cores);
 }
 
-/** Summarizes the rounds with a value. Without any, the sample is NaN. */
+/** Summarizes the rounds that have a value. If none has, the sample is NaN. */
 export function sampleOfKnown(rounds: readonly number[]): Sample {
   const values = rounds.filter(Number.isFinite);
   return values.length === 0 ? exactly(Number.NaN) : sampleOf(values);
 }
 
-/** The calls of the slowest thread beside those of the fastest. Threads without any calls are as uneven as possible. */
+/** The ratio of the slowest thread's calls to the fastest's, or 0 if there were no calls. */
 export function evenness(calls: readonly number[]): number {
-  const most = Math.max(...calls);
-  return most === 0 ? 0 : Math.min(...calls) / most;
+  const max = Math.max(...calls);
+  return max === 0 ? 0 : Math.min(...calls) / max;
 }

@@ -5,20 +5,20 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 
 const BYTES = 16 * 2 ** 20;
 const CAPACITY = "24MiB";
-/** The writes after the second one. Their median is the speed of warm pages. */
+/** The number of writes after the second one. Their median is the warm-page speed. */
 const WARM = 5;
 const GOAL = 0.5;
 
-/** The GB per second of the second write into the pages of a new store, and of later ones. */
+/** Throughput in GB/s of the second write to a new store's pages, and of later writes. */
 export interface Writes {
   second: number;
   warm: number;
 }
 
-/** Puts an array into the same pages again and again. The first put goes through the file, so the second one is the first to map the pages. */
+/** Repeatedly puts an array into the same pages. The first put writes through the file, so the second one maps them. */
 export function measureWrites(
   newStore: (options: { capacity: string }) => Store,
-  endStore: (store: Store) => void,
+  destroyStore: (store: Store) => void,
 ): Writes {
   const value = new Uint8Array(BYTES).fill(7);
   const store = newStore({ capacity: CAPACITY });
@@ -32,7 +32,7 @@ export function measureWrites(
   put();
   const second = put();
   const warm = median(Array.from({ length: WARM }, put));
-  endStore(store);
+  destroyStore(store);
   return { second, warm };
 }
 

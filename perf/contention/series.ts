@@ -1,9 +1,9 @@
 import { Histogram } from "../stats/histogram.ts";
-import type { Share, Task } from "./contender.ts";
-import type { Team } from "./crowd.ts";
+import type { Task, WindowResult } from "./contender.ts";
+import type { Team } from "./pool.ts";
 import { evenness } from "./ratios.ts";
 
-/** The results of a team in the windows of one task, one value per round. It is NaN for a round in which other programs had the cores. */
+/** A team's results for one task, one value per round. NaN marks a round lost to background load. */
 export interface Series {
   /** The calls per second of all threads together. */
   totals: number[];
@@ -11,13 +11,13 @@ export interface Series {
   slowest: number[];
   fastest: number[];
   evenness: number[];
-  /** The cores that all threads together had. */
+  /** The average number of cores that the threads used together. */
   cores: number[];
   waits: Histogram;
 }
 
-/** A shorter time shows no rate. */
-const LEAST_NS = 5e5;
+/** The minimum counted time for a meaningful rate. */
+const MIN_NS = 5e5;
 
 /** Collects the windows of all tasks and teams. */
 export class Windows {
@@ -34,14 +34,14 @@ export class Windows {
     return series;
   }
 
-  add(task: Task, team: Team, shares: readonly Share[], ms: number): void {
+  add(task: Task, team: Team, results: readonly WindowResult[], ms: number): void {
     const series = this.of(task, team);
-    const rates = shares.map(({ calls, ns }) => (ns < LEAST_NS ? Number.NaN : (calls * 1e9) / ns));
+    const rates = results.map(({ calls, ns }) => (ns < MIN_NS ? Number.NaN : (calls * 1e9) / ns));
     series.totals.push(rates.reduce((a, b) => a + b));
     series.slowest.push(Math.min(...rates));
     series.fastest.push(Math.max(...rates));
     series.evenness.push(evenness(rates));
-    series.cores.push(shares.reduce((sum, { coreNs }) => sum + coreNs, 0) / (ms * 1e6));
-    for (const { waits } of shares) series.waits.add(Histogram.from(waits));
+    series.cores.push(results.reduce((sum, { coreNs }) => sum + coreNs, 0) / (ms * 1e6));
+    for (const { waits } of results) series.waits.add(Histogram.from(waits));
   }
 }

@@ -1,15 +1,15 @@
 import { Histogram } from "../stats/histogram.ts";
-import type { Absence } from "./absences.ts";
+import type { Preemption } from "./preemptions.ts";
 
-/** The steps of a window that counted. */
+/** The steps of a window that were not disturbed by preemption. */
 export interface Counted {
   steps: number;
   ns: number;
-  /** The nanoseconds of the timed calls. */
+  /** Latencies of the sampled calls, in ns. */
   waits: Histogram;
 }
 
-/** The steps of a thread in one window: some calls, of which the first was timed. */
+/** A thread's steps in one window. A step is a batch of calls, of which the first is timed individually. */
 export class StepLog {
   readonly #ends = new Float64Array(2 ** 17);
   readonly #waits = new Float64Array(2 ** 17);
@@ -31,19 +31,19 @@ export class StepLog {
     this.#waits[this.#count++] = waitNs;
   }
 
-  /** Counts the steps that ended until `untilNs` and do not overlap with an absence. The absences are sorted by their starts. */
-  count(absences: readonly Absence[], untilNs: number): Counted {
+  /** Counts the steps that ended by `untilNs` and overlap no preemption. `preemptions` is sorted by start time. */
+  count(preemptions: readonly Preemption[], untilNs: number): Counted {
     const counted: Counted = { steps: 0, ns: 0, waits: new Histogram() };
     let from = this.#startNs;
     let next = 0;
-    /** The end of the latest absence that started before the end of the step. */
-    let absentUntil = 0;
+    /** The latest end of any preemption that began before this step ended. */
+    let preemptedUntil = 0;
     for (let i = 0; i < this.#count && this.#ends[i]! <= untilNs; i++) {
       const to = this.#ends[i]!;
-      for (; next < absences.length && absences[next]!.from < to; next++) {
-        absentUntil = Math.max(absentUntil, absences[next]!.to);
+      for (; next < preemptions.length && preemptions[next]!.from < to; next++) {
+        preemptedUntil = Math.max(preemptedUntil, preemptions[next]!.to);
       }
-      if (absentUntil <= from) {
+      if (preemptedUntil <= from) {
         counted.steps++;
         counted.ns += to - from;
         counted.waits.record(this.#waits[i]!);

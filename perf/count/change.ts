@@ -1,11 +1,11 @@
 import { median } from "../stats/median.ts";
 import type { Count } from "./counting.ts";
 
-/** Smaller changes count as none. The bound is lower for the core, because its instructions vary less than those of a whole process. */
+/** Smaller changes are ignored. The core's threshold is lower, because its count varies less than a whole process's. */
 export const CORE_BOUND = 0.005;
 export const TOTAL_BOUND = 0.01;
 
-/** The instructions of a probe on both sides, with the changes as shares. */
+/** A probe's instruction counts on both sides, with the changes as fractions. */
 export interface CountChange {
   probe: string;
   base: Count;
@@ -15,32 +15,32 @@ export interface CountChange {
   verdict: "more" | "fewer" | "same";
 }
 
-/** Judges a change by the bounds for the whole process and for the core. If they disagree, the whole process decides. */
+/** Judges a change against the thresholds for the process and for the core. If they disagree, the process decides. */
 export function changeOf(base: Count, count: Count): CountChange {
-  const share = (before: number, after: number) => (before === after ? 0 : after / before - 1);
-  const total = share(base.total, count.total);
-  // A share of almost nothing has no meaning.
-  const core = Math.max(base.core, count.core) < 10 ? 0 : share(base.core, count.core);
+  const relativeChange = (before: number, after: number) => (before === after ? 0 : after / before - 1);
+  const total = relativeChange(base.total, count.total);
+  // A relative change of a near-zero count is meaningless.
+  const core = Math.max(base.core, count.core) < 10 ? 0 : relativeChange(base.core, count.core);
   const beyond = Math.abs(total) > TOTAL_BOUND ? total : Math.abs(core) > CORE_BOUND ? core : 0;
   return { probe: count.probe, base, count, total, core, verdict: beyond > 0 ? "more" : beyond < 0 ? "fewer" : "same" };
 }
 
-/** How many more counts of both sides confirm a change. */
-const AGAIN = 2;
+/** Extra counts of both sides needed to confirm a change. */
+const CONFIRMATIONS = 2;
 
 /**
- * Finds the change between two sides, which `both` counts. A change beyond a bound is confirmed by the medians of three counts, because the
- * same code is compiled differently at times.
+ * Compares the two sides that `both` counts. A change above a threshold is confirmed with the median of three counts,
+ * because the JIT does not always compile the same code identically.
  */
 export async function counting(both: () => Promise<[base: Count, count: Count]>): Promise<CountChange> {
   const rounds = [await both()];
   const first = changeOf(...rounds[0]!);
   if (first.verdict === "same") return first;
-  for (let i = 0; i < AGAIN; i++) rounds.push(await both());
+  for (let i = 0; i < CONFIRMATIONS; i++) rounds.push(await both());
   return changeOf(middle(rounds.map(([base]) => base)), middle(rounds.map(([, count]) => count)));
 }
 
-/** Returns the count with the median total, and the median of the core. */
+/** The count with the median total, with `core` replaced by its own median. */
 function middle(counts: readonly Count[]): Count {
   const one = counts.toSorted((a, b) => a.total - b.total)[counts.length >> 1]!;
   return { ...one, core: median(counts.map(({ core }) => core)) };

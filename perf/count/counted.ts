@@ -1,7 +1,7 @@
 /**
- * The probes whose instructions are counted, and how often each is repeated. That is often enough to make a single garbage collection
- * irrelevant, although each instruction takes fifty times as long. `get-refs` is missing because the notifier thread ends its refs at
- * random moments. Its count in the core differed by 4% for the same code.
+ * The countable probes and their repetitions: enough to amortize a garbage collection, given that Callgrind runs 50
+ * times slower. `get-refs` is excluded because the notifier thread releases its refs at random moments, which made its
+ * core count vary by 4% for identical code.
  */
 export const COUNTED: Readonly<Record<string, number>> = {
   peek: 100_000,

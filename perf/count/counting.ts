@@ -15,10 +15,7 @@ export interface Count {
 /** Callgrind is missing, or a run under it failed. */
 export class CountError extends Error {}
 
-/**
- * One thread for the collector, no timer that starts it, and no compiler thread. Otherwise the counts would depend on the timing of
- * threads.
- */
+/** Disables concurrent GC, the GC timer and concurrent JIT, so that counts don't depend on thread timing. */
 const REPEATABLE = {
   BUN_JSC_useConcurrentJIT: "0",
   BUN_JSC_useConcurrentGC: "0",
@@ -28,14 +25,14 @@ const REPEATABLE = {
 const TIMEOUT_MS = 300_000;
 const WORKER = join(import.meta.dir, "worker.ts");
 
-/** Counts N and 2N repetitions of a probe in one process. Their difference is N repetitions without the costs of start and end. */
-export async function count(probe: string, side: Side, folder: string, signal?: AbortSignal): Promise<Count> {
+/** Counts N and 2N repetitions of a probe in one process. The difference cancels the fixed costs. */
+export async function count(probe: string, side: Side, directory: string, signal?: AbortSignal): Promise<Count> {
   const times = COUNTED[probe]!;
-  const [once, twice] = await profiles(probe, times, side, folder, signal);
+  const [once, twice] = await profiles(probe, times, side, directory, signal);
   return countOf(probe, times, once, twice);
 }
 
-/** Computes the instructions of one repetition from the profiles of `times` and of twice as many. */
+/** Computes the instructions per repetition from profiles of `times` and `2 * times` repetitions. */
 export function countOf(probe: string, times: number, once: Profile, twice: Profile): Count {
   const functions: Record<string, number> = {};
   for (const [name, instructions] of twice.functions) {
@@ -46,39 +43,36 @@ export function countOf(probe: string, times: number, once: Profile, twice: Prof
   return { probe, total: (twice.total - once.total) / times, core, functions };
 }
 
-/** Runs `times` and twice as many repetitions of a probe under Callgrind. @throws CountError */
+/** Runs `times` and then `2 * times` repetitions of a probe under Callgrind. @throws CountError */
 export async function profiles(
   probe: string,
   times: number,
   { tree, library }: Side,
-  folder: string,
+  directory: string,
   signal?: AbortSignal,
 ): Promise<[once: Profile, twice: Profile]> {
   if (Bun.which("valgrind") === null) throw new CountError("valgrind is missing: apt-get install valgrind");
-  const out = join(folder, `callgrind.${crypto.randomUUID()}`);
+  const out = join(directory, `callgrind.${crypto.randomUUID()}`);
   const tool = ["valgrind", "--tool=callgrind", "--instr-atstart=no", "--smc-check=all-non-file"];
   const worker = [process.execPath, WORKER, tree, probe, String(times)];
-  const child = Bun.spawn([...placedAlike(), ...tool, `--callgrind-out-file=${out}`, ...worker], {
-    // The rest of the environment is left out, because its length moves the stack.
-    env: { PATH: process.env.PATH!, ...REPEATABLE, PLASMID_PERF_FOLDER: folder, PLASMID_LIBRARY: library },
+  const child = Bun.spawn([...withoutAslr(), ...tool, `--callgrind-out-file=${out}`, ...worker], {
+    // Use a minimal environment, because its size shifts the stack's address.
+    env: { PATH: process.env.PATH!, ...REPEATABLE, PLASMID_PERF_FOLDER: directory, PLASMID_LIBRARY: library },
     stdio: ["ignore", "ignore", "pipe"],
     timeout: TIMEOUT_MS,
     killSignal: "SIGKILL",
     ...(signal && { signal }),
   });
-  const said = await child.stderr.text();
-  if ((await child.exited) !== 0) throw new CountError(`${probe} under Callgrind ended badly:\n${said.slice(-2000)}`);
+  const stderr = await child.stderr.text();
+  if ((await child.exited) !== 0) throw new CountError(`${probe} failed under Callgrind:\n${stderr.slice(-2000)}`);
   const read = (part: number) => parseProfile(readFileSync(`${out}.${part}`, "utf8"), "libplasmid.so");
   const found: [Profile, Profile] = [read(1), read(2)];
   for (const file of [out, `${out}.1`, `${out}.2`]) rmSync(file, { force: true });
   return found;
 }
 
-/**
- * The command that starts a program without random addresses, so that hash tables with addresses as keys are equal. Empty if it is
- * forbidden.
- */
-function placedAlike(): readonly string[] {
+/** The command prefix that disables ASLR, so that address-keyed hash tables are reproducible. Empty if unavailable. */
+function withoutAslr(): readonly string[] {
   const command = ["setarch", "-R"];
   if (Bun.which("setarch") === null) return [];
   return Bun.spawnSync([...command, "true"]).exitCode === 0 ? command : [];

@@ -2,13 +2,14 @@
 export interface Profile {
   /** Instructions of the whole process. */
   total: number;
-  /** Instructions in each function of one library, without those of the functions that it calls. */
+  /** Self instructions (excluding callees) of each function in one library. */
   functions: Map<string, number>;
 }
 
 /**
- * Parses a profile of Callgrind, whose manual describes the format, for the library whose path ends with `object`. Each name is written
- * once, and later replaced by its number. The line after `calls=` has the cost of the call, which does not belong to the function itself.
+ * Parses a Callgrind profile for the library whose path ends with `object`; Callgrind's manual describes the format. A
+ * name is written once and then referred to by number. The line after `calls=` holds the callee's cost, which is
+ * excluded.
  */
 export function parseProfile(text: string, object: string): Profile {
   const names = new Map<string, string>();
@@ -22,7 +23,7 @@ export function parseProfile(text: string, object: string): Profile {
     const key = at > 0 ? line.slice(0, at) : "";
     if (key === "ob") inside = named(names, "ob", line.slice(at + 1)).endsWith(object);
     else if (key === "fn") name = named(names, "fn", line.slice(at + 1));
-    // The called functions use the same table of names.
+    // Callees share the same name table.
     else if (key === "cob" || key === "cfn") named(names, key.slice(1), line.slice(at + 1));
     else if (key === "calls") isCall = true;
     else if (line.startsWith("totals:")) total = Number(line.slice(7));

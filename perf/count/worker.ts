@@ -1,14 +1,14 @@
 /**
- * `bun perf/count/worker.ts TREE PROBE TIMES`: repeats a probe until its code is compiled, then `TIMES` times, and then twice as often.
- * Callgrind counts only the last two parts, and writes a profile for each.
+ * `bun perf/count/worker.ts TREE PROBE TIMES`: warms a probe up, then runs it `TIMES` and `2 * TIMES` times. Callgrind
+ * counts only those two runs, and writes a profile for each.
  */
 import { dlopen } from "bun:ffi";
 import { join } from "node:path";
 import { loadTree } from "../compare/tree.ts";
 import { PROBES } from "../probes/list.ts";
-import { builtFolder } from "../run/limits.ts";
+import { buildDirectory } from "../run/limits.ts";
 
-const { symbols } = dlopen(join(builtFolder, "libperf_counting.so"), {
+const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
   counting_start: { args: [], returns: "i32" },
   counting_stop: { args: [], returns: "void" },
 });
@@ -18,9 +18,9 @@ const [tree, name, times] = process.argv.slice(2) as [string, string, string];
 const { batch, end } = await PROBES[name]!.start(await loadTree(tree));
 for (let i = 0; i < WARM_UPS; i++) await batch(Number(times));
 for (const count of [Number(times), 2 * Number(times)]) {
-  // Both parts start without garbage, because garbage decides when the collector runs next.
+  // Start both runs with a clean heap, so that collections happen at the same points.
   Bun.gc(true);
-  if (symbols.counting_start() !== 0) throw new Error("this process is not counted");
+  if (symbols.counting_start() !== 0) throw new Error("not running under Callgrind");
   await batch(count);
   symbols.counting_stop();
 }

@@ -1,5 +1,5 @@
 import type { Noise } from "../compare/noise.ts";
-import type { KeptComparison } from "../history/comparison-file.ts";
+import type { SavedComparison } from "../history/comparison-file.ts";
 import type { Recording } from "../history/recording.ts";
 import type { Trend } from "../history/trend.ts";
 
@@ -8,7 +8,7 @@ export interface DashboardData {
   /** ISO 8601. */
   madeAt: string;
   recording?: Recording | undefined;
-  comparison?: KeptComparison | undefined;
+  comparison?: SavedComparison | undefined;
   trends: Trend[];
   noise: Noise;
 }

@@ -4,7 +4,7 @@ import type { DashboardData } from "./data.ts";
 
 const HERE = import.meta.dir;
 
-/** Builds the dashboard as one HTML file. It contains uPlot, the program of the page and its data, so it needs no network. */
+/** Builds the dashboard as one HTML file that embeds uPlot, the client script and the data, so it works offline. */
 export async function pageOf(data: DashboardData): Promise<string> {
   const program = await bundle();
   const css = readFileSync(Bun.resolveSync("uplot/dist/uPlot.min.css", HERE), "utf8");
@@ -22,7 +22,7 @@ async function bundle(): Promise<string> {
   return await outputs[0]!.text();
 }
 
-/** Encodes JSON for a script element, which no `<` in it can end. */
+/** Escapes `<` so that the JSON cannot close its script element. */
 function embeddable(json: string): string {
   return json.replaceAll("<", "\\u003c");
 }

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Side } from "../compare/pair.ts";
 
-/** Hashes the measured code to 16 digits: the library and the sources that were loaded, or other sources. */
+/** A 16-digit hash of the measured code: the library and the files that match `sources`. */
 export function artifactOf({ tree, library }: Side, sources = "src/**/*.ts"): string {
   const hash = createHash("sha256").update(readFileSync(library));
   for (const path of [...new Bun.Glob(sources).scanSync(tree)].sort()) {

@@ -7,18 +7,19 @@ import type { RecordedRow, Recording } from "./recording.ts";
 export interface RowChange {
   bench: string;
   what: string;
-  /** How many times as good as before: below 1 is worse. */
+  /** The improvement factor; below 1 is worse. */
   times: number;
 }
 
-/** Two runs of the same code differ by less, as a rule. */
-const LEAST = 1.2;
+/** Two runs of the same code usually differ by less than this factor. */
+const MIN_FACTOR = 1.2;
 /** Fewer measurements have no spread, so noise looks like a change. */
-const LEAST_MEASUREMENTS = 3;
+const MIN_MEASUREMENTS = 3;
 
 /**
- * Finds the rows that are clearly better or worse than in an earlier run, the largest change first. The ratio to the limit or peer is compared,
- * because a busy machine slows both. A row with several peers has to differ beside all of them, or a peer has changed.
+ * Finds the rows that are clearly better or worse than in an earlier run, largest change first. It compares ratios to
+ * the limit or peer, because background load slows both. A row with several peers must differ against all of them;
+ * otherwise it is a peer that changed.
  */
 export function changesOf(before: Recording, after: Recording): RowChange[] {
   const earlier = new Map(before.rows.map(row => [keyOf(row), row]));
@@ -26,7 +27,7 @@ export function changesOf(before: Recording, after: Recording): RowChange[] {
   return [...groups.values()]
     .flatMap((rows): RowChange[] => {
       const times = rows.map(row => timesOf(earlier.get(keyOf(row)), row));
-      if (!times.every(value => value >= LEAST) && !times.every(value => value <= 1 / LEAST)) return [];
+      if (!times.every(value => value >= MIN_FACTOR) && !times.every(value => value <= 1 / MIN_FACTOR)) return [];
       return [{ bench: rows[0]!.bench, what: rows[0]!.what.trim(), times: median(times) }];
     })
     .sort((a, b) => Math.abs(Math.log(b.times)) - Math.abs(Math.log(a.times)));
@@ -36,7 +37,7 @@ function keyOf({ bench, what, limit }: RecordedRow): string {
   return JSON.stringify([bench, what, limit?.what]);
 }
 
-/** How many times as good as before a row is. It is 1 if the spreads overlap, or if one of the rows has none. */
+/** A row's improvement factor. It is 1 if the spreads overlap or either row has no spread. */
 function timesOf(before: RecordedRow | undefined, after: RecordedRow): number {
   if (before === undefined) return 1;
   const isRatio = hasSpread(before.ratio) && hasSpread(after.ratio);
@@ -47,7 +48,7 @@ function timesOf(before: RecordedRow | undefined, after: RecordedRow): number {
 }
 
 function hasSpread(sample: Sample | undefined): boolean {
-  return sample !== undefined && sample.median > 0 && sample.count >= LEAST_MEASUREMENTS;
+  return sample !== undefined && sample.median > 0 && sample.count >= MIN_MEASUREMENTS;
 }
 
 function overlap(a: Sample, b: Sample): boolean {

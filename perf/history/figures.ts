@@ -1,20 +1,20 @@
-import { figure, textOf } from "../stats/figure.ts";
+import { formatNumber, textOf } from "../stats/format.ts";
 import type { RecordedRow, Recording } from "./recording.ts";
 
-/** Generated figures are between these markers. */
+/** Markers around the generated results in a page. */
 export const BEGIN = "<!-- figures: written by `bun perf --readme` -->";
 export const END = "<!-- end of the figures -->";
 
-/** The peers of the codec that have a column. */
+/** The codec peers shown in the table. */
 const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 
-/** The peers in rows and columns, whose versions are shown. */
+/** The peers whose versions are listed. */
 const WITH_VERSION = ["msgpackr", "lmdb", "Redis"];
 
-/** Benches without goals that are shown because of their peers. */
-const BESIDE = ["sizes", "names", "eviction", "peers", "tasks-calls"];
+/** Benchmarks whose rows are shown even without a goal, for their peers. */
+const SHOWN_FOR_PEERS = ["sizes", "names", "eviction", "peers", "tasks-calls"];
 
-/** Formats all figures: the setting, the rows with a goal or a peer, and the codec beside its peers. */
+/** Formats the published results: the environment, the rows with a goal or peer, and the codec against its peers. */
 export function figuresOf(recording: Recording): string {
   const { at, revision, dirty, machine, bun, compiler, rows, load, versions = {} } = recording;
   const others = WITH_VERSION.flatMap(name => (versions[name] === undefined ? [] : [`${name} ${versions[name]}`]));
@@ -22,7 +22,7 @@ export function figuresOf(recording: Recording): string {
     `${at.slice(0, 10)}, ${revision.slice(0, 10)}${dirty ? " and changes" : ""}: ${machine}; Bun ${bun}, ${compiler};`,
     `${others.length > 0 ? `${others.join(", ")}. ` : ""}Medians of one run, with their spread; the load was ${load[0]!.toFixed(1)} when it began.`,
     "",
-    ...table(["bench", "what", "measured", "beside", "goal", ""], rows.filter(isShown).map(cellsOf)),
+    ...table(["bench", "what", "measured", "compared with", "goal", ""], rows.filter(isShown).map(cellsOf)),
     "",
     `The codec's speed as a multiple of ${CODEC_PEERS.join(" / ")} ("-": that peer fails, or returns a different value):`,
     "",
@@ -30,14 +30,14 @@ export function figuresOf(recording: Recording): string {
   ].join("\n");
 }
 
-/** Replaces the figures of a page. @throws if it lacks the markers */
+/** Replaces the generated results in a page. @throws if the markers are missing */
 export function withFigures(page: string, figures: string): string {
   const [from, to] = [page.indexOf(BEGIN), page.indexOf(END)];
   if (from < 0 || to < from) throw new Error(`the page has no "${BEGIN}" followed by "${END}"`);
   return `${page.slice(0, from + BEGIN.length)}\n\n${figures}\n\n${page.slice(to)}`;
 }
 
-/** The benches that the figures of a page name. */
+/** The benchmarks listed in a page's generated results. */
 export function benchesNamed(readme: string): string[] {
   const part = readme.slice(readme.indexOf(BEGIN), readme.indexOf(END));
   return [...part.matchAll(/^\| `([^`]+)` \|/gm)].map(([, bench]) => bench!);
@@ -50,24 +50,24 @@ export function isPublished(row: RecordedRow): boolean {
 
 function isShown({ bench, goal, point, limit }: RecordedRow): boolean {
   if (bench.startsWith("codec:") || point !== undefined) return false;
-  return goal !== undefined || (BESIDE.includes(bench) && Number.isFinite(limit?.measured.median));
+  return goal !== undefined || (SHOWN_FOR_PEERS.includes(bench) && Number.isFinite(limit?.measured.median));
 }
 
 function cellsOf(row: RecordedRow): string[] {
   const { bench, what, measured, limit, unit, goal = "", reached } = row;
-  const beside = limit === undefined ? "" : `${limit.what}: ${textOf({ ...limit.measured, count: 1 }, unit)}`;
+  const baseline = limit === undefined ? "" : `${limit.what}: ${textOf({ ...limit.measured, count: 1 }, unit)}`;
   const verdict = reached === undefined ? "" : reached ? "reached" : "not reached";
-  return [`\`${bench}\``, what.trim(), textOf(measured, unit), beside, goal, verdict];
+  return [`\`${bench}\``, what.trim(), textOf(measured, unit), baseline, goal, verdict];
 }
 
 function codecRows(rows: readonly RecordedRow[]): string[][] {
   const benches = [...new Set(rows.map(row => row.bench).filter(bench => bench.startsWith("codec:")))];
   return benches.map(bench => {
     const mine = rows.filter(row => row.bench === bench);
-    const times = (way: string) =>
+    const times = (direction: string) =>
       CODEC_PEERS.map(peer => {
-        const row = mine.find(({ what, limit }) => limit?.what === peer && what.endsWith(`, ${way}`));
-        return row?.ratio === undefined ? "-" : figure(row.ratio.median);
+        const row = mine.find(({ what, limit }) => limit?.what === peer && what.endsWith(`, ${direction}`));
+        return row?.ratio === undefined ? "-" : formatNumber(row.ratio.median);
       }).join(" / ");
     const about = mine[0]!.what.replace(/^\w+: /, "").replace(/, (encode|decode|both ways).*$/, "");
     return [`\`${bench}\``, about, times("encode"), times("decode")];

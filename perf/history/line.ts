@@ -1,16 +1,16 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import type { Setting } from "./recording.ts";
+import type { Environment } from "./recording.ts";
 
-/** The current format. Lines of a later one are refused. */
+/** The current format version. Lines with any other version are rejected. */
 export const SCHEMA = 1;
 
 /**
- * A line of perf/history.jsonl: a probe, measured in pairs with the anchor revision, or a row of a bench with its limit.
+ * A line of perf/history.jsonl: a probe compared with the anchor revision, or a benchmark row compared with its limit.
  * docs/performance.md describes the fields.
  */
-export interface HistoryLine extends Omit<Setting, "load"> {
+export interface HistoryLine extends Omit<Environment, "load"> {
   schema: number;
   /** SHA-256 of the library and of the sources in src/, the first 16 digits. */
   artifact: string;
@@ -19,13 +19,15 @@ export interface HistoryLine extends Omit<Setting, "load"> {
   ns: number;
   nsLow: number;
   nsHigh: number;
-  /** The anchor revision, or the limit of a bench in words. The ratio is the time as a share of the anchor's, with its 95% interval. */
+  /**
+   * The anchor revision, or the name of a benchmark's limit. `ratio` is the time relative to it, with its 95% interval.
+   */
   anchor: string;
   ratio: number;
   ratioLow: number;
   ratioHigh: number;
   pairs: number;
-  /** How far apart two runs of the same code lie on that machine, as a share. 0 if it is unknown. */
+  /** Run-to-run noise on that machine, as a fraction; 0 if unknown. */
   noise: number;
 }
 
@@ -57,7 +59,7 @@ export const HISTORY = join(root, "perf", "history.jsonl");
 /** The history can't be read. */
 export class HistoryError extends Error {}
 
-/** Reads all lines in order. Without a file there are none. @throws HistoryError that names the line */
+/** Reads all lines in order; a missing file is an empty history. @throws HistoryError with the line number */
 export function readHistory(file = HISTORY): HistoryLine[] {
   let text: string;
   try {
@@ -69,17 +71,18 @@ export function readHistory(file = HISTORY): HistoryLine[] {
   return text.split("\n").flatMap((line, i) => (line === "" ? [] : [parseLine(line, `${file}:${i + 1}`)]));
 }
 
-function parseLine(text: string, place: string): HistoryLine {
+function parseLine(text: string, location: string): HistoryLine {
   let line: HistoryLine;
   try {
     line = JSON.parse(text);
   } catch {
-    throw new HistoryError(`${place} is no JSON: put it right, or take the line out`);
+    throw new HistoryError(`${location} is not valid JSON: fix or remove the line`);
   }
   if (line?.schema !== SCHEMA)
-    throw new HistoryError(`${place} has schema ${line?.schema}, this checkout reads ${SCHEMA}`);
+    throw new HistoryError(`${location} has schema ${line?.schema}, this checkout reads ${SCHEMA}`);
   for (const [field, type] of Object.entries(FIELDS) as [keyof HistoryLine, string][]) {
-    if (typeof line[field] !== type) throw new HistoryError(`${place} has no ${field} that is a ${type}`);
+    if (typeof line[field] !== type)
+      throw new HistoryError(`${location} has a missing or invalid ${field}: expected a ${type}`);
   }
   return line;
 }

@@ -1,4 +1,4 @@
-/** The one run from which the README and docs/performance.md take their figures. A test checks that both pages match it. */
+/** The single run behind the results in README.md and docs/performance.md. A test checks that both pages match it. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
@@ -8,7 +8,7 @@ import type { Recording } from "./recording.ts";
 
 const RUN = "perf/published.json";
 
-/** The pages with generated figures, and the functions that format them. */
+/** The pages with generated results, and their formatters. */
 export const PAGES: Readonly<Record<string, (recording: Recording) => string>> = {
   "README.md": headlinesOf,
   "docs/performance.md": figuresOf,
@@ -19,22 +19,22 @@ export function publishedRun(tree = root): Recording {
 }
 
 /** Returns why a run may not be published, or undefined if it may. */
-export function objectionTo({ partial, earlier = [] }: Recording): string | undefined {
+export function publishBlocker({ partial, earlier = [] }: Recording): string | undefined {
   if (partial !== undefined) return `the run is partial: ${partial.join(", ")} did not complete`;
-  // Repeating single benches until they look good would publish the best of several runs.
-  if (earlier.length > 0) return "some benches were measured again with --keep, so the rows are from several runs";
+  // Repeating single benchmarks until they look good would publish the best of several runs.
+  if (earlier.length > 0) return "some benchmarks were measured again with --keep, so the rows are from several runs";
   return undefined;
 }
 
 /** Saves a run as the published one, and rewrites the pages. Returns the paths that it wrote. */
-export function publish({ rows, ...setting }: Recording, tree = root): string[] {
+export function publish({ rows, ...environment }: Recording, tree = root): string[] {
   const lines = rows
     .filter(isPublished)
     .map(({ bench, what, unit, measured, limit, ratio, goal, reached }) =>
       JSON.stringify({ bench, what, unit, measured, limit, ratio, goal, reached }, withSixDigits),
     );
-  const json = `${JSON.stringify(setting).slice(0, -1)},"rows":[\n${lines.join(",\n")}\n]}\n`;
-  // From the saved form, which is what the test reads. Nothing is written until every page has been formatted.
+  const json = `${JSON.stringify(environment).slice(0, -1)},"rows":[\n${lines.join(",\n")}\n]}\n`;
+  // Format from the serialized form, which is what the test reads. Write nothing until every page is formatted.
   const saved = JSON.parse(json) as Recording;
   const pages = Object.entries(PAGES).map(
     ([page, format]) => [page, withFigures(readFileSync(join(tree, page), "utf8"), format(saved))] as const,

@@ -1,12 +1,12 @@
 import { appendFileSync } from "node:fs";
 import type { Judgement } from "../compare/verdict.ts";
 import { HISTORY, type HistoryLine, SCHEMA } from "./line.ts";
-import type { Setting } from "./recording.ts";
+import type { Environment } from "./recording.ts";
 import { round } from "./round.ts";
 
-/** Makes the history lines of a comparison with the anchor. */
+/** Builds history lines from a comparison with the anchor. */
 export function linesOf(
-  { at, revision, dirty, machine, bun, compiler }: Setting,
+  { at, revision, dirty, machine, bun, compiler }: Environment,
   anchor: string,
   artifact: string,
   judgements: readonly Judgement[],

@@ -1,12 +1,12 @@
 import type { Row } from "../run/row.ts";
 
-/** A row with its bench. */
+/** A row with the name of its benchmark. */
 export interface RecordedRow extends Row {
   bench: string;
 }
 
 /** The code and the machine of a measurement. */
-export interface Setting {
+export interface Environment {
   /** ISO 8601. */
   at: string;
   revision: string;
@@ -20,28 +20,28 @@ export interface Setting {
 }
 
 /** A run of the suite. */
-export interface Recording extends Setting {
+export interface Recording extends Environment {
   /** Whether it was a quick run, with few repetitions. */
   quick: boolean;
   rows: RecordedRow[];
-  /** Benches that failed. */
+  /** Benchmarks that failed. */
   failed: string[];
-  /** Benches whose rows are of an earlier run, in another setting. */
+  /** Benchmarks whose rows were carried over from an earlier run. */
   earlier?: string[];
-  /** The settings of these benches. */
-  settings?: Record<string, Setting>;
-  /** Benches that did not complete. Their rows are from an earlier run, if there is one. */
+  /** The environments in which those benchmarks ran. */
+  settings?: Record<string, Environment>;
+  /** Benchmarks that did not complete. Their rows are from an earlier run, if there is one. */
   partial?: string[];
   /** The installed versions of the peers. */
   versions?: Record<string, string>;
 }
 
-/** Returns the setting in which the rows of a bench were measured. */
-export function settingOf(recording: Recording, bench: string): Setting {
+/** Returns the environment in which a benchmark's rows were measured. */
+export function environmentOf(recording: Recording, bench: string): Environment {
   return recording.settings?.[bench] ?? recording;
 }
 
-/** The last run with all repetitions, from which the README takes its figures. A quick run never replaces it. */
+/** The last full run, which the README's results come from. A quick run never replaces it. */
 export const RECORDING = "run.json";
 
 /** The last quick run. */
@@ -53,24 +53,24 @@ export function newer(full: Recording | undefined, quick: Recording | undefined)
 }
 
 /**
- * Joins two runs. Benches that completed in the later run, or are missing in the earlier one, have the later rows. The setting is that of
- * the later run. `earlier` and `settings` describe the rows that are older.
+ * Merges two runs. The later run provides the environment, and the rows of benchmarks that it completed or that the
+ * earlier run lacks. `earlier` and `settings` describe the rows that were carried over.
  */
-export function joined(before: Recording | undefined, after: Recording): Recording {
-  const { partial: broken = [] } = after;
+export function mergeRuns(before: Recording | undefined, after: Recording): Recording {
+  const { partial: incomplete = [] } = after;
   if (before === undefined) return after;
   const known = new Set(before.rows.map(row => row.bench));
-  const fresh = after.rows.filter(({ bench }) => !(broken.includes(bench) && known.has(bench)));
-  const again = new Set(fresh.map(row => row.bench));
-  const rows = before.rows.filter(row => !again.has(row.bench));
+  const fresh = after.rows.filter(({ bench }) => !(incomplete.includes(bench) && known.has(bench)));
+  const rerun = new Set(fresh.map(row => row.bench));
+  const rows = before.rows.filter(row => !rerun.has(row.bench));
   const earlier = [...new Set(rows.map(row => row.bench))];
-  const settings = Object.fromEntries(earlier.map(bench => [bench, settingAlone(settingOf(before, bench))]));
-  const left = (before.partial ?? []).filter(bench => !again.has(bench) && !broken.includes(bench));
-  const { partial: _, ...setting } = after;
-  const partial = [...left, ...broken];
-  return { ...setting, rows: [...rows, ...fresh], earlier, settings, ...(partial.length > 0 && { partial }) };
+  const settings = Object.fromEntries(earlier.map(bench => [bench, pickEnvironment(environmentOf(before, bench))]));
+  const left = (before.partial ?? []).filter(bench => !rerun.has(bench) && !incomplete.includes(bench));
+  const { partial: _, ...environment } = after;
+  const partial = [...left, ...incomplete];
+  return { ...environment, rows: [...rows, ...fresh], earlier, settings, ...(partial.length > 0 && { partial }) };
 }
 
-function settingAlone({ at, revision, dirty, machine, bun, compiler, load }: Setting): Setting {
+function pickEnvironment({ at, revision, dirty, machine, bun, compiler, load }: Environment): Environment {
   return { at, revision, dirty, machine, bun, compiler, load };
 }

@@ -1,4 +1,4 @@
-/** Rounds to five digits, which is more than the measurements are worth. */
+/** Rounds to five significant digits, which exceeds the precision of the measurements. */
 export function round(value: number): number {
   return Number(value.toPrecision(5));
 }

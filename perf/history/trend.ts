@@ -5,25 +5,25 @@ import type { HistoryLine } from "./line.ts";
 import type { Mark } from "./marks.ts";
 
 /**
- * The fewest lines in which a level shift can be told from chance. A clean step with at least 4 lines on either side is then found in 19 of
- * 20 histories. With 8 lines, 2 of 70 orders have a split as good as the best one, and with 9 lines 2 of 126. Both are more than the 1% of
- * the test.
+ * The minimum number of lines for detecting a level shift. A clean step with at least 4 lines on each side is then
+ * found 95% of the time. With 8 lines, 2 of 70 permutations split as well as the best, and with 9 lines 2 of 126: both
+ * exceed the test's 1% significance level.
  */
-export const ENOUGH = 12;
+export const MIN_TREND_LINES = 12;
 
 /** A shift of the level. */
 export interface Shift {
-  /** The first line of the new level, counted among those of the probe. */
+  /** The index of the new level's first line, within the probe's lines. */
   at: number;
   revision: string;
   p: number;
-  /** How much slower the new level is, as a share. It is negative if the level is faster. */
+  /** The relative change in time; negative if the new level is faster. */
   change: number;
   /** The reason, if it is marked. */
   why?: string;
 }
 
-/** Shortens the hash of a revision. The words of a limit stay as they are. */
+/** Abbreviates a revision hash. A limit's name is returned unchanged. */
 export function anchorText(anchor: string): string {
   return /^[0-9a-f]{40}$/.test(anchor) ? anchor.slice(0, 10) : anchor;
 }
@@ -31,17 +31,17 @@ export function anchorText(anchor: string): string {
 /** The history of a probe on one machine, with one anchor. */
 export interface Trend {
   probe: string;
-  /** The name without the kernel, which is in each line. */
+  /** The machine's name without the kernel version, which each line records. */
   machine: string;
   anchor: string;
   lines: HistoryLine[];
-  /** Empty if there are fewer than ENOUGH lines. */
+  /** Empty if there are fewer than `MIN_TREND_LINES` lines. */
   shifts: Shift[];
 }
 
 /**
- * Finds the trends of all probes, separately for each machine and anchor, because their measurements cannot be compared. A new kernel does
- * not make a new machine, because the anchor is measured with it too.
+ * Finds the trends of all probes, separately per machine and anchor, because their measurements are not comparable. A
+ * kernel upgrade does not count as a new machine, because it affects the anchor too.
  */
 export function trendsOf(history: readonly HistoryLine[], marks: readonly Mark[]): Trend[] {
   const groups = Map.groupBy(history, ({ probe, machine, anchor }) =>
@@ -54,7 +54,7 @@ export function trendsOf(history: readonly HistoryLine[], marks: readonly Mark[]
 }
 
 function shiftsOf(lines: HistoryLine[], marks: readonly Mark[]): Shift[] {
-  if (lines.length < ENOUGH) return [];
+  if (lines.length < MIN_TREND_LINES) return [];
   const ratios = lines.map(({ ratio }) => Math.log(ratio));
   const found = changePoints(ratios);
   return found.map(({ at, p }, i) => {

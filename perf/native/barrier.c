@@ -12,7 +12,7 @@
 
 typedef struct barrier {
 	_Atomic uint32_t arrived;
-	_Atomic uint32_t round; /* the futex: it changes when the barrier opens or ends */
+	_Atomic uint32_t round; /* futex word: changes when the barrier opens or is cancelled */
 	_Atomic uint32_t ended;
 	double start_ns;
 } barrier;
@@ -28,8 +28,9 @@ static void open_next(barrier *at) {
 	syscall(SYS_futex, &at->round, FUTEX_WAKE, INT_MAX, NULL, NULL, 0);
 }
 
-/* Waits until `count` threads are here. Returns the common start in ns of CLOCK_MONOTONIC, -1 if the barrier has ended, or -2 after the
- * timeout. */
+/* Waits until `count` threads have arrived. Returns the common start time (CLOCK_MONOTONIC, ns), -1 if the barrier was
+ * cancelled, or -2 on timeout.
+ */
 API double barrier_join(barrier *at, uint32_t count, int32_t timeout_ms) {
 	uint32_t round = atomic_load(&at->round);
 	int64_t until = now_ns() + timeout_ms * 1000000ll;
@@ -51,7 +52,7 @@ API double barrier_join(barrier *at, uint32_t count, int32_t timeout_ms) {
 	return atomic_load(&at->ended) ? -1 : at->start_ns;
 }
 
-/* Ends the barrier, and with it all waits. */
+/* Cancels the barrier and wakes all waiters. */
 API void barrier_end(barrier *at) {
 	atomic_store(&at->ended, 1);
 	open_next(at);

@@ -1,5 +1,5 @@
-/* Lets a program under Callgrind choose the part that is counted. Its start takes a hundred times as many instructions as the measured
- * part, and Callgrind is ten times as fast while it does not count.
+/* Lets a program under Callgrind choose which part is counted. Startup takes 100 times the instructions of the measured
+ * part, and Callgrind runs ten times faster with instrumentation off.
  */
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-/* Limits for which JavaScript has no call: a copy, the first touch of fresh pages, and a call that does nothing. */
+/* Baselines that JavaScript cannot express: raw copies, the first touch of fresh pages, and a no-op FFI call. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdint.h>
@@ -17,7 +17,7 @@ API int32_t limits_nothing(int32_t a, int32_t b, int32_t c, int32_t d) {
 	return a + b + c + d;
 }
 
-/* ---- copies of memory that is there --------------------------------------------------------------- */
+/* ---- copies between resident pages ---------------------------------------------------------------- */
 
 typedef struct span {
 	uint8_t *to;
@@ -25,7 +25,7 @@ typedef struct span {
 	uint64_t bytes;
 } span;
 
-/* Copies with stores that bypass the caches. Both sides are aligned to 16 bytes, and memcpy copies the rest. */
+/* Copies with non-temporal stores if both pointers are 16-byte aligned; memcpy copies whatever remains. */
 static void stream(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 	uint64_t at = 0;
 #if defined(__x86_64__)
@@ -58,12 +58,12 @@ enum copy {
 	COPY_TWO_THREADS
 };
 
-API void limits_copy(void *to, const void *from, uint64_t bytes, int32_t how) {
-	if (how == COPY_MEMCPY) {
+API void limits_copy(void *to, const void *from, uint64_t bytes, int32_t method) {
+	if (method == COPY_MEMCPY) {
 		memcpy(to, from, bytes);
 		return;
 	}
-	uint64_t half = how == COPY_TWO_THREADS ? bytes / 2 & ~63ull : 0;
+	uint64_t half = method == COPY_TWO_THREADS ? bytes / 2 & ~63ull : 0;
 	span first = {to, from, half};
 	pthread_t thread;
 	int threaded = half > 0 && pthread_create(&thread, NULL, copy_half, &first) == 0;
@@ -82,25 +82,26 @@ static uint64_t now_ns(void) {
 	return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-/* Returns CLOCK_MONOTONIC, which all processes share, in ns. A double holds months exactly. */
+/* Returns CLOCK_MONOTONIC, which all processes share, in ns. A double stays exact for months of uptime. */
 API double limits_now(void) {
 	return (double)now_ns();
 }
 
-/* Returns the processor time of this thread in ns. */
+/* Returns this thread's CPU time in ns. */
 API double limits_thread_time(void) {
 	struct timespec time;
 	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
 	return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
 }
 
-/* Maps a new file at `path`, touches each page once or copies `from` into it, and removes the file. Returns the ns of the middle step as a
- * double, or a negative number on failure. */
+/* Maps a temporary file at `path`, then touches each page once or copies `from` into it. Returns the ns spent touching
+ * or copying, or a negative number on failure.
+ */
 API double limits_fresh(const char *path, const void *from, uint64_t bytes) {
-	double took = -1;
+	double elapsed = -1;
 	int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return took;
+		return elapsed;
 	unlink(path);
 	if (ftruncate(fd, (off_t)bytes) == 0) {
 		volatile uint8_t *at = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -111,10 +112,10 @@ API double limits_fresh(const char *path, const void *from, uint64_t bytes) {
 			else
 				for (uint64_t i = 0; i < bytes; i += PAGE)
 					at[i] = 1;
-			took = (double)(now_ns() - start);
+			elapsed = (double)(now_ns() - start);
 			munmap((void *)at, bytes);
 		}
 	}
 	close(fd);
-	return took;
+	return elapsed;
 }

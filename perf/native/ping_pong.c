@@ -1,4 +1,4 @@
-/* The time in which one cache line gets from core to core. */
+/* Measures core-to-core cache line latency. */
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -46,8 +46,9 @@ static void *play(void *argument) {
 	return NULL;
 }
 
-/* Passes a cache line `turns` times between the first and the last core that this process may use. Returns the ns of one pass, or a negative
- * number if there is only one core. */
+/* Bounces a cache line `turns` times between the first and last cores available to this process. Returns the ns per
+ * transfer, or a negative number if there is only one core.
+ */
 API double ping_pong(uint32_t turns) {
 	cpu_set_t cores;
 	int first = -1, last = -1;
@@ -67,7 +68,7 @@ API double ping_pong(uint32_t turns) {
 	if (pthread_create(&one, NULL, play, &here) != 0)
 		return -1;
 	if (pthread_create(&other, NULL, play, &there) != 0) {
-		/* The first player waits for a second one: let it go without a turn. */
+		/* The first thread is waiting for the second: release it with nothing to do. */
 		table.turns = 0;
 		atomic_store(&table.ready, 2);
 		pthread_join(one, NULL);

@@ -2,7 +2,7 @@ import type { RootDatabase } from "lmdb";
 import { installed } from "../run/installed.ts";
 
 /**
- * Opens LMDB in shared memory, without syncs and with a writable map. This is its fastest way for data that need not survive the machine.
+ * Opens LMDB in shared memory, without syncs and with a writable map: its fastest configuration for non-durable data.
  * @throws NotInstalled
  */
 export async function openLmdb(path: string): Promise<RootDatabase<Uint8Array, string>> {

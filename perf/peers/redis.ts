@@ -4,8 +4,7 @@ import { join } from "node:path";
 const START_MS = 5_000;
 
 /**
- * A Redis server of this run. It uses a Unix socket and writes nothing to disk, which its documentation calls the fastest way on one
- * machine.
+ * A temporary Redis server on a Unix socket without persistence, which its documentation recommends for local speed.
  */
 export class RedisServer implements AsyncDisposable {
   readonly url: string;
@@ -17,16 +16,16 @@ export class RedisServer implements AsyncDisposable {
   }
 
   /** Starts the server. Returns undefined if redis-server is missing. @throws if it does not start */
-  static async start(folder: string): Promise<RedisServer | undefined> {
+  static async start(directory: string): Promise<RedisServer | undefined> {
     const program = Bun.which("redis-server");
     if (program === null) return undefined;
-    const socket = join(folder, "redis.sock");
-    const memoryOnly = ["--save", "", "--appendonly", "no", "--daemonize", "no", "--dir", folder];
+    const socket = join(directory, "redis.sock");
+    const memoryOnly = ["--save", "", "--appendonly", "no", "--daemonize", "no", "--dir", directory];
     const child = Bun.spawn([program, "--port", "0", "--unixsocket", socket, ...memoryOnly], {
       stdio: ["ignore", "ignore", "ignore"],
     });
     for (const until = Date.now() + START_MS; !existsSync(socket); await Bun.sleep(10)) {
-      if (Date.now() > until || child.exitCode !== null) throw new Error("redis-server does not start");
+      if (Date.now() > until || child.exitCode !== null) throw new Error("redis-server failed to start");
     }
     return new RedisServer(socket, child);
   }

@@ -13,13 +13,13 @@ const PACKAGES = [
 ];
 
 /** The versions of the installed peers, by their names. */
-export async function versionsHere(): Promise<Record<string, string>> {
+export async function installedVersions(): Promise<Record<string, string>> {
   const versions: Record<string, string> = {};
   for (const name of PACKAGES) {
     try {
       versions[name] = (await Bun.file(Bun.resolveSync(`${name}/package.json`, import.meta.dir)).json()).version;
     } catch {
-      // The peer is not installed. Its rows say so.
+      // The peer is not installed, which its rows report.
     }
   }
   const redis = await run(["redis-server", "--version"]).catch(() => undefined);

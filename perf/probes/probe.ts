@@ -2,12 +2,12 @@ import type { decode, encode } from "../../src/codec/index.ts";
 import type { Store } from "../../src/index.ts";
 import type { Batch } from "../run/slice.ts";
 
-/** A checkout to measure, with modules that are loaded from its own folder. */
+/** A checkout to measure, with modules loaded from its own sources. */
 export interface Tree {
   readonly Store: typeof Store;
   readonly encode: typeof encode;
   readonly decode: typeof decode;
-  /** The folder of its stores, which the harness removes. */
+  /** The directory for its stores, which the harness removes. */
   readonly directory: string;
 }
 
@@ -21,6 +21,6 @@ export interface Probe {
 
 export interface Started {
   batch: Batch;
-  /** Removes everything that the probe has made. */
+  /** Releases everything that the probe created. */
   end(): void;
 }

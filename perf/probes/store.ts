@@ -6,7 +6,7 @@ import type { Probe, Tree } from "./probe.ts";
 
 const SMALL = { id: 7, b: "xyz" };
 
-/** Makes a probe with its own store. */
+/** Creates a probe with its own store. */
 function withStore(
   about: string,
   options: OpenOptions,
@@ -31,7 +31,7 @@ function withStore(
   };
 }
 
-/** A put of `bytes` bytes into warm pages, because each object is freed at once. */
+/** A put of `bytes` bytes. Each object is freed immediately, so the pages stay warm. */
 function putOf(bytes: number): Probe {
   const about = `put of ${sizeText(bytes)}, freed at once`;
   const options = { capacity: Math.max(16 * 2 ** 20, bytes * 1.25) };

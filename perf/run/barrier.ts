@@ -1,9 +1,9 @@
 import { dlopen, ptr } from "bun:ffi";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { builtFolder } from "./limits.ts";
+import { buildDirectory } from "./limits.ts";
 
-const { symbols } = dlopen(join(builtFolder, "libperf_limits.so"), {
+const { symbols } = dlopen(join(buildDirectory, "libperf_limits.so"), {
   barrier_join: { args: ["ptr", "u32", "i32"], returns: "f64" },
   barrier_end: { args: ["ptr"], returns: "void" },
   ping_pong: { args: ["u32"], returns: "f64" },
@@ -17,35 +17,36 @@ export class Barrier {
   /** Keeps the mapping alive. */
   readonly #memory: Uint8Array;
 
-  /** Opens the barrier of another process. */
+  /** Maps an existing barrier file. */
   constructor(path: string) {
     this.#memory = Bun.mmap(path, { shared: true });
   }
 
-  static make(path: string): Barrier {
+  static create(path: string): Barrier {
     writeFileSync(path, new Uint8Array(BYTES));
     return new Barrier(path);
   }
 
   /**
-   * Blocks until `count` threads have joined. Returns their common start in nanoseconds of `nowNs`, or undefined if the barrier has ended.
-   * @throws if the others do not come in time
+   * Blocks until `count` threads have joined. Returns their common start time (`nowNs`), or undefined if the barrier
+   * was cancelled.
+   * @throws on timeout
    */
   join(count: number, timeoutMs: number): number | undefined {
     const startNs = symbols.barrier_join(ptr(this.#memory), count, timeoutMs);
     if (startNs === ENDED) return undefined;
-    if (startNs < 0) throw new Error(`fewer than ${count} threads were at the barrier after ${timeoutMs / 1000} s`);
+    if (startNs < 0) throw new Error(`fewer than ${count} threads reached the barrier within ${timeoutMs / 1000} s`);
     return startNs;
   }
 
-  /** Ends all waits at the barrier, because a thread will not come. */
+  /** Cancels the barrier and wakes all waiters, for when a thread will never arrive. */
   end(): void {
     symbols.barrier_end(ptr(this.#memory));
   }
 }
 
-/** Measures the nanoseconds in which a cache line gets from one core to another. Returns undefined if there is only one core. */
-export function passNs(turns: number): number | undefined {
+/** Measures core-to-core cache line latency in ns. Returns undefined if there is only one core. */
+export function cacheLineLatencyNs(turns: number): number | undefined {
   const ns = symbols.ping_pong(turns);
   return ns < 0 ? undefined : ns;
 }

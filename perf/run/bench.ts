@@ -1,37 +1,37 @@
 import { randomUUID } from "node:crypto";
 import { type OpenOptions, Store } from "../../src/index.ts";
 
-/** The folder for the stores of this run, which the harness makes and removes. */
-export const folder = process.env.PLASMID_PERF_FOLDER ?? fail();
+/** The directory for this run's stores, which the harness creates and removes. */
+export const directory = process.env.PLASMID_PERF_FOLDER ?? fail();
 
-/** The folder of this run on a disk. The bench creates it, and the harness removes it. */
-export const diskFolder = process.env.PLASMID_PERF_DISK_FOLDER ?? fail();
+/** This run's directory on disk. The benchmark creates it, and the harness removes it. */
+export const diskDirectory = process.env.PLASMID_PERF_DISK_FOLDER ?? fail();
 
-/** `--quick`: few repetitions, for an overview instead of reliable figures. */
+/** `--quick`: few repetitions, for an overview instead of reliable results. */
 export const quick = process.env.PLASMID_PERF_QUICK === "1";
 
-/** Reduces a number of repetitions in a quick run. */
-export function times(count: number, least = 3): number {
-  return quick ? Math.max(least, Math.ceil(count / 10)) : count;
+/** Returns a repetition count: `count`, or a tenth of it (at least `min`) in a quick run. */
+export function times(count: number, min = 3): number {
+  return quick ? Math.max(min, Math.ceil(count / 10)) : count;
 }
 
-/** Makes a store for this run. */
+/** Creates a store for this run. */
 export function newStore(options: OpenOptions): Store {
-  return Store.open(`bench-${randomUUID()}`, { directory: folder, ...options });
+  return Store.open(`bench-${randomUUID()}`, { directory, ...options });
 }
 
-/** Opens a store of another process of this run. */
-export function sameStore(name: string): Store {
-  return Store.open(name, { directory: folder, mustExist: true });
+/** Opens a store created by another process of this run. */
+export function openStore(name: string): Store {
+  return Store.open(name, { directory, mustExist: true });
 }
 
 /** Closes and destroys a store of this run. */
-export function endStore(store: Store): void {
+export function destroyStore(store: Store): void {
   store.close();
-  Store.destroy(store.name, { directory: folder });
+  Store.destroy(store.name, { directory });
 }
 
 function fail(): never {
-  console.error("run by: bun perf [name]");
+  console.error("run benchmarks with: bun perf [name]");
   process.exit(2);
 }

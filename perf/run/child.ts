@@ -4,21 +4,21 @@ import { writeTo } from "../../scripts/child-input.ts";
 export interface ChildOptions {
   /** Opens Bun's IPC channel to the child too. */
   ipc?: boolean;
-  /** The command that starts the program, such as `taskset -c 1`. */
-  under?: readonly string[];
-  /** Variables added to the environment of this process. */
+  /** A command prefix, such as `taskset -c 1`. */
+  commandPrefix?: readonly string[];
+  /** Extra environment variables for the child. */
   env?: Record<string, string>;
   /** How long a response may take: 2 minutes by default. */
   timeoutMs?: number;
-  /** Ends the child at once when it aborts. */
+  /** Kills the child on abort. */
   signal?: AbortSignal | undefined;
 }
 
 const TIMEOUT_MS = 120_000;
 
 /**
- * A child process of a bench: a file of `benches/children` by its name, or any program by its path. Requests and responses are lines of
- * JSON. If the bench does not end the child, the harness ends both, because they are one process group.
+ * A benchmark's child process: a file in `benches/children` by name, or any script by path. Requests and responses are
+ * JSON lines. It shares the benchmark's process group, so the harness kills it if the benchmark does not.
  */
 export class Child implements AsyncDisposable {
   readonly #process: Bun.Subprocess<"pipe", "pipe", "inherit">;
@@ -27,11 +27,11 @@ export class Child implements AsyncDisposable {
   readonly #timeoutMs: number;
 
   constructor(name: string, args: readonly string[] = [], options: ChildOptions = {}) {
-    const { ipc = false, under = [], env = {}, timeoutMs = TIMEOUT_MS, signal } = options;
+    const { ipc = false, commandPrefix = [], env = {}, timeoutMs = TIMEOUT_MS, signal } = options;
     const script = resolve(import.meta.dir, "../benches/children", name.endsWith(".ts") ? name : `${name}.ts`);
     this.#name = name;
     this.#timeoutMs = timeoutMs;
-    this.#process = Bun.spawn([...under, process.execPath, script, ...args], {
+    this.#process = Bun.spawn([...commandPrefix, process.execPath, script, ...args], {
       env: { ...process.env, ...env },
       stdio: ["pipe", "pipe", "inherit"],
       ...(ipc && { ipc: () => {} }),
@@ -55,12 +55,12 @@ export class Child implements AsyncDisposable {
     this.#process.disconnect();
   }
 
-  /** Waits for the next response. @throws if the child has ended, or if it does not respond in time, which ends it */
+  /** Waits for the next response. @throws if the child has exited, or times out (which kills it) */
   async receive<T>(): Promise<T> {
     const timer = setTimeout(() => this.#process.kill("SIGKILL"), this.#timeoutMs);
     const { value, done } = await this.#responses.next();
     clearTimeout(timer);
-    if (done) throw new Error(`${this.#name} ended with code ${await this.#process.exited} before it responded`);
+    if (done) throw new Error(`${this.#name} exited with code ${await this.#process.exited} before it responded`);
     return value as T;
   }
 
@@ -74,7 +74,7 @@ export class Child implements AsyncDisposable {
     return this.#process.pid;
   }
 
-  /** Closes the child's input, which ends it. A child that does not end in time is killed. */
+  /** Closes the child's stdin, which makes it exit, and kills it after the timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#process.stdin.end();
     const timer = setTimeout(() => this.#process.kill("SIGKILL"), this.#timeoutMs);
@@ -83,12 +83,12 @@ export class Child implements AsyncDisposable {
   }
 }
 
-/** In a child: the requests of its bench, in order. */
+/** In a child: the requests from its benchmark, in order. */
 export function requests<T>(): AsyncGenerator<T, void> {
   return linesOf(Bun.stdin.stream()) as AsyncGenerator<T, void>;
 }
 
-/** In a child: sends a response to its bench. */
+/** In a child: sends a response to its benchmark. */
 export function respond(response: unknown): void {
   process.stdout.write(`${JSON.stringify(response)}\n`);
 }

@@ -2,19 +2,19 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { dirname } from "node:path";
 import { tableFromIPC } from "@uwdata/flechette";
 import { bytesOf, type Columns, makeColumns, readFlights } from "../../examples/demo/flights.ts";
-import { keptFile } from "./kept.ts";
+import { savedPath } from "./saved.ts";
 
 const ROWS = 3_000_000;
-/** The unpacked file, which saves 5 seconds each time. */
+/** A cache of the decoded columns, which saves 5 seconds per load. */
 const UNPACKED = "flights-3m.columns";
 
-/** Reads the columns of flights-3m.parquet. `origin` and `destination` are numbers of airports. */
+/** Reads the columns of flights-3m.parquet. `origin` and `destination` are airport indexes. */
 export async function flightColumns(): Promise<Columns> {
-  const file = keptFile(UNPACKED);
+  const file = savedPath(UNPACKED);
   const columns = makeColumns(ROWS);
   if (!existsSync(file)) await unpack(file);
   const bytes = readFileSync(file);
-  if (bytes.length !== bytesOf(columns)) throw new Error(`${file} is not whole: remove it`);
+  if (bytes.length !== bytesOf(columns)) throw new Error(`${file} is incomplete: remove it`);
   let at = 0;
   for (const column of Object.values(columns)) {
     new Uint8Array(column.buffer).set(bytes.subarray(at, at + column.byteLength));
@@ -23,7 +23,7 @@ export async function flightColumns(): Promise<Columns> {
   return columns;
 }
 
-/** Unpacks the file. Several processes can do it at once, because each renames a complete file into place. */
+/** Writes the cache. Safe to run concurrently, because each process renames a complete file into place. */
 async function unpack(file: string): Promise<void> {
   const { columns } = await readFlights(() => {});
   mkdirSync(dirname(file), { recursive: true });

@@ -1,4 +1,4 @@
-/** The package of a peer is missing. Its rows say so, and the other peers are measured. */
+/** A peer's package is missing. Its rows report that, and the other peers are still measured. */
 export class NotInstalled extends Error {
   constructor(name: string) {
     super(`${name} is not installed`);

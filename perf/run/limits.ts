@@ -2,10 +2,10 @@ import { dlopen, type Pointer } from "bun:ffi";
 import { dirname, join } from "node:path";
 import { builtLibrary } from "../../scripts/paths.ts";
 
-/** The folder of the C programs and libraries of perf/. */
-export const builtFolder = join(dirname(builtLibrary("release")), "perf");
+/** The build directory of perf/'s C programs and libraries. */
+export const buildDirectory = join(dirname(builtLibrary("release")), "perf");
 
-const { symbols } = dlopen(join(builtFolder, "libperf_limits.so"), {
+const { symbols } = dlopen(join(buildDirectory, "libperf_limits.so"), {
   limits_nothing: { args: ["i32", "i32", "i32", "i32"], returns: "i32" },
   limits_copy: { args: ["ptr", "ptr", "u64", "i32"], returns: "void" },
   limits_now: { args: [], returns: "f64" },
@@ -16,23 +16,23 @@ const { symbols } = dlopen(join(builtFolder, "libperf_limits.so"), {
 /** A call into C that does nothing. */
 export const nothing = symbols.limits_nothing;
 
-/** The ways to copy, with their numbers in limits.c. */
+/** The copy methods, with their enum values in limits.c. */
 export const copies = { memcpy: 0, "non-temporal stores": 1, "two threads of those": 2 } as const;
 
-/** Nanoseconds of a clock that all processes share. Bun's own clock starts with the process. */
+/** Nanoseconds on a clock shared by all processes; Bun's own clock counts from process start. */
 export const nowNs = symbols.limits_now;
 
-/** Nanoseconds in which this thread had a core. */
+/** This thread's CPU time in ns. */
 export const threadNs = symbols.limits_thread_time;
 
 /** Copies bytes between two addresses. */
-export function copy(to: Pointer, from: Pointer, bytes: number, how: keyof typeof copies): void {
-  symbols.limits_copy(to, from, bytes, copies[how]);
+export function copy(to: Pointer, from: Pointer, bytes: number, method: keyof typeof copies): void {
+  symbols.limits_copy(to, from, bytes, copies[method]);
 }
 
 /** Measures the milliseconds to touch each page of a new mapped file, or to copy `from` into it. */
 export function freshMs(path: string, bytes: number, from: Pointer | null): number {
   const ns = symbols.limits_fresh(Buffer.from(`${path}\0`) as unknown as string, from, bytes);
-  if (ns < 0) throw new Error(`${path} cannot be made`);
+  if (ns < 0) throw new Error(`${path} cannot be created`);
   return ns / 1e6;
 }

@@ -2,21 +2,19 @@ import { randomFrom, shuffle } from "../stats/random.ts";
 import { quick } from "./bench.ts";
 import { type Batch, slice } from "./slice.ts";
 
-/** The time of a batch, which makes the cost of the clock and the loop irrelevant. */
+/** The target duration of a batch, long enough to make clock and loop overhead negligible. */
 const BATCH_NS = 5e6;
 const ROUNDS = 200;
-/**
- * A batch is warm after STEADY_NS in which no slice was faster by the factor FASTER. The warm-up ends after MOST_WARM_UP_NS in any case.
- */
+/** Warm-up ends once no slice has beaten the best time by the factor FASTER for STEADY_NS, or after MAX_WARM_UP_NS. */
 const STEADY_NS = 120e6;
 const FASTER = 0.97;
-const MOST_WARM_UP_NS = quick ? 350e6 : 600e6;
-/** The fewest rounds that show a spread. */
-const LEAST_ROUNDS = 8;
+const MAX_WARM_UP_NS = quick ? 350e6 : 600e6;
+/** The minimum number of rounds for a meaningful spread. */
+const MIN_ROUNDS = 8;
 
 /**
- * Times short operations in rounds. Each round has one slice of each operation, in a random order. So other work on the machine, and the
- * state that an operation leaves behind, affects all of them alike. Returns the nanoseconds of one repetition for each round.
+ * Times short operations in rounds. Each round runs one slice of each operation in random order, so that background
+ * load and leftover state affect them all equally. Returns the ns per repetition for each round.
  */
 export async function inRounds<Name extends string>(
   batches: Record<Name, Batch>,
@@ -27,15 +25,15 @@ export async function inRounds<Name extends string>(
   for (const [name, batch] of entries) counts.set(name, await calibrate(batch));
   const times = Object.fromEntries(entries.map(([name]) => [name, [] as number[]])) as Record<Name, number[]>;
   const random = randomFrom(1);
-  for (let round = 0; round < (quick ? Math.max(LEAST_ROUNDS, rounds / 10) : rounds); round++) {
+  for (let round = 0; round < (quick ? Math.max(MIN_ROUNDS, rounds / 10) : rounds); round++) {
     for (const [name, batch] of shuffle([...entries], random)) times[name].push(await slice(batch, counts.get(name)!));
   }
   return times;
 }
 
 /**
- * Warms up, and returns the number of repetitions in a batch. The warm-up lasts until slices no longer get faster, because code is compiled
- * in steps. One of our encoders took 900 µs at first, 270 µs after a tenth of a second, and 190 µs after a fifth.
+ * Warms up, and returns the repetitions per batch. The warm-up lasts until slices stop getting faster, because the JIT
+ * compiles in tiers: one encoder took 900 µs at first, 270 µs after 0.1 s, and 190 µs after 0.2 s.
  */
 async function calibrate(batch: Batch): Promise<number> {
   let count = 1;
@@ -44,15 +42,15 @@ async function calibrate(batch: Batch): Promise<number> {
     if (ns >= BATCH_NS) break;
     count = Math.max(count + 1, Math.ceil(count * Math.min(10, (1.2 * BATCH_NS) / Math.max(ns, 1000))));
   }
-  let least = Number.POSITIVE_INFINITY;
-  for (let spent = 0, since = 0; since < STEADY_NS && spent < MOST_WARM_UP_NS; ) {
+  let fastest = Number.POSITIVE_INFINITY;
+  for (let spent = 0, since = 0; since < STEADY_NS && spent < MAX_WARM_UP_NS; ) {
     const ns = await slice(batch, count);
     spent += ns * count;
-    since = ns < FASTER * least ? 0 : since + ns * count;
-    least = Math.min(least, ns);
+    since = ns < FASTER * fastest ? 0 : since + ns * count;
+    fastest = Math.min(fastest, ns);
     count = Math.max(1, Math.ceil(BATCH_NS / ns));
   }
-  return Math.max(1, Math.ceil(BATCH_NS / least));
+  return Math.max(1, Math.ceil(BATCH_NS / fastest));
 }
 
 /** Converts nanoseconds per repetition into repetitions per second. */

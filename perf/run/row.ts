@@ -2,7 +2,7 @@ import type { HistogramJson } from "../stats/histogram.ts";
 import type { Sample } from "../stats/sample.ts";
 
 /** Explains the `ratio` of every row. */
-export const RATIO = "times as good as the limit or peer beside it: above 1 is better";
+export const RATIO = "times as good as the limit or peer: above 1 is better";
 
 /** One line of the table. */
 export interface Row {
@@ -11,47 +11,47 @@ export interface Row {
   /** The unit of `measured` and of the limit, such as "GB/s". */
   unit: string;
   measured: Sample;
-  /** Which direction is better. The default is more for rates ("/s"), and less for other units. A row without a unit must set it. */
+  /** Which direction is better. Defaults to more for rates ("/s") and less otherwise. Required if there is no unit. */
   better?: "more" | "less";
   /** The bytes that one repetition transfers, if the unit is one of time. */
   bytes?: number;
   /** The limit or peer, measured in the same run. */
   limit?: { what: string; measured: Sample };
   /**
-   * How many times as good as the limit: measured by limit for rates, limit by measured for times and bytes. Both are from the same rounds,
-   * if possible.
+   * The speed-up over the limit: measured / limit for rates, limit / measured for times and sizes. Computed from the
+   * same rounds where possible.
    */
   ratio?: Sample;
-  /** The goal in words. A row without one is for comparison. */
+  /** A description of the goal. A row without one is informational. */
   goal?: string;
   reached?: boolean;
-  /** A remark. */
+  /** Printed below the row. */
   note?: string;
-  /** Makes the row a point in the chart of throughput by size. */
+  /** Plots the row in the chart of throughput by size. */
   point?: { line: string; bytes: number };
-  /** The nanoseconds of every single operation. */
+  /** The latency distribution of individual operations, in ns. */
   latencies?: HistogramJson;
-  /** Makes the row a cell of the table by number of processes, which `contention` has. */
-  crowd?: CrowdFigures;
+  /** Places the row in the `contention` tables by process count. */
+  crowd?: ScalingResult;
 }
 
-/** The figures of several threads that do the same work at once. */
-export interface CrowdFigures {
+/** The results of several threads running the same workload concurrently. */
+export interface ScalingResult {
   work: string;
   kind: "processes" | "Workers";
   count: number;
   /**
-   * Their total beside one process. It is scaled so that 2 means as good as plain arithmetic of as many threads on two cores, and never more
-   * than the number of cores means that.
+   * Total throughput relative to one process, normalized so that 2 means scaling as well as plain arithmetic on two
+   * cores. With more threads than cores, the core count is the reference.
    */
   besideOne?: Sample;
-  /** The slowest thread beside the fastest. It is scaled so that 1 means as even as plain arithmetic. */
+  /** The slowest thread relative to the fastest, normalized so that 1 is as even as plain arithmetic. */
   evenness?: Sample;
-  /** The nanoseconds of single calls: the median, one in a thousand, and the longest. */
+  /** Call latency in ns: the median, the 99.9th percentile and the maximum. */
   waits: { p50: number; p999: number; max: number };
 }
 
-/** Reports a row of a bench, as a line of JSON on standard output, where the harness reads it. */
+/** Reports a row to the harness, as a JSON line on stdout. */
 export function report(row: Row): void {
   process.stdout.write(`${JSON.stringify(row)}\n`);
 }

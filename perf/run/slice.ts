@@ -3,42 +3,43 @@ import { measure, now } from "mitata/src/lib.mjs";
 /** Repeats an operation `count` times. */
 export type Batch = (count: number) => void | Promise<void>;
 
-interface Turn {
+interface QueuedSlice {
   batch: Batch;
   count: number;
   resolve(ns: number): void;
   reject(error: unknown): void;
 }
 
-/** The slices that wait for their turn, and the call that ends a wait for one. */
-const turns: Turn[] = [];
+/** The queued slices, and the callback that wakes the runner when one is added. */
+const queue: QueuedSlice[] = [];
 let wake: (() => void) | undefined;
-let current: Turn | undefined;
+let current: QueuedSlice | undefined;
 let startNs: number | undefined;
 let running = false;
-/** mitata begins with a warm-up that it does not time, so it gets nothing to do. */
+/** mitata starts with an untimed warm-up call, which must not consume a slice. */
 let isWarm = false;
 
 /**
- * Measures `count` repetitions, and returns the nanoseconds of one. Each slice is a sample of mitata. The batch is a parameter that mitata
- * fetches outside of the timed part, so slices of several batches can take turns in any order. There is one slice at a time.
+ * Times `count` repetitions, and returns the ns per repetition. Each slice is one mitata sample. mitata fetches the
+ * batch as a parameter outside of the timed section, so slices of different batches can run in any order, one at a
+ * time.
  */
 export function slice(batch: Batch, count: number): Promise<number> {
   if (!running) start();
   return new Promise((resolve, reject) => {
-    turns.push({ batch, count, resolve: ns => resolve(ns / count), reject });
+    queue.push({ batch, count, resolve: ns => resolve(ns / count), reject });
     wake?.();
   });
 }
 
-/** Starts a run of mitata that lasts as long as the process, because each run allocates 8 MB for its samples. */
+/** Starts one mitata run for the life of the process, because each run allocates 8 MB for its samples. */
 function start(): void {
   running = true;
   const sampled = measure(
     function* () {
-      yield { 0: nextTurn, bench: doTurn } as never;
+      yield { 0: nextSlice, bench: runSlice } as never;
     },
-    // The caller decides about garbage collections and batches.
+    // The caller controls garbage collection and batching.
     { gc: false, now: clock, batch_threshold: 0, warmup_samples: 0, min_cpu_time: Number.POSITIVE_INFINITY },
   );
   sampled.catch(error => {
@@ -48,26 +49,26 @@ function start(): void {
   });
 }
 
-async function nextTurn(): Promise<Turn | undefined> {
+async function nextSlice(): Promise<QueuedSlice | undefined> {
   if (!isWarm) {
     isWarm = true;
     return undefined;
   }
-  while (turns.length === 0) {
+  while (queue.length === 0) {
     await new Promise<void>(resolve => {
       wake = resolve;
     });
   }
-  current = turns.shift()!;
+  current = queue.shift()!;
   return current;
 }
 
-async function doTurn(turn: Turn | undefined): Promise<void> {
-  const pending = turn?.batch(turn.count);
+async function runSlice(queued: QueuedSlice | undefined): Promise<void> {
+  const pending = queued?.batch(queued.count);
   if (pending !== undefined) await pending;
 }
 
-/** Resolves each slice here, because mitata sorts its samples. It reads this clock before and after each one. */
+/** mitata reads this clock before and after each sample. Slices are resolved here because mitata sorts its samples. */
 function clock(): number {
   const at = now();
   if (startNs === undefined) startNs = at;

@@ -1,10 +1,10 @@
 import type { Row } from "./row.ts";
 
-/** How many times as good as its limit or peer a row is. The bench says it, or it follows from the direction that is better. */
+/** A row's speed-up over its limit or peer: the reported ratio, or else one derived from the medians. */
 export function speedUp(row: Row): number | undefined {
-  const { measured, limit, ratio: said } = row;
+  const { measured, limit, ratio: reported } = row;
   if (limit === undefined || !(measured.median > 0) || !(limit.measured.median > 0)) return undefined;
-  if (said !== undefined && said.median > 0) return said.median;
+  if (reported !== undefined && reported.median > 0) return reported.median;
   const ratio = measured.median / limit.measured.median;
   return directionOf(row) === "more" ? ratio : 1 / ratio;
 }

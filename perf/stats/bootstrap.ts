@@ -1,4 +1,4 @@
-import { mustBeFinite } from "./finite.ts";
+import { assertFinite } from "./finite.ts";
 import { median } from "./median.ts";
 import { type Random, randomFrom } from "./random.ts";
 import { quantile } from "./sample.ts";
@@ -17,15 +17,15 @@ export interface BootstrapOptions {
 }
 
 /**
- * Computes a confidence interval of the median by a percentile bootstrap (Efron 1979). With few values the interval is too short: with 6
- * pairs, about nine in ten of the 95% intervals contain the true median.
+ * Computes a confidence interval of the median by a percentile bootstrap (Efron 1979). With few values the interval is
+ * too narrow: with 6 pairs, about 90% of the 95% intervals contain the true median.
  *
  * @throws RangeError if there are no values, or one is not finite.
  */
 export function medianInterval(values: readonly number[], options: BootstrapOptions = {}): Interval {
   const { confidence = 0.95, draws = 2_000, random = randomFrom(1) } = options;
-  if (values.length === 0) throw new RangeError("nothing has no interval");
-  mustBeFinite(values, "the interval of a median");
+  if (values.length === 0) throw new RangeError("cannot compute the interval of an empty sample");
+  assertFinite(values, "the interval of a median");
   const medians = new Float64Array(draws);
   const drawn = new Float64Array(values.length);
   for (let i = 0; i < draws; i++) {

@@ -1,46 +1,47 @@
-import { mustBeFinite } from "./finite.ts";
+import { assertFinite } from "./finite.ts";
 import { median, robustSpread } from "./median.ts";
 import { normalQuantile } from "./normal.ts";
 import { type Random, randomFrom } from "./random.ts";
 import { quantile } from "./sample.ts";
-import { mostSignedRank } from "./signed-rank.ts";
+import { criticalRankSum } from "./signed-rank.ts";
 
 /** How many samples of pairs are simulated. */
 const DRAWS = 1_000;
 
-/** The most pairs of a simulated sample. For more pairs the result is scaled down by the square root of their ratio. */
-const MOST_DRAWN = 64;
+/** The maximum size of a simulated sample. For more pairs, the spread is scaled by the square root of the ratio. */
+const MAX_SAMPLE_SIZE = 64;
 
-/** The chance that an analysis detects the change. With the confirmation (interim-analyses.ts) it is four in five. */
+/** The statistical power of one analysis. With the confirmation (interim-analyses.ts) it is about 0.8. */
 const POWER = 0.9;
 
 export interface DetectableOptions {
-  /** The largest p of a change. For one change among many probes, it is what the adjustment leaves for the least p. */
+  /** The significance level. For one change among many probes, pass the adjusted level for the smallest p-value. */
   alpha: number;
   /** The equivalence margin that the median has to exceed, as a log ratio. */
   margin?: number;
 }
 
 /**
- * The smallest true change that nine analyses in ten of such pairs detect, as a share: 0.04 is 4%. To be detected, a change has to pass the
- * signed-rank test, its 95% interval has to exclude 0, and its median has to exceed the equivalence margin. The result follows from the
- * spread of the pairs' log ratios, taken as normal, and is never less than the margin. It is infinite if the pairs are too few.
+ * The smallest true change that such pairs detect with 90% power, as a fraction: 0.04 is 4%. To be detected, a change
+ * must pass the signed-rank test, its 95% interval must exclude 0, and its median must exceed the equivalence margin.
+ * Assumes normally distributed log ratios. The result is never below the margin, and is infinite if there are too few
+ * pairs.
  */
 export function smallestDetectable(ratios: readonly number[], { alpha, margin = 0 }: DetectableOptions): number {
-  mustBeFinite(ratios, "the smallest change that can be seen");
-  const drawn = Math.min(ratios.length, MOST_DRAWN);
-  const most = mostSignedRank(drawn, alpha);
-  if (ratios.length === 0 || most < 0) return Number.POSITIVE_INFINITY;
+  assertFinite(ratios, "the smallest detectable change");
+  const drawn = Math.min(ratios.length, MAX_SAMPLE_SIZE);
+  const critical = criticalRankSum(drawn, alpha);
+  if (ratios.length === 0 || critical < 0) return Number.POSITIVE_INFINITY;
   const spread = spreadOf(ratios) * Math.sqrt(drawn / ratios.length);
-  const changes = drawsOf(drawn, most).map(({ toTest, toInterval, toMedian }) =>
+  const changes = drawsOf(drawn, critical).map(({ toTest, toInterval, toMedian }) =>
     Math.max(spread * toTest, spread * toInterval, margin + spread * toMedian),
   );
   return Math.expm1(quantile(Float64Array.from(changes).sort(), POWER));
 }
 
 /**
- * The robust spread, corrected for its bias with few values (Croux and Rousseeuw 1992). It is 0 if more than half of the values are equal;
- * then the standard deviation takes its place.
+ * The robust spread, with a small-sample correction (Croux and Rousseeuw 1992). Falls back to the standard deviation if
+ * it is 0, which happens when more than half of the values are equal.
  */
 function spreadOf(ratios: readonly number[]): number {
   const n = ratios.length;
@@ -51,8 +52,8 @@ function spreadOf(ratios: readonly number[]): number {
 }
 
 /**
- * How far a simulated sample has to be shifted until the test detects a change, until its interval excludes 0, and until its median is 0. The
- * unit is the standard deviation.
+ * The shift, in standard deviations, that a simulated sample needs for the test to detect a change, for its interval to
+ * exclude 0, and for its median to reach 0.
  */
 interface Draw {
   toTest: number;
@@ -60,11 +61,11 @@ interface Draw {
   toMedian: number;
 }
 
-const known = new Map<string, Draw[]>();
+const cache = new Map<string, Draw[]>();
 
-function drawsOf(pairs: number, most: number): readonly Draw[] {
-  const key = `${pairs} ${most}`;
-  const before = known.get(key);
+function drawsOf(pairs: number, critical: number): readonly Draw[] {
+  const key = `${pairs} ${critical}`;
+  const before = cache.get(key);
   if (before !== undefined) return before;
   const random = randomFrom(1);
   // The quantile at which the 95% interval of a median begins, by the binomial distribution.
@@ -72,12 +73,12 @@ function drawsOf(pairs: number, most: number): readonly Draw[] {
   const draws = Array.from({ length: DRAWS }, () => {
     const values = Float64Array.from({ length: pairs }, () => normal(random)).sort();
     return {
-      toTest: -walshAverages([...values])[most]!,
+      toTest: -walshAverages([...values])[critical]!,
       toInterval: -quantile(values, end),
       toMedian: -median(values),
     };
   });
-  known.set(key, draws);
+  cache.set(key, draws);
   return draws;
 }
 

@@ -1,5 +1,5 @@
-/** Checks that all values are finite. @throws RangeError that names the first other value and its purpose */
-export function mustBeFinite(values: readonly number[], whose: string): void {
+/** @throws RangeError naming `context` and the first value that is not finite */
+export function assertFinite(values: readonly number[], context: string): void {
   const at = values.findIndex(value => !Number.isFinite(value));
-  if (at >= 0) throw new RangeError(`${whose}: value ${at} of ${values.length} is ${values[at]}`);
+  if (at >= 0) throw new RangeError(`${context}: value ${at} of ${values.length} is ${values[at]}`);
 }

@@ -1,4 +1,4 @@
-/** The buckets per power of two. Values are exact to 1 in 128. */
+/** Buckets per power of two, which gives a relative precision of 1/128. */
 const PARTS_BITS = 7;
 const PARTS = 1 << PARTS_BITS;
 const POWERS = 46;
@@ -10,8 +10,8 @@ export interface HistogramJson {
 }
 
 /**
- * Holds millions of latencies in 47 KiB, like HdrHistogram (Gil Tene). A bucket is as wide as 1/128 of its values. Values begin at 1 in any
- * unit, and reach 9 hours in nanoseconds. The maximum is exact.
+ * Holds millions of latencies in 47 KiB, like HdrHistogram (Gil Tene). A bucket's width is 1/128 of its values. The
+ * resolution is 1 unit, and the range is 9 hours in nanoseconds. The maximum is exact.
  */
 export class Histogram {
   readonly #counts = new Float64Array(POWERS * PARTS);
@@ -20,7 +20,8 @@ export class Histogram {
 
   /** @throws RangeError if the value is negative or not finite. */
   record(value: number, times = 1): void {
-    if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) throw new RangeError(`a histogram holds no ${value}`);
+    if (!(value >= 0 && value < Number.POSITIVE_INFINITY))
+      throw new RangeError(`cannot record ${value} in a histogram`);
     const bucket = Math.min(bucketOf(value), this.#counts.length - 1);
     this.#counts[bucket] = this.#counts[bucket]! + times;
     this.#count += times;

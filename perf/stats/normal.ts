@@ -1,10 +1,9 @@
 /**
- * The share of a standard normal distribution below `x`. The series of Marsaglia, "Evaluating the normal distribution" (2004), is exact to
- * 1e-15.
+ * The standard normal CDF, by the series in Marsaglia, "Evaluating the normal distribution" (2004). Accurate to 1e-15.
  * @throws RangeError if `x` is NaN.
  */
-export function normalShare(x: number): number {
-  if (Number.isNaN(x)) throw new RangeError("no share of a normal distribution lies below NaN");
+export function normalCdf(x: number): number {
+  if (Number.isNaN(x)) throw new RangeError("the normal CDF is undefined for NaN");
   if (x < -8) return 0;
   if (x > 8) return 1;
   let sum = x;
@@ -16,13 +15,13 @@ export function normalShare(x: number): number {
   return 0.5 + (sum * Math.exp(-0.5 * x * x)) / Math.sqrt(2 * Math.PI);
 }
 
-/** The value below which the given share lies. The share is between 0 and 1. */
-export function normalQuantile(share: number): number {
-  if (!(share > 0 && share < 1)) throw new RangeError(`${share} does not lie between 0 and 1`);
+/** The inverse of the standard normal CDF, for `p` strictly between 0 and 1. */
+export function normalQuantile(p: number): number {
+  if (!(p > 0 && p < 1)) throw new RangeError(`${p} does not lie between 0 and 1`);
   let [low, high] = [-8, 8];
   for (let i = 0; i < 60; i++) {
     const middle = (low + high) / 2;
-    if (normalShare(middle) < share) low = middle;
+    if (normalCdf(middle) < p) low = middle;
     else high = middle;
   }
   return (low + high) / 2;

@@ -1,4 +1,4 @@
-/** Returns numbers in [0, 1). A seed always gives the same numbers, so that results can be repeated. */
+/** A seeded generator of numbers in [0, 1), so that results are reproducible. */
 export type Random = () => number;
 
 /** Mulberry32 (Tommy Ettinger). Its 32 bits of state are enough for resampling and shuffling. */

@@ -27,12 +27,12 @@ export function sampleOf(values: Iterable<number>): Sample {
   };
 }
 
-/** Makes a sample of one exact value. */
+/** A sample of one exact value. */
 export function exactly(value: number): Sample {
   return { median: value, low: value, high: value, count: 1 };
 }
 
-/** The quotients of measurements of the same rounds, which cancel the noise that affects both. */
-export function quotients(above: readonly number[], below: readonly number[]): number[] {
-  return above.map((value, i) => value / below[i]!);
+/** Element-wise ratios of measurements from the same rounds, which cancels noise that affects both. */
+export function quotients(numerators: readonly number[], denominators: readonly number[]): number[] {
+  return numerators.map((value, i) => value / denominators[i]!);
 }

@@ -1,44 +1,46 @@
-import { mustBeFinite } from "./finite.ts";
-import { normalShare } from "./normal.ts";
+import { assertFinite } from "./finite.ts";
+import { normalCdf } from "./normal.ts";
 
 /** With more values, the normal approximation is as good as the exact distribution. */
-const MOST_EXACT = 300;
+const MAX_EXACT = 300;
 
 /**
- * Wilcoxon's signed-rank test, two-sided. It returns the chance of differences at least as one-sided as these if both signs are equally
- * likely. Ties share their middle rank, and zeros are dropped. The distribution of the rank sum is exact for up to 300 values, and a normal
- * approximation above.
+ * Wilcoxon's signed-rank test; returns the two-sided p-value. Ties share their middle rank, and zeros are dropped. Uses
+ * the exact distribution for up to 300 values, and a normal approximation above that.
  *
  * @throws RangeError if a difference is not finite.
  */
 export function signedRank(differences: readonly number[]): number {
-  mustBeFinite(differences, "the signed-rank test");
+  assertFinite(differences, "the signed-rank test");
   const signed = differences.filter(value => value !== 0);
   if (signed.length === 0) return 1;
   const ranks = doubledRanks(signed.map(Math.abs));
   const positive = ranks.reduce((sum, rank, i) => (signed[i]! > 0 ? sum + rank : sum), 0);
   const total = ranks.reduce((sum, rank) => sum + rank, 0);
-  const least = Math.min(positive, total - positive);
-  return Math.min(1, 2 * (signed.length > MOST_EXACT ? normalTail(ranks, least) : exactTail(ranks, total, least)));
+  const statistic = Math.min(positive, total - positive);
+  return Math.min(
+    1,
+    2 * (signed.length > MAX_EXACT ? normalTail(ranks, statistic) : exactTail(ranks, total, statistic)),
+  );
 }
 
-/** The fewest pairs that can reach this p, if all of them are on one side. */
-export function fewestForSignedRank(alpha: number): number {
+/** The minimum number of pairs that can reach `alpha`, if all have the same sign. */
+export function minPairsForSignedRank(alpha: number): number {
   return Math.max(1, Math.ceil(1 - Math.log2(alpha)));
 }
 
 /**
- * The largest rank sum of one sign whose p is at most `alpha`, for pairs without ties. It is -1 if even a sum of 0 is too likely.
+ * The critical value: the largest rank sum with a p-value of at most `alpha`, assuming no ties; -1 if there is none.
  */
-export function mostSignedRank(pairs: number, alpha: number): number {
+export function criticalRankSum(pairs: number, alpha: number): number {
   const ranks = Array.from({ length: pairs }, (_, i) => i + 1);
-  const chance = chancesOf(ranks, (pairs * (pairs + 1)) / 2);
+  const probability = distributionOf(ranks, (pairs * (pairs + 1)) / 2);
   let p = 0;
-  for (let sum = 0; sum < chance.length; sum++) {
-    p += 2 * chance[sum]!;
+  for (let sum = 0; sum < probability.length; sum++) {
+    p += 2 * probability[sum]!;
     if (p > alpha) return sum - 1;
   }
-  return chance.length - 1;
+  return probability.length - 1;
 }
 
 /** Twice the rank of each value, so that middle ranks are integers. */
@@ -54,30 +56,30 @@ function doubledRanks(sizes: readonly number[]): number[] {
   return ranks;
 }
 
-/** The chance that the sum of the positive ranks is at most `least`. */
-function exactTail(ranks: readonly number[], total: number, least: number): number {
-  return chancesOf(ranks, total)
-    .subarray(0, least + 1)
-    .reduce((sum, chance) => sum + chance, 0);
+/** The probability that the sum of the positive ranks is at most `statistic`. */
+function exactTail(ranks: readonly number[], total: number, statistic: number): number {
+  return distributionOf(ranks, total)
+    .subarray(0, statistic + 1)
+    .reduce((sum, probability) => sum + probability, 0);
 }
 
-/** The chance of each sum of the positive ranks. Each rank in turn is positive or negative. */
-function chancesOf(ranks: readonly number[], total: number): Float64Array {
-  const chance = new Float64Array(total + 1);
-  chance[0] = 1;
+/** The distribution of the sum of positive ranks, if each rank is equally likely to be positive or negative. */
+function distributionOf(ranks: readonly number[], total: number): Float64Array {
+  const probability = new Float64Array(total + 1);
+  probability[0] = 1;
   let reach = 0;
   for (const rank of ranks) {
     reach += rank;
     for (let sum = reach; sum >= 0; sum--) {
-      chance[sum] = (chance[sum]! + (sum >= rank ? chance[sum - rank]! : 0)) / 2;
+      probability[sum] = (probability[sum]! + (sum >= rank ? probability[sum - rank]! : 0)) / 2;
     }
   }
-  return chance;
+  return probability;
 }
 
-function normalTail(ranks: readonly number[], least: number): number {
+function normalTail(ranks: readonly number[], statistic: number): number {
   const mean = ranks.reduce((sum, rank) => sum + rank, 0) / 2;
   const variance = ranks.reduce((sum, rank) => sum + rank * rank, 0) / 4;
   // The continuity correction: half a step of the doubled rank sum.
-  return normalShare((least + 1 - mean) / Math.sqrt(variance));
+  return normalCdf((statistic + 1 - mean) / Math.sqrt(variance));
 }

@@ -1,4 +1,4 @@
-/** A worker of BullMQ. Its parameters are the socket of Redis and the name of the queue. */
+/** A BullMQ worker. Arguments: the Redis socket and the queue name. */
 import { Worker } from "bullmq";
 import { respond } from "../run/child.ts";
 

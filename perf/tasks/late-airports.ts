@@ -4,16 +4,16 @@ export interface Flights {
   readonly delay: Int16Array;
   /** Miles. */
   readonly distance: Uint16Array;
-  /** The number of the airport. */
+  /** The airport's index. */
   readonly origin: Uint16Array;
 }
 
 /** Returns for each airport the median delay of its flights, among those of at least the median distance. */
 export function lateAirports({ delay, distance, origin }: Flights): Map<number, number> {
-  const least = distance.toSorted()[distance.length >> 1]!;
+  const medianDistance = distance.toSorted()[distance.length >> 1]!;
   const delays = new Map<number, number[]>();
   for (let i = 0; i < delay.length; i++) {
-    if (distance[i]! < least) continue;
+    if (distance[i]! < medianDistance) continue;
     const found = delays.get(origin[i]!);
     if (found === undefined) delays.set(origin[i]!, [delay[i]!]);
     else found.push(delay[i]!);

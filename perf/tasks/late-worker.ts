@@ -1,4 +1,4 @@
-/** A thread that has a part of the flights from the start, and searches it at each message. */
+/** A thread that receives its chunks once, then processes them again on every later message. */
 import { type Flights, lateAirports } from "./late-airports.ts";
 
 declare const self: Worker;

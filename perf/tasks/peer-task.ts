@@ -1,4 +1,4 @@
-/** The null task of the peers that run a module in threads. */
+/** The no-op task for the thread pool peers. */
 export default function nothing(): number {
   return 0;
 }

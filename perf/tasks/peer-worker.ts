@@ -1,3 +1,3 @@
-/** A Worker that answers each message with its number. */
+/** A Worker that echoes each message. */
 declare const self: Worker;
 self.onmessage = ({ data }: MessageEvent<unknown>) => self.postMessage(data);

@@ -1,23 +1,23 @@
 import { join } from "node:path";
 import { RedisServer } from "../peers/redis.ts";
-import { folder } from "../run/bench.ts";
+import { directory } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { installed, NotInstalled } from "../run/installed.ts";
 
 const WORKERS = 2;
 const TASK = join(import.meta.dir, "peer-task.ts");
 
-/** Something that runs null tasks elsewhere. */
+/** A pool or queue that runs no-op tasks. */
 export interface Caller extends AsyncDisposable {
   readonly name: string;
-  /** Calls in a round: one at a time, and at once. */
+  /** Calls per round: sequential (`one`) and concurrent (`many`). */
   readonly counts: { readonly one: number; readonly many: number };
   call(): Promise<unknown>;
-  /** Makes so many calls at once. Default: `call` for each. */
+  /** Makes `count` concurrent calls. Defaults to repeating `call`. */
   callMany?(count: number): Promise<unknown>;
 }
 
-/** Starts the peers. Those that are not installed are named on the standard error. */
+/** Starts the peers. Those that are not installed are reported on stderr. */
 export async function startPeers(): Promise<Caller[]> {
   const peers: Caller[] = [new MessageWorkers("Bun's Worker, postMessage", WORKERS)];
   for (const start of [piscina, tinypool, bullmq]) {
@@ -53,10 +53,10 @@ async function tinypool(): Promise<Caller> {
   };
 }
 
-/** Two processes take the jobs of a queue, as the documentation of BullMQ advises. */
+/** Two processes consume one queue, as BullMQ's documentation recommends. */
 async function bullmq(): Promise<Caller> {
   const { Queue, QueueEvents } = await installed("bullmq", () => import("bullmq"));
-  const server = await RedisServer.start(folder);
+  const server = await RedisServer.start(directory);
   if (server === undefined) throw new NotInstalled("redis-server, which BullMQ needs,");
   const path = server.url.slice("redis+unix://".length);
   const options = { connection: { path } };
@@ -69,7 +69,7 @@ async function bullmq(): Promise<Caller> {
   const queue = new Queue(name, options);
   const events = new QueueEvents(name, options);
   await events.waitUntilReady();
-  // Each job that is awaited listens to both.
+  // Every awaited job adds a listener to both.
   for (const emitter of [queue, events]) emitter.setMaxListeners(0);
   const jobs = { removeOnComplete: 10_000 };
   return {
@@ -89,13 +89,13 @@ async function bullmq(): Promise<Caller> {
   };
 }
 
-/** Workers that get messages in turn. */
+/** Plain Workers that receive messages round-robin. */
 export class MessageWorkers implements Caller {
   readonly name: string;
   readonly counts = { one: 500, many: 5000 };
   readonly #workers: Worker[];
   readonly #waiting = new Map<number, () => void>();
-  #number = 0;
+  #nextId = 0;
 
   constructor(name: string, count: number) {
     this.name = name;
@@ -108,10 +108,10 @@ export class MessageWorkers implements Caller {
   }
 
   call(): Promise<void> {
-    const number = this.#number++;
+    const id = this.#nextId++;
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#waiting.set(number, resolve);
-    this.#workers[number % this.#workers.length]!.postMessage(number);
+    this.#waiting.set(id, resolve);
+    this.#workers[id % this.#workers.length]!.postMessage(id);
     return promise;
   }
 

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { Pool, type PoolOptions } from "../../src/tasks/index.ts";
-import { folder } from "../run/bench.ts";
+import { directory } from "../run/bench.ts";
 
-/** Opens a pool of this run with two workers. */
+/** Opens a two-worker pool in this run's directory. */
 export function openPool(options: PoolOptions): Promise<Pool> {
-  return Pool.open(`bench-${randomUUID()}`, { workers: 2, directory: folder, lifetime: "last-close", ...options });
+  return Pool.open(`bench-${randomUUID()}`, { workers: 2, directory, lifetime: "last-close", ...options });
 }

@@ -1,5 +1,6 @@
 /**
- * Calls a second that Ray publishes for one client (m5.16xlarge with 64 cores). The source is `release/perf_metrics/microbenchmark.json` of
+ * Calls per second that Ray publishes for one client (m5.16xlarge, 64 cores). Source:
+ * `release/perf_metrics/microbenchmark.json` in
  * https://github.com/ray-project/ray/commit/0e1bad6b2d9109f2165f8d7bda310ab8e77cbf3d.
  */
 export const RAY = {

@@ -1,15 +1,15 @@
-/** Asks for keys that its bench names, with 100 callers at once. */
+/** Requests each key that the benchmark sends from the cache, with 100 concurrent callers. */
 import { Cache } from "../../../src/cache/index.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
-/** What one process saw. Times are those of `nowNs`. */
+/** One process's result for a key. Timestamps are from `nowNs`. */
 export interface Computed {
-  /** The functions that ran here. */
+  /** How many times this process computed the value. */
   runs: number;
-  /** When the function ended; 0: it did not run here. */
+  /** When the computation finished, or 0 if it did not run in this process. */
   ended: number;
-  /** When the last caller had the value. */
+  /** When the last caller received the value. */
   last: number;
 }
 

@@ -1,13 +1,13 @@
-import { Absences } from "../../contention/absences.ts";
 import { Contender } from "../../contention/contender.ts";
-import type { ContenderSettings } from "../../contention/crowd.ts";
+import type { ContenderSettings } from "../../contention/pool.ts";
+import { Preemptions } from "../../contention/preemptions.ts";
 import { Barrier } from "../../run/barrier.ts";
-import { sameStore } from "../../run/bench.ts";
+import { openStore } from "../../run/bench.ts";
 
-/** Opens the stores of a thread, and warms up. */
-export function contenderOf({ barrier, absences, stores, thread, warmUp }: ContenderSettings): Contender {
-  const opened = new Map(stores.map(([work, name]) => [work, sameStore(name)] as const));
-  const contender = new Contender(new Barrier(barrier), new Absences(absences), thread, opened);
+/** Opens a thread's stores and warms up. */
+export function contenderOf({ barrier, preemptions, stores, thread, warmUp }: ContenderSettings): Contender {
+  const opened = new Map(stores.map(([work, name]) => [work, openStore(name)] as const));
+  const contender = new Contender(new Barrier(barrier), new Preemptions(preemptions), thread, opened);
   contender.warmUp(warmUp);
   return contender;
 }

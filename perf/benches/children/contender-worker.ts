@@ -1,13 +1,13 @@
-/** A Worker of `contention`. The first message has its settings, and each other one asks for a share of a window. */
-import type { Contender, Order } from "../../contention/contender.ts";
-import type { ContenderSettings } from "../../contention/crowd.ts";
+/** A Worker of the `contention` benchmark. The first message carries its settings; each later one requests a window. */
+import type { Contender, WindowRequest } from "../../contention/contender.ts";
+import type { ContenderSettings } from "../../contention/pool.ts";
 import { contenderOf } from "./contender-of.ts";
 
 declare const self: Worker;
 let contender: Contender | undefined;
-self.onmessage = ({ data }: MessageEvent<ContenderSettings | Order>) => {
+self.onmessage = ({ data }: MessageEvent<ContenderSettings | WindowRequest>) => {
   if (contender !== undefined) {
-    self.postMessage(contender.take(data as Order));
+    self.postMessage(contender.runWindow(data as WindowRequest));
     return;
   }
   contender = contenderOf(data as ContenderSettings);

@@ -1,21 +1,21 @@
 /**
- * A process of `contention`. It responds when its code is compiled, and then with its shares of each window. Its main thread works, or as
- * many Workers as the settings say.
+ * A child process of the `contention` benchmark. It responds once after warming up, then with its results for each
+ * window. The work runs on its main thread, or in `settings.workers` Workers.
  */
 
-import type { Order, Share } from "../../contention/contender.ts";
-import type { ContenderSettings } from "../../contention/crowd.ts";
+import type { WindowRequest, WindowResult } from "../../contention/contender.ts";
+import type { ContenderSettings } from "../../contention/pool.ts";
 import { requests, respond } from "../../run/child.ts";
 import { contenderOf } from "./contender-of.ts";
 
 const settings: ContenderSettings = JSON.parse(process.argv[2]!);
 
-/** Starts a Worker, and returns a function that asks it for one share. An error in a Worker ends this process. */
-async function startWorker(thread: number): Promise<(order: Order) => Promise<Share | undefined>> {
+/** Starts a Worker and returns a function that runs one window in it. A Worker error exits this process. */
+async function startWorker(thread: number): Promise<(request: WindowRequest) => Promise<WindowResult | undefined>> {
   const worker = new Worker(new URL("./contender-worker.ts", import.meta.url));
   const next = () =>
-    new Promise<Share | undefined>(resolve => {
-      worker.onmessage = ({ data }: MessageEvent<Share | undefined>) => resolve(data);
+    new Promise<WindowResult | undefined>(resolve => {
+      worker.onmessage = ({ data }: MessageEvent<WindowResult | undefined>) => resolve(data);
     });
   worker.onerror = ({ message }) => {
     console.error(message);
@@ -24,30 +24,30 @@ async function startWorker(thread: number): Promise<(order: Order) => Promise<Sh
   const ready = next();
   worker.postMessage({ ...settings, thread });
   await ready;
-  return order => {
-    const share = next();
-    worker.postMessage(order);
-    return share;
+  return request => {
+    const result = next();
+    worker.postMessage(request);
+    return result;
   };
 }
 
-async function start(): Promise<(order: Order) => Promise<(Share | undefined)[]>> {
+async function start(): Promise<(request: WindowRequest) => Promise<(WindowResult | undefined)[]>> {
   if (settings.workers === 0) {
     const contender = contenderOf(settings);
-    return async order => [contender.take(order)];
+    return async request => [contender.runWindow(request)];
   }
   const threads = Array.from({ length: settings.workers }, (_, i) => settings.thread + i);
   const workers: Awaited<ReturnType<typeof startWorker>>[] = [];
   for (const thread of threads) workers.push(await startWorker(thread));
-  return order => Promise.all(workers.slice(0, order.threads.length).map(take => take(order)));
+  return request => Promise.all(workers.slice(0, request.threads.length).map(runWindow => runWindow(request)));
 }
 
-const take = await start();
+const runWindow = await start();
 respond("ready");
-for await (const order of requests<Order>()) {
-  const shares = await take(order);
-  if (shares.includes(undefined)) break;
-  respond(shares);
+for await (const request of requests<WindowRequest>()) {
+  const results = await runWindow(request);
+  if (results.includes(undefined)) break;
+  respond(results);
 }
-// Workers keep a process alive.
+// The Workers would keep the process alive.
 process.exit();

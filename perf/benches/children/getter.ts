@@ -1,19 +1,19 @@
 /**
- * Gets an array that it does not hold, repeatedly, and responds with the µs of each get. The arguments are how, the store, the name, and
- * how often. How is `get` from the store, or `bare`: an awaited view on an ArrayBuffer that FFI makes over the same bytes.
+ * Repeatedly gets an array that this process holds no view of, and responds with each get's time in µs. Arguments:
+ * mode, store, name, count. Mode `get` uses the store; `bare` awaits a view of an FFI ArrayBuffer over the same bytes.
  */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { writeSync } from "node:fs";
 import type { View } from "../../../src/store/write/draft.ts";
-import { times as often, sameStore } from "../../run/bench.ts";
+import { openStore, times as repetitions } from "../../run/bench.ts";
 import { respond } from "../../run/child.ts";
 import { FROM_HERE, TO_HERE } from "./marks.ts";
 
-const [how, storeName, name, count] = process.argv.slice(2) as ["get" | "bare", string, string, string];
-using store = sameStore(storeName);
+const [mode, storeName, name, count] = process.argv.slice(2) as ["get" | "bare", string, string, string];
+using store = openStore(storeName);
 const ref = store.find<View>(name)!;
 const times = new Float64Array(Number(count));
-const held = how === "bare" ? await store.get(ref) : null;
+const held = mode === "bare" ? await store.get(ref) : null;
 const at = held === null ? null : (ptr(held) as Pointer);
 const bytes = held === null ? 0 : held.byteLength;
 
@@ -22,14 +22,14 @@ const fetch = at === null ? () => store.get(ref) : async () => new Uint8Array(to
 async function get(): Promise<number> {
   const start = performance.now();
   const view = await fetch();
-  const took = performance.now() - start;
-  if (view.length === 0) throw new Error("it is empty");
+  const elapsed = performance.now() - start;
+  if (view.length === 0) throw new Error("the array is empty");
   // Detaches the buffer, so that the next get cannot reuse it.
   view.buffer.transfer();
-  return took * 1e3;
+  return elapsed * 1e3;
 }
 
-for (let i = 0; i < often(2_000, 500); i++) await get();
+for (let i = 0; i < repetitions(2_000, 500); i++) await get();
 writeSync(2, FROM_HERE);
 const start = performance.now();
 for (let i = 0; i < times.length; i++) times[i] = await get();

@@ -1,15 +1,15 @@
-/** Uses a lock that other processes want as well. */
+/** Competes with other processes for a lock. */
 import { Lock } from "../../../src/sync/index.ts";
-import { sameStore } from "../../run/bench.ts";
+import { openStore } from "../../run/bench.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
-/** Acquire it for so many milliseconds from a time of `nowNs` on, without a pause; or once, for good. */
+/** Either acquire and release in a tight loop for `ms`, starting at `from` (`nowNs`), or acquire once and hold. */
 export type LockWork = { from: number; ms: number } | { hold: true };
 
 if (import.meta.main) {
   const [name] = process.argv.slice(2) as [string];
-  using store = sameStore(name);
+  using store = openStore(name);
   respond("ready");
   for await (const work of requests<LockWork>()) {
     if ("hold" in work) {

@@ -1,3 +1,3 @@
-/** These lines mark the measured part of the collector's log. */
+/** Markers that delimit the measured part of the GC log. */
 export const FROM_HERE = "measured from here\n";
 export const TO_HERE = "measured to here\n";

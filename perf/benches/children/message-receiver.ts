@@ -1,10 +1,10 @@
 /**
- * Receives messages. The arguments are how, and where: `channel` and a store, `fifo` and a path, or `ipc`. A request has their number, and the
- * bytes of each. The response is the time of the last one.
+ * Receives messages. Arguments: `channel STORE`, `fifo PATH` or `ipc`. Each request announces the number and size of
+ * the messages; the response is the arrival time of the last one.
  */
 import { openSync, readSync } from "node:fs";
 import { Channel } from "../../../src/channel/index.ts";
-import { sameStore } from "../../run/bench.ts";
+import { openStore } from "../../run/bench.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
@@ -16,17 +16,17 @@ export interface Expected {
 
 type Receive = (expected: Expected) => unknown;
 
-const [how, place] = process.argv.slice(2) as ["channel" | "fifo" | "ipc", string];
+const [transport, address] = process.argv.slice(2) as ["channel" | "fifo" | "ipc", string];
 
-const ways: Record<typeof how, () => Receive> = {
+const transports: Record<typeof transport, () => Receive> = {
   channel() {
-    const messages = Channel.open<Uint8Array>(sameStore(place), "messages")[Symbol.asyncIterator]();
+    const messages = Channel.open<Uint8Array>(openStore(address), "messages")[Symbol.asyncIterator]();
     return async ({ count }) => {
       for (let i = 0; i < count; i++) check((await messages.next()).value!);
     };
   },
   fifo() {
-    const fd = openSync(place, "r");
+    const fd = openSync(address, "r");
     return ({ count, bytes }) => {
       const message = new Uint8Array(bytes);
       for (let i = 0; i < count; i++) {
@@ -57,10 +57,10 @@ const ways: Record<typeof how, () => Receive> = {
 };
 
 function check(message: Uint8Array): void {
-  if (message.at(-1) !== 1) throw new Error("a message is damaged");
+  if (message.at(-1) !== 1) throw new Error("a message is corrupt");
 }
 
-const receive = ways[how]();
+const receive = transports[transport]();
 respond("ready");
 for await (const expected of requests<Expected>()) {
   await receive(expected);

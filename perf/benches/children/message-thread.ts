@@ -1,4 +1,4 @@
-/** A Worker that receives messages, and tells the time of the last of so many. */
+/** A Worker that receives a count and then that many messages, and reports when the last one arrived. */
 import { nowNs } from "../../run/limits.ts";
 
 declare const self: Worker;

@@ -1,18 +1,18 @@
-/** One of several web servers at one port. It answers with pages of 4 KiB that a Map, a shared cache or Redis has. */
+/** One of several web servers that share a port. It serves 4 KiB pages from a Map, a shared cache or Redis. */
 import { Cache } from "../../../src/cache/index.ts";
 import { requests, respond } from "../../run/child.ts";
 
 type Load = (key: string) => string | Promise<string>;
 
-/** Each page is a text of its own, as pages are. */
+/** Every page is a distinct string, as in a real application. */
 const render = (key: string) => key.padEnd(4096, "x");
 
-const loaders: Record<"map" | "cache" | "redis", (place: string) => Load> = {
+const loaders: Record<"map" | "cache" | "redis", (address: string) => Load> = {
   map() {
     const pages = new Map<string, string>();
     return key => {
-      const known = pages.get(key);
-      if (known !== undefined) return known;
+      const cached = pages.get(key);
+      if (cached !== undefined) return cached;
       const page = render(key);
       pages.set(key, page);
       return page;
@@ -34,8 +34,8 @@ const loaders: Record<"map" | "cache" | "redis", (place: string) => Load> = {
 };
 
 if (import.meta.main) {
-  const [kind, port, place] = process.argv.slice(2) as [keyof typeof loaders, string, string];
-  const load = loaders[kind](place);
+  const [kind, port, address] = process.argv.slice(2) as [keyof typeof loaders, string, string];
+  const load = loaders[kind](address);
   const server = Bun.serve({
     hostname: "127.0.0.1",
     port: Number(port),
@@ -43,6 +43,6 @@ if (import.meta.main) {
     fetch: async request => new Response(await load(request.url.slice(request.url.lastIndexOf("/")))),
   });
   respond(server.port);
-  for await (const _ of requests()); // until the bench ends
+  for await (const _ of requests()); // until the benchmark exits
   await server.stop(true);
 }

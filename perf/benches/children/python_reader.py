@@ -1,6 +1,6 @@
 """Puts and gets 200 MB and a small record: through a store, shared_memory and pickle 5.
 
-Writes a line of JSON with the microseconds of each round, by work. Every round does all works.
+Prints one JSON line with the microseconds per round of each workload. Every round runs them all.
 """
 
 import json
@@ -38,7 +38,7 @@ def copy():
     view[:] = array
 
 
-WORKS = {
+WORKLOADS = {
     "get": lambda: store.get("large")[-1],
     "get beside shared_memory": attach,
     "get beside pickle": lambda: pickle.loads(message)[-1],
@@ -51,18 +51,18 @@ WORKS = {
     "small put beside pickle": lambda: pickle.dumps(RECORD, protocol=5),
 }
 
-times = {what: [] for what in WORKS}
-for each in range(rounds + 3):
-    for what, work in WORKS.items():
+times = {what: [] for what in WORKLOADS}
+for iteration in range(rounds + 3):
+    for what, work in WORKLOADS.items():
         repeats = 1_000 if what.startswith("small") else 1
-        time.sleep(0.02)  # the system interrupts a thread that has just copied much
+        time.sleep(0.02)  # the scheduler tends to preempt a thread right after a large copy
         start = time.perf_counter_ns()
         for _ in range(repeats):
             work()
         spent = (time.perf_counter_ns() - start) / repeats / 1000
-        if each >= 3:
+        if iteration >= 3:
             times[what].append(spent)
-view = None  # an open view prevents the close
+view = None  # close() fails while a view exists
 shared.close()
 shared.unlink()
 store.close()

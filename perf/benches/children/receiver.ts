@@ -1,16 +1,16 @@
 /**
- * Receives bytes repeatedly. The arguments are the way and where to receive from (a store, a URL, a path). It responds each time with how
- * long it took from the start of the transfer until every page was read. Plasmid waits in the store and Redis on a subscription; the other
- * ways get a message over IPC.
+ * Receives payloads. Arguments: the transport, its address (a store, URL or path) and the count. Responds to each
+ * payload with the time from the start of the transfer until every page was read. Plasmid waits in the store and Redis
+ * on a subscription; the other transports are notified over IPC.
  */
 import type { Store } from "../../../src/index.ts";
 import { openLmdb } from "../../peers/lmdb.ts";
-import { type Arrival, type Notice, sumOfPages, type Way } from "../../peers/ways.ts";
-import { sameStore } from "../../run/bench.ts";
+import { type Arrival, type Notice, sumOfPages, type Transport } from "../../peers/transports.ts";
+import { openStore } from "../../run/bench.ts";
 import { respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
-const [way, place, count] = process.argv.slice(2) as [Way, string, string];
+const [transport, address, count] = process.argv.slice(2) as [Transport, string, string];
 
 function arrivalOf(startNs: number, bytes: Uint8Array): Arrival {
   const sum = sumOfPages(bytes);
@@ -36,14 +36,14 @@ async function onNotice(read: Read): Promise<void> {
   await untilClosed();
 }
 
-const receive: Record<Way, () => Promise<void>> = {
+const receive: Record<Transport, () => Promise<void>> = {
   async plasmid() {
-    using store = sameStore(place);
+    using store = openStore(address);
     respond("ready");
-    for (let i = 0; i < Number(count); i++) respond(await takeFrom(store, `handed/${i}`));
+    for (let i = 0; i < Number(count); i++) respond(await readFromStore(store, `handed/${i}`));
   },
   async redis() {
-    const [client, subscriber] = [new Bun.RedisClient(place), new Bun.RedisClient(place)];
+    const [client, subscriber] = [new Bun.RedisClient(address), new Bun.RedisClient(address)];
     await Promise.all([client.connect(), subscriber.connect()]);
     const read = async () => (await client.getBuffer("handed"))!;
     await subscriber.subscribe("notice", message => void receiveOn(read, JSON.parse(message)));
@@ -52,27 +52,27 @@ const receive: Record<Way, () => Promise<void>> = {
     client.close();
   },
   async lmdb() {
-    const database = await openLmdb(place);
+    const database = await openLmdb(address);
     await onNotice(({ length }) => {
       database.resetReadTxn();
-      // LMDB reuses the buffer, which may have old bytes behind the value.
+      // LMDB reuses its buffer, so stale bytes may follow the value.
       return database.getBinaryFast("handed")!.subarray(0, length);
     });
     await database.close();
   },
   async file() {
-    const mapped = Bun.mmap(place);
+    const mapped = Bun.mmap(address);
     await onNotice(({ length }) => mapped.subarray(0, length));
   },
   ipc: () => onNotice(({ bytes }) => bytes!),
 };
 
-/** Ends the lease before it responds, so that the next put uses the same pages. */
-async function takeFrom(store: Store, name: string): Promise<Arrival> {
+/** Releases the lease before responding, so that the next put reuses the same pages. */
+async function readFromStore(store: Store, name: string): Promise<Arrival> {
   await store.wait([name]);
   using lease = store.lease<{ startNs: number; bytes: Uint8Array }>(name);
   return arrivalOf(lease.value.startNs, lease.value.bytes);
 }
 
-await receive[way]();
+await receive[transport]();
 process.exit(0);

@@ -1,6 +1,6 @@
 /**
- * A `plasmid serve` for a store of a run, with a route that returns a constant. Its first response is its port. For each further request, it
- * responds with the longest time for which its event loop was blocked since the request before.
+ * A `plasmid serve` for a benchmark's store, with an extra route that returns a constant. The first response is its
+ * port. Each later response is the longest event loop stall since the previous request.
  */
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Route } from "../../../src/server/http/router.ts";
@@ -10,7 +10,7 @@ import { PlasmidServer, ROUTES } from "../../../src/server/server.ts";
 import { collectSettings, resolveSettings } from "../../../src/server/settings/resolve.ts";
 import { requests, respond } from "../../run/child.ts";
 import { threadNs } from "../../run/limits.ts";
-import type { Blocked } from "../../run/served.ts";
+import type { Stall } from "../../run/served.ts";
 
 const [directory, store, tokenFile, bytes] = process.argv.slice(2) as [string, string, string, string];
 const options = { stores: [store], directory, listen: "127.0.0.1:0", "token-file": tokenFile };
@@ -30,9 +30,9 @@ const constant: Route<ServerContext> = {
 const server = await PlasmidServer.start(settings, new Log("text"), [...ROUTES, constant]);
 respond(Number(new URL(server.addresses[1]!).port));
 
-// A loop that never sleeps would compete for a core with the server's other threads.
-const clocks = (): Blocked => ({ workMs: threadNs() / 1e6, gapMs: performance.now() });
-const longest: Blocked = { workMs: 0, gapMs: 0 };
+// Sample with a timer: a busy loop would compete for a core with the server's other threads.
+const clocks = (): Stall => ({ workMs: threadNs() / 1e6, gapMs: performance.now() });
+const longest: Stall = { workMs: 0, gapMs: 0 };
 let last = clocks();
 let timer: Timer | undefined;
 const watch = () => {

@@ -1,9 +1,9 @@
 /**
- * Sums 800 MB in a fresh process, from `store <store> <name>` or `file <path>`, and responds with the time. `store` then times a local
- * array too.
+ * Sums 800 MB in a fresh process, from `store <store> <name>` or `file <path>`, and responds with the time. In `store`
+ * mode it also times the sum of a local array.
  */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { sameStore } from "../../run/bench.ts";
+import { openStore } from "../../run/bench.ts";
 import { respond } from "../../run/child.ts";
 
 function sum(values: Float64Array): number {
@@ -26,19 +26,19 @@ function readWhole(path: string): Float64Array {
   return new Float64Array(bytes.buffer);
 }
 
-// Compiles the loop before any of the three sums.
+// JIT-compile the loop before anything is timed.
 const warmUp = new Float64Array(1_000_000).fill(1.5);
 for (let i = 0; i < 40; i++) sum(warmUp);
 
-const [kind, place, name] = process.argv.slice(2) as [string, string, string];
+const [kind, source, name] = process.argv.slice(2) as [string, string, string];
 if (kind === "store") {
-  using store = sameStore(place);
+  using store = openStore(source);
   const [ms, total] = timed(() => sum(store.getSync<Float64Array<ArrayBuffer>>(name)));
   const local = store.getSync<Float64Array<ArrayBuffer>>(name).slice();
   timed(() => sum(local));
   const [localMs] = timed(() => sum(local));
   respond({ ms, localMs, total });
 } else {
-  const [ms, total] = timed(() => sum(readWhole(place)));
+  const [ms, total] = timed(() => sum(readWhole(source)));
   respond({ ms, total });
 }

@@ -1,5 +1,5 @@
 /** A Worker that receives bytes in a SharedArrayBuffer. */
-import { type Arrival, type Notice, sumOfPages } from "../../peers/ways.ts";
+import { type Arrival, type Notice, sumOfPages } from "../../peers/transports.ts";
 import { nowNs } from "../../run/limits.ts";
 
 declare const self: Worker;

@@ -1,4 +1,4 @@
 /** The name of the i-th object. */
-export function wakeName(how: string, i: number): string {
-  return `${how}/${i}`;
+export function wakeName(mode: string, i: number): string {
+  return `${mode}/${i}`;
 }

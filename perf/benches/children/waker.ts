@@ -1,45 +1,44 @@
 /**
- * Waits repeatedly for messages of its bench, and responds with the delay of each message, in µs. The arguments are the way of waiting, the
- * store, and the number of messages. There are five ways: `get` or `getSync` from the store, `follow` for a name in it, `ipc` for messages of
- * Bun, and `fifo`. The last one reads bytes from the path given instead of the store. A follower sees only the newest value: those that it has
- * skipped are null.
+ * Waits for messages from the benchmark, and responds with each one's latency in µs. Arguments: mode, store, count. The
+ * modes are `get`, `getSync` and `follow` on the store, `ipc` for Bun's IPC, and `fifo`, which takes a path instead of
+ * a store. A follower sees only the newest value, so skipped messages are reported as null.
  */
 import { closeSync, openSync, readSync } from "node:fs";
-import { sameStore } from "../../run/bench.ts";
+import { openStore } from "../../run/bench.ts";
 import { respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 import { wakeName } from "./wake-name.ts";
 
-const [how, place, times] = process.argv.slice(2) as ["get" | "getSync" | "follow" | "ipc" | "fifo", string, string];
+const [mode, address, times] = process.argv.slice(2) as ["get" | "getSync" | "follow" | "ipc" | "fifo", string, string];
 const count = Number(times);
-const late: number[] = [];
-const note = (sentNs: number) => late.push((nowNs() - sentNs) / 1e3);
+const latencies: number[] = [];
+const record = (sentNs: number) => latencies.push((nowNs() - sentNs) / 1e3);
 
-const ways = {
+const modes = {
   async get() {
-    using store = sameStore(place);
+    using store = openStore(address);
     respond("ready");
-    for (let i = 0; i < count; i++) note((await store.get<Float64Array>(wakeName(how, i)))[0]!);
+    for (let i = 0; i < count; i++) record((await store.get<Float64Array>(wakeName(mode, i)))[0]!);
   },
   getSync() {
-    using store = sameStore(place);
+    using store = openStore(address);
     respond("ready");
-    for (let i = 0; i < count; i++) note(store.getSync<Float64Array>(wakeName(how, i))[0]!);
+    for (let i = 0; i < count; i++) record(store.getSync<Float64Array>(wakeName(mode, i))[0]!);
   },
   async follow() {
-    using store = sameStore(place);
+    using store = openStore(address);
     respond("ready");
-    late.length = count;
-    for await (const [sentNs, i] of store.follow<Float64Array>(wakeName(how, 0))) {
-      late[i!] = (nowNs() - sentNs!) / 1e3;
+    latencies.length = count;
+    for await (const [sentNs, i] of store.follow<Float64Array>(wakeName(mode, 0))) {
+      latencies[i!] = (nowNs() - sentNs!) / 1e3;
       if (i === count - 1) break;
     }
   },
   async ipc() {
     const { promise, resolve } = Promise.withResolvers<void>();
     process.on("message", sentNs => {
-      note(sentNs as number);
-      if (late.length === count) resolve();
+      record(sentNs as number);
+      if (latencies.length === count) resolve();
     });
     respond("ready");
     await promise;
@@ -47,15 +46,15 @@ const ways = {
   },
   fifo() {
     respond("ready");
-    const fd = openSync(place, "r");
+    const fd = openSync(address, "r");
     const sent = new Float64Array(1);
     const bytes = new Uint8Array(sent.buffer);
     for (let i = 0; i < count; i++) {
       readSync(fd, bytes);
-      note(sent[0]!);
+      record(sent[0]!);
     }
     closeSync(fd);
   },
 };
-await ways[how]();
-respond(late);
+await modes[mode]();
+respond(latencies);

@@ -1,16 +1,16 @@
 /**
- * Repeats an operation from a given moment on, for the requested time, and responds with the number of repetitions. The arguments are the
- * operation and the store: `get` and `put` small objects, or `compute`, which needs only a core.
+ * Repeats an operation during each requested time window, and responds with the count. Arguments: the operation (`get`
+ * or `put` of small objects, or the CPU-only `compute`) and the store.
  */
 import { do_not_optimize } from "mitata";
 import type { ObjectRef } from "../../../src/index.ts";
-import { sameStore } from "../../run/bench.ts";
+import { openStore } from "../../run/bench.ts";
 import { requests, respond } from "../../run/child.ts";
 import { nowNs } from "../../run/limits.ts";
 
 const [what, storeName] = process.argv.slice(2) as ["get" | "put" | "compute", string];
 const BATCH = 500;
-using store = sameStore(storeName);
+using store = openStore(storeName);
 const refs = Array.from({ length: 1_000 }, (_, i) => store.find(`small/${i}`)) as ObjectRef[];
 
 const batches = {

@@ -5,11 +5,11 @@ export interface Bar {
   name: string;
   note?: string;
   value: string;
-  /** The ends of the bar; colours are names of the theme. */
+  /** The ends of the bar, and its theme colour's name. */
   from: number;
   to: number;
   color: string;
-  /** A line across the bar. Its default colour is that of the limit. */
+  /** A marker line across the bar, in the limit's colour by default. */
   mark?: number;
   markColor?: string;
   /** The confidence interval of the end of the bar. */
@@ -19,7 +19,7 @@ export interface Bar {
   valueClass?: string;
 }
 
-/** Makes one line of the chart. */
+/** Renders one row of the chart. */
 export function bar(shown: Bar): HTMLElement {
   const { name, note, value, from, to, color, mark, markColor = "limit", span, margin, valueClass = "" } = shown;
   const track = el("div", { class: "track" });

@@ -1,6 +1,6 @@
 type Child = Node | string;
 
-/** Makes an element with attributes and children. */
+/** Creates an element with attributes and children. */
 export function el(tag: string, attributes: Record<string, string> = {}, ...children: Child[]): HTMLElement {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
@@ -8,7 +8,7 @@ export function el(tag: string, attributes: Record<string, string> = {}, ...chil
   return element;
 }
 
-/** Makes the heading of a view: its metric, which direction is better, and where and when it was measured. */
+/** Renders a view's heading: its metric, which direction is better, and where and when it was measured. */
 export function heading(
   title: string,
   metric: string,
@@ -20,17 +20,17 @@ export function heading(
   return [el("h2", {}, title), el("p", { class: "caption" }, `${metric}; ${better}. ${where}.${when}`)];
 }
 
-/** A time of ISO 8601, to the minute. */
+/** Formats an ISO 8601 timestamp to the minute. */
 export function timeText(at: string): string {
   return `${new Date(at).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 }
 
-/** Replaces a chart without data. */
-export function nothingYet(title: string, command: string): HTMLElement[] {
+/** The placeholder for a chart without data. */
+export function emptyState(title: string, command: string): HTMLElement[] {
   return [el("h2", {}, title), el("p", { class: "empty" }, "Not measured yet: ", el("code", {}, command), ".")];
 }
 
-/** Makes the legend of the colours. */
+/** Renders a colour legend. */
 export function legend(entries: Record<string, string>): HTMLElement {
   const parts = Object.entries(entries).map(([what, color]) => {
     const swatch = el("i", { style: `background: var(--${color})` });

@@ -1,4 +1,4 @@
-/** The program of the page. It shows the view that the address names, so that every view has a link. */
+/** The dashboard's entry point. The URL fragment selects the view, so that every view can be linked to. */
 import type { DashboardData } from "../data.ts";
 import { el } from "./elements.ts";
 import type { View } from "./view.ts";
@@ -13,7 +13,7 @@ const VIEWS: readonly View[] = [suite, sizes, latency, history, compare, noise];
 
 const data: DashboardData = JSON.parse(document.getElementById("data")!.textContent!);
 const nav = document.getElementById("nav")!;
-const place = document.getElementById("view")!;
+const container = document.getElementById("view")!;
 
 function show(): void {
   const [id, ...parts] = location.hash.slice(1).split("/").map(decoded);
@@ -22,11 +22,11 @@ function show(): void {
     if (link.getAttribute("href") === `#${view.id}`) showCurrent(link);
     else link.removeAttribute("aria-current");
   }
-  place.replaceChildren();
-  view.draw(place, data, parts);
+  container.replaceChildren();
+  view.draw(container, data, parts);
 }
 
-/** Decodes a part of the address. An invalid one stays as it is. */
+/** Decodes a segment of the URL fragment; an invalid one is returned unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);
@@ -35,7 +35,7 @@ function decoded(part: string): string {
   }
 }
 
-/** Scrolls to the link of the view, because a small screen does not show all links. */
+/** Highlights the current view's link and scrolls to it, because small screens don't show all links. */
 function showCurrent(link: Element): void {
   link.setAttribute("aria-current", "page");
   link.scrollIntoView({ block: "nearest", inline: "nearest" });
@@ -43,6 +43,6 @@ function showCurrent(link: Element): void {
 
 nav.append(...VIEWS.map(({ id, title }) => el("a", { href: `#${id}` }, title)));
 addEventListener("hashchange", show);
-// The charts use the colours of the theme, which can change with the system.
+// Redraw when the system theme changes, because charts capture their colours when drawn.
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", show);
 show();

@@ -3,19 +3,19 @@ import { color } from "./elements.ts";
 
 const HEIGHT = 360;
 
-/** Makes a chart that is always as wide as its container. */
+/** Creates a chart that resizes with its container. */
 export function plot(
-  place: HTMLElement,
+  container: HTMLElement,
   options: Omit<uPlot.Options, "width" | "height">,
   data: uPlot.AlignedData,
 ): uPlot {
-  const width = () => Math.max(260, place.clientWidth);
-  const chart = new uPlot({ ...options, width: width(), height: HEIGHT }, data, place);
-  new ResizeObserver(() => chart.setSize({ width: width(), height: HEIGHT })).observe(place);
+  const width = () => Math.max(260, container.clientWidth);
+  const chart = new uPlot({ ...options, width: width(), height: HEIGHT }, data, container);
+  new ResizeObserver(() => chart.setSize({ width: width(), height: HEIGHT })).observe(container);
   return chart;
 }
 
-/** Makes a logarithmic axis in the colours of the theme. It has lines only at the powers, because more would fill the chart. */
+/** A themed logarithmic axis, with grid lines only at powers of `base` to avoid clutter. */
 export function logAxis(base: number, label: string, more: uPlot.Axis = {}): uPlot.Axis {
   const powers = (_: uPlot, splits: number[]) =>
     splits.map(split =>

@@ -1,18 +1,22 @@
-import { type Recording, type Setting, settingOf } from "../../history/recording.ts";
+import { type Environment, environmentOf, type Recording } from "../../history/recording.ts";
 import { el, timeText } from "./elements.ts";
 
-/** Where something was measured, and by which Bun. */
-export function whereOf({ machine, bun }: Setting): string {
+/** Formats the machine and the Bun version. */
+export function whereOf({ machine, bun }: Environment): string {
   return `${machine}, Bun ${bun}`;
 }
 
-/** Makes a line for each bench that was not measured where and when the heading says. */
-export function otherwise(recording: Recording, benches: readonly string[], said: Setting): HTMLElement[] {
+/** Renders a caption for each benchmark whose results come from a different run than the heading's. */
+export function earlierRunNotes(recording: Recording, benches: readonly string[], current: Environment): HTMLElement[] {
   return [...new Set(benches)].flatMap(bench => {
-    const setting = settingOf(recording, bench);
-    if (setting.at === said.at) return [];
+    const environment = environmentOf(recording, bench);
+    if (environment.at === current.at) return [];
     return [
-      el("p", { class: "caption" }, `${bench} is of an earlier run: ${whereOf(setting)}. ${timeText(setting.at)}.`),
+      el(
+        "p",
+        { class: "caption" },
+        `${bench} is from an earlier run: ${whereOf(environment)}. ${timeText(environment.at)}.`,
+      ),
     ];
   });
 }

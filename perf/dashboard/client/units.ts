@@ -4,21 +4,21 @@ export function bytesText(bytes: number): string {
   return `${Math.round(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB"][power]}`;
 }
 
-/** Nanoseconds in the unit that fits. */
+/** Formats nanoseconds in a readable unit. */
 export function nsText(ns: number): string {
-  if (ns < 1e3) return `${three(ns)} ns`;
-  if (ns < 1e6) return `${three(ns / 1e3)} µs`;
-  return ns < 1e9 ? `${three(ns / 1e6)} ms` : `${three(ns / 1e9)} s`;
+  if (ns < 1e3) return `${threeDigits(ns)} ns`;
+  if (ns < 1e6) return `${threeDigits(ns / 1e3)} µs`;
+  return ns < 1e9 ? `${threeDigits(ns / 1e6)} ms` : `${threeDigits(ns / 1e9)} s`;
 }
 
 /** Formats a number with three significant digits. */
-export function three(value: number): string {
+export function threeDigits(value: number): string {
   return Math.abs(value) >= 1000
     ? Number(value.toPrecision(3)).toLocaleString("en")
     : String(Number(value.toPrecision(3)));
 }
 
-/** A share with its sign: `+3.1%`. */
-export function shareText(share: number): string {
-  return `${share < 0 ? "−" : "+"}${Math.abs(share * 100).toFixed(1)}%`;
+/** Formats a fraction as a signed percentage: `+3.1%`. */
+export function percentText(fraction: number): string {
+  return `${fraction < 0 ? "−" : "+"}${Math.abs(fraction * 100).toFixed(1)}%`;
 }

@@ -1,8 +1,8 @@
 import type { DashboardData } from "../data.ts";
 
-/** A page of the dashboard with the address `#id`, or `#id/part` if it has parts. Parts can have parts as well. */
+/** A dashboard page at `#id`. Further segments, as in `#id/a/b`, are passed to `draw` as `parts`. */
 export interface View {
   id: string;
   title: string;
-  draw(place: HTMLElement, data: DashboardData, parts: readonly string[]): void;
+  draw(container: HTMLElement, data: DashboardData, parts: readonly string[]): void;
 }

@@ -1,11 +1,11 @@
-/* Measures how full a store gets before its first failure, and the cost of an allocation.
+/* Measures a store's occupancy at its first allocation failure, and the cost of an allocation.
  *
  * Sizes are log-uniform from 64 B to 64 MiB in a store of 8 GiB. Each step frees a uniformly random live object with
  * probability p, or else allocates. Nothing is evicted. Occupancy is the requested bytes of live objects over the
- * capacity, at the first request that does not fit. The peer is address-ordered first fit with immediate coalescing. It
- * has the same rules of rounding and alignment, and the same trace.
+ * capacity, at the first request that does not fit. The peer is address-ordered first fit with immediate coalescing,
+ * with the same rounding, alignment and trace.
  *
- *   heap [seeds [capacity in MiB [most MiB of an object]]]
+ *   heap [seeds [capacity in MiB [maximum object size in MiB]]]
  */
 #include <math.h>
 #include <stdbool.h>
@@ -38,8 +38,8 @@ static double random_unit(random_source *source) {
 	return (double)(random_next(source) >> 11) * 0x1p-53;
 }
 
-static uint64_t random_size(random_source *source, uint64_t least, uint64_t most) {
-	return (uint64_t)((double)least * exp2(random_unit(source) * log2((double)most / (double)least)));
+static uint64_t random_size(random_source *source, uint64_t min_bytes, uint64_t max_bytes) {
+	return (uint64_t)((double)min_bytes * exp2(random_unit(source) * log2((double)max_bytes / (double)min_bytes)));
 }
 
 static uint32_t granules_of(uint64_t bytes) {
@@ -51,14 +51,14 @@ static uint32_t align_of(uint64_t bytes) {
 	return bytes >= LARGE_BYTES ? PM_HEAP_PAGE : 1;
 }
 
-/* ---- the two allocators, as one face ---------------------------------------------------------------- */
+/* ---- common interface of both allocators------------------------------------------------------------- */
 
 typedef struct allocator {
 	const char *name;
-	void *(*make)(uint32_t granules);
+	void *(*create)(uint32_t granules);
 	bool (*allocate)(void *self, uint32_t size, uint32_t align, uint32_t *handle);
 	void (*release)(void *self, uint32_t handle);
-	void (*end)(void *self);
+	void (*destroy)(void *self);
 } allocator;
 
 typedef struct tagged_heap {
@@ -71,7 +71,7 @@ enum {
 	NODES = 1 << 17
 };
 
-static void *tagged_make(uint32_t granules) {
+static void *tagged_create(uint32_t granules) {
 	tagged_heap *self = malloc(sizeof *self + NODES * sizeof(pm_extent));
 	if (!self)
 		abort();
@@ -94,11 +94,11 @@ static void tagged_release(void *opaque, uint32_t handle) {
 	pm_heap_free(&self->heap, self->nodes, handle);
 }
 
-static void tagged_end(void *opaque) {
+static void tagged_destroy(void *opaque) {
 	free(opaque);
 }
 
-/* First fit: all free extents in one array by address; the handle is where the extent starts. */
+/* First fit: an array of free extents sorted by address. A handle is an extent's start. */
 typedef struct first_fit {
 	uint32_t count;
 	uint32_t granules;
@@ -108,7 +108,7 @@ typedef struct first_fit {
 	} free[NODES];
 } first_fit;
 
-static void *first_make(uint32_t granules) {
+static void *first_create(uint32_t granules) {
 	first_fit *self = malloc(sizeof *self);
 	if (!self)
 		abort();
@@ -183,20 +183,20 @@ static void first_release(void *opaque, uint32_t handle) {
 	self->free[low].size += size;
 }
 
-static void first_end(void *opaque) {
+static void first_destroy(void *opaque) {
 	first_fit *self = opaque;
 	free(self->sizes);
 	free(self);
 }
 
-static const allocator best = {"plasmid", tagged_make, tagged_allocate, tagged_release, tagged_end};
-static const allocator first = {"first fit", first_make, first_allocate, first_release, first_end};
+static const allocator best = {"plasmid", tagged_create, tagged_allocate, tagged_release, tagged_destroy};
+static const allocator first = {"first fit", first_create, first_allocate, first_release, first_destroy};
 
 /* ---- occupancy at the first failure ------------------------------------------------------------------- */
 
 typedef struct workload {
-	uint64_t capacity, most; /* bytes */
-	double p;                /* of freeing */
+	uint64_t capacity, max_bytes; /* bytes */
+	double p;                     /* probability of a free */
 } workload;
 
 typedef struct live {
@@ -209,26 +209,26 @@ static double occupancy_at_failure(const allocator *with, const workload *work, 
 	random_source source = {seed * 0x2545f4914f6cdd1dull + 1};
 	uint32_t count = 0;
 	uint64_t bytes = 0;
-	void *self = with->make((uint32_t)(work->capacity / PM_HEAP_GRANULE));
+	void *self = with->create((uint32_t)(work->capacity / PM_HEAP_GRANULE));
 	for (;;) {
 		if (random_unit(&source) < work->p) {
 			if (!count)
 				continue;
-			live *gone = &lives[random_next(&source) % count];
-			with->release(self, gone->handle);
-			bytes -= gone->bytes;
-			*gone = lives[--count];
+			live *freed = &lives[random_next(&source) % count];
+			with->release(self, freed->handle);
+			bytes -= freed->bytes;
+			*freed = lives[--count];
 			continue;
 		}
-		live *born = &lives[count];
-		born->bytes = random_size(&source, 64, work->most);
-		if (!with->allocate(self, granules_of(born->bytes), align_of(born->bytes), &born->handle))
+		live *added = &lives[count];
+		added->bytes = random_size(&source, 64, work->max_bytes);
+		if (!with->allocate(self, granules_of(added->bytes), align_of(added->bytes), &added->handle))
 			break;
-		bytes += born->bytes;
+		bytes += added->bytes;
 		if (++count == NODES)
 			abort();
 	}
-	with->end(self);
+	with->destroy(self);
 	return (double)bytes / (double)work->capacity;
 }
 
@@ -242,7 +242,7 @@ static double median_of(const double *sorted, uint32_t count) {
 }
 
 static void occupancy_row(const workload *work, uint32_t seeds) {
-	const allocator *rivals[2] = {&best, &first};
+	const allocator *allocators[2] = {&best, &first};
 	double *results[2];
 	uint32_t wins = 0;
 	for (int r = 0; r < 2; r++) {
@@ -250,14 +250,14 @@ static void occupancy_row(const workload *work, uint32_t seeds) {
 		if (!results[r])
 			abort();
 		for (uint32_t seed = 0; seed < seeds; seed++)
-			results[r][seed] = occupancy_at_failure(rivals[r], work, seed);
+			results[r][seed] = occupancy_at_failure(allocators[r], work, seed);
 	}
 	for (uint32_t seed = 0; seed < seeds; seed++)
 		wins += results[0][seed] > results[1][seed];
 	for (int r = 0; r < 2; r++) {
 		qsort(results[r], seeds, sizeof(double), by_value);
-		printf("  %.2f  %-9s  %.4f   %.4f   %.4f", work->p, rivals[r]->name, median_of(results[r], seeds), results[r][0],
-		       results[r][seeds - 1]);
+		printf("  %.2f  %-9s  %.4f   %.4f   %.4f", work->p, allocators[r]->name, median_of(results[r], seeds),
+		       results[r][0], results[r][seeds - 1]);
 		if (r == 0)
 			printf("   fuller on %u of %u traces", wins, seeds);
 		printf("\n");
@@ -273,56 +273,57 @@ static double now_ns(void) {
 	return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
 }
 
-/* Allocates and frees beside `standing` live objects of log-uniform size, up to `most` bytes. Returns the ns per pair, the best of five. With
- * `churn` it frees a random live object, otherwise the new one. */
-static double pair_ns(uint32_t standing, uint64_t most, bool churn) {
+/* Times allocate/free pairs with `standing` live objects of log-uniform size up to `max_bytes`. Returns the ns per
+ * pair, best of five. With `churn` it frees a random live object, otherwise the one just allocated.
+ */
+static double pair_ns(uint32_t standing, uint64_t max_bytes, bool churn) {
 	enum {
 		PAIRS = 1 << 20
 	};
 	random_source source = {42};
-	tagged_heap *self = tagged_make(UINT32_MAX / 64 * 64);
+	tagged_heap *self = tagged_create(UINT32_MAX / 64 * 64);
 	uint32_t *handles = malloc(standing * sizeof(uint32_t)), *sizes = malloc(PAIRS * sizeof(uint32_t));
 	uint32_t *picks = malloc(PAIRS * sizeof(uint32_t));
-	double least = 1e9;
+	double fastest = 1e9;
 	if (!handles || !sizes || !picks)
 		abort();
 	for (uint32_t i = 0; i < standing; i++) {
-		uint64_t bytes = random_size(&source, 64, most);
+		uint64_t bytes = random_size(&source, 64, max_bytes);
 		if (!tagged_allocate(self, granules_of(bytes), align_of(bytes), &handles[i]))
 			abort();
 	}
 	for (uint32_t i = 0; i < PAIRS; i++) {
-		sizes[i] = granules_of(random_size(&source, 64, most));
+		sizes[i] = granules_of(random_size(&source, 64, max_bytes));
 		picks[i] = (uint32_t)(random_next(&source) % standing);
 	}
 	for (int round = 0; round < 5; round++) {
 		double began = now_ns();
 		for (uint32_t i = 0; i < PAIRS; i++) {
-			uint32_t made =
+			uint32_t allocated =
 					pm_heap_allocate(&self->heap, self->nodes, sizes[i], sizes[i] < LARGE_BYTES / 64 ? 1 : PM_HEAP_PAGE);
-			uint32_t gone = churn ? handles[picks[i]] : made;
+			uint32_t freed = churn ? handles[picks[i]] : allocated;
 			if (churn)
-				handles[picks[i]] = made;
-			pm_heap_free(&self->heap, self->nodes, gone);
+				handles[picks[i]] = allocated;
+			pm_heap_free(&self->heap, self->nodes, freed);
 		}
-		double took = (now_ns() - began) / PAIRS;
-		if (took < least)
-			least = took;
+		double elapsed = (now_ns() - began) / PAIRS;
+		if (elapsed < fastest)
+			fastest = elapsed;
 	}
-	free(handles), free(sizes), free(picks), tagged_end(self);
-	return least;
+	free(handles), free(sizes), free(picks), tagged_destroy(self);
+	return fastest;
 }
 
 int main(int argc, char **argv) {
 	uint32_t seeds = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : 20;
 	uint64_t capacity = (argc > 2 ? strtoull(argv[2], NULL, 10) : 8192) << 20;
-	uint64_t most = (argc > 3 ? strtoull(argv[3], NULL, 10) : 64) << 20;
+	uint64_t max_bytes = (argc > 3 ? strtoull(argv[3], NULL, 10) : 64) << 20;
 	const double chances[] = {0.40, 0.45, 0.48};
 	printf("occupancy at the first failure: %u seeds, %llu MiB, objects of 64 B to %llu MiB\n", seeds,
-	       (unsigned long long)(capacity >> 20), (unsigned long long)(most >> 20));
+	       (unsigned long long)(capacity >> 20), (unsigned long long)(max_bytes >> 20));
 	printf("  p     allocator  median   minimum  maximum\n");
 	for (size_t i = 0; i < sizeof chances / sizeof *chances; i++) {
-		workload work = {capacity, most, chances[i]};
+		workload work = {capacity, max_bytes, chances[i]};
 		occupancy_row(&work, seeds);
 	}
 	printf("\nan allocate and a free, ns (best of 5 times 2^20)\n");

@@ -1,8 +1,11 @@
-/* How long the other processes wait when one dies. If it held the lock, the next owner rebuilds the derived tables. If it had leases, the
- * next process to notice reaps it. Half of the objects have handles, one in eight has a name, and one in eight contains another.
+/* Measures how long a process's death stalls the others. If it held the lock, the next owner rebuilds the derived
+ * tables. If it held leases, the next process to notice reaps it. Half of the objects have handles, one in eight has a
+ * name, and one in eight contains a ref.
  *
- *   recovery folder objects leases [rounds]     prints a line a round: milliseconds of recovery, of the rebuild alone, of the reap, and of
- *                                               reading all its entries once, which neither can do without
+ *   recovery DIRECTORY OBJECTS LEASES [ROUNDS]
+ *
+ * Prints one line per round, in ms: the recovery, the rebuild alone, the reap, and one scan of all entries, which is a
+ * lower bound for both.
  */
 #include <signal.h>
 #include <stdbool.h>
@@ -22,9 +25,9 @@
 #include "recovery/reap.h"
 #include "recovery/rebuild.h"
 
-static const char *folder, *name;
+static const char *directory, *name;
 
-static void need(int32_t result, const char *what) {
+static void check(int32_t result, const char *what) {
 	if (result >= 0)
 		return;
 	fprintf(stderr, "%s: %s, %s\n", what, plasmid_error_name(result), plasmid_detail());
@@ -35,38 +38,40 @@ static plasmid_store *open_store(uint32_t objects) {
 	plasmid_options options = {.capacity = ((uint64_t)objects * 192 + (1u << 20)) & ~4095ull,
 	                           .max_objects = objects + objects / 8 + 1024};
 	plasmid_store *store;
-	need(plasmid_open(folder, name, &options, &store), "open");
+	check(plasmid_open(directory, name, &options, &store), "open");
 	return store;
 }
 
 static void fill(plasmid_store *store, uint32_t objects, plasmid_ref *refs) {
 	uint8_t bytes[64] = {0};
 	for (uint32_t i = 0; i < objects; i++) {
-		char called[24];
+		char label[24];
 		plasmid_span span = {.address = (uint64_t)(uintptr_t)bytes, .bytes = sizeof bytes};
 		plasmid_item item = {.inband = (uint64_t)(uintptr_t)&i, .inband_bytes = sizeof i, .buffer_count = 1};
 		item.buffers = (uint64_t)(uintptr_t)&span;
 		if (i % 8 == 1) {
-			item.name = (uint64_t)(uintptr_t)called;
-			item.name_bytes = (uint32_t)snprintf(called, sizeof called, "object/%u", i);
+			item.name = (uint64_t)(uintptr_t)label;
+			item.name_bytes = (uint32_t)snprintf(label, sizeof label, "object/%u", i);
 		}
 		if (i % 8 == 3) {
 			item.references = (uint64_t)(uintptr_t)&refs[i - 1];
 			item.reference_count = 1;
 		}
-		need(plasmid_put_many(store, &item, 1), "put");
+		check(plasmid_put_many(store, &item, 1), "put");
 		refs[i] = item.ref;
 		if (i % 2 != 0)
-			need(plasmid_forget(store, item.token), "forget");
+			check(plasmid_forget(store, item.token), "forget");
 	}
 }
 
 static void take_leases(plasmid_store *store, const plasmid_ref *refs, uint32_t leases) {
 	for (uint32_t i = 0; i < leases; i++)
-		need(plasmid_lease(store, refs[i].slot, refs[i].id[0], refs[i].id[1], refs[i].id[2], refs[i].id[3]), "lease");
+		check(plasmid_lease(store, refs[i].slot, refs[i].id[0], refs[i].id[1], refs[i].id[2], refs[i].id[3]), "lease");
 }
 
-/* Starts a process that does one task with the store, reports it, and lives until it is killed. It is forked before this process opens a store. */
+/* A process that takes leases or the lock on request, reports that it has, and waits to be killed. It is forked before
+ * this process opens a store.
+ */
 typedef struct victim {
 	pid_t pid;
 	int begin[2], ready[2];
@@ -91,13 +96,13 @@ static victim start(uint32_t objects, const plasmid_ref *refs, uint32_t leases) 
 	_exit(0);
 }
 
-static void let_it(const victim *v) {
+static void activate(const victim *v) {
 	char byte;
 	if (write(v->begin[1], "", 1) != 1 || read(v->ready[0], &byte, 1) != 1)
 		exit(1);
 }
 
-static void end(const victim *v) {
+static void kill_victim(const victim *v) {
 	kill(v->pid, SIGKILL);
 	waitpid(v->pid, NULL, 0);
 }
@@ -116,45 +121,45 @@ static double scan_ms(const pm_client *client) {
 	return ms_since(begin);
 }
 
-static void round_of(uint32_t objects, uint32_t leases, plasmid_ref *refs) {
+static void run_round(uint32_t objects, uint32_t leases, plasmid_ref *refs) {
 	victim owner = start(objects, refs, 0), reader = start(objects, refs, leases);
 	plasmid_store *store = open_store(objects);
 	plasmid_stats stats;
 	fill(store, objects, refs);
 
-	let_it(&reader);
-	end(&reader);
+	activate(&reader);
+	kill_victim(&reader);
 	uint64_t begin = pm_monotonic_ns();
-	need(pm_reap_dead(store->client), "reap");
+	check(pm_reap_dead(store->client), "reap");
 	double reap = ms_since(begin);
 
-	let_it(&owner);
-	end(&owner);
+	activate(&owner);
+	kill_victim(&owner);
 	begin = pm_monotonic_ns();
-	need(plasmid_stats_of(store, &stats), "the first call after a death");
+	check(plasmid_stats_of(store, &stats), "the first call after a death");
 	double recovery = ms_since(begin);
 	if (stats.recovered_total != 1 || stats.objects != objects || stats.reaped_total != (leases > 0))
 		exit(1);
 
-	need(pm_lock(store->client), "lock");
+	check(pm_lock(store->client), "lock");
 	begin = pm_monotonic_ns();
-	need(pm_rebuild(store->client), "rebuild");
+	check(pm_rebuild(store->client), "rebuild");
 	double rebuild = ms_since(begin);
 	pm_unlock(store->client);
 	printf("%.3f %.3f %.3f %.3f\n", recovery, rebuild, reap, scan_ms(store->client));
-	need(plasmid_close(store), "close");
-	need(plasmid_destroy(folder, name), "destroy");
+	check(plasmid_close(store), "close");
+	check(plasmid_destroy(directory, name), "destroy");
 }
 
 int main(int argc, char **argv) {
 	if (argc < 4) {
-		fprintf(stderr, "recovery folder objects leases [rounds]\n");
+		fprintf(stderr, "usage: recovery DIRECTORY OBJECTS LEASES [ROUNDS]\n");
 		return 2;
 	}
-	char called[32];
-	snprintf(called, sizeof called, "recovery-%d", (int)getpid());
-	folder = argv[1];
-	name = called;
+	char label[32];
+	snprintf(label, sizeof label, "recovery-%d", (int)getpid());
+	directory = argv[1];
+	name = label;
 	uint32_t objects = (uint32_t)strtoul(argv[2], NULL, 10), leases = (uint32_t)strtoul(argv[3], NULL, 10);
 	/* Shared memory, because the victims are forked before it is filled. */
 	plasmid_ref *refs =
@@ -162,6 +167,6 @@ int main(int argc, char **argv) {
 	if (refs == MAP_FAILED)
 		return 1;
 	for (int rounds = argc > 4 ? atoi(argv[4]) : 1; rounds > 0; rounds--)
-		round_of(objects, leases, refs);
+		run_round(objects, leases, refs);
 	return 0;
 }

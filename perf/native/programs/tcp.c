@@ -1,11 +1,14 @@
-/* A TCP client for benchmarks of servers, and the simplest server, on this machine.
+/* A loopback TCP client for server benchmarks, and a minimal server as their baseline.
  *
- *   tcp serve BYTES                           prints its port. It answers a connection that sends "g" with so many bytes, and one that
- *                                             sends "p" and so many bytes with one byte. Each connection has a thread
- *   tcp transfer PORT BYTES REQUEST           sends the request and a body of so many bytes, and reads until the server closes.
- *                                             It prints the nanoseconds, the received bytes, and the HTTP status
- *   tcp requests PORT CONNECTIONS MS REQUEST  repeats the request on all connections, one at a time on each. Prints the number of complete
- *                                             responses, which must have a Content-Length and all be of the same size */
+ *   tcp serve BYTES
+ *     Prints its port. Answers "g" with BYTES bytes, and "p" plus BYTES bytes with one byte. One thread per connection.
+ *   tcp transfer PORT BYTES REQUEST
+ *     Sends the request and a body of BYTES bytes, and reads until the server closes the connection. Prints the
+ *     nanoseconds, the bytes received and the HTTP status.
+ *   tcp requests PORT CONNECTIONS MS REQUEST
+ *     Repeats the request for MS ms, one at a time per connection, and prints the number of complete responses.
+ *     They must have a Content-Length and all be the same size.
+ */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -22,11 +25,11 @@
 #include "platform/clock.h"
 
 #define PART (1u << 20)
-#define MOST_CONNECTIONS 1024
+#define MAX_CONNECTIONS 1024
 
 static char part[PART];
 
-static int need(int result, const char *what) {
+static int check(int result, const char *what) {
 	if (result >= 0)
 		return result;
 	perror(what);
@@ -39,16 +42,17 @@ static struct sockaddr_in loopback(int port) {
 }
 
 static int connect_to(int port) {
-	int fd = need(socket(AF_INET, SOCK_STREAM, 0), "socket"), on = 1;
+	int fd = check(socket(AF_INET, SOCK_STREAM, 0), "socket"), on = 1;
 	struct sockaddr_in address = loopback(port);
-	need(connect(fd, (struct sockaddr *)&address, sizeof address), "connect");
-	need(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), "TCP_NODELAY");
+	check(connect(fd, (struct sockaddr *)&address, sizeof address), "connect");
+	check(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), "TCP_NODELAY");
 	return fd;
 }
 
 static void send_all(int fd, const char *from, uint64_t bytes) {
 	for (uint64_t sent = 0; sent < bytes;)
-		sent += (uint64_t)need((int)send(fd, from + sent, bytes - sent > PART ? PART : bytes - sent, MSG_NOSIGNAL), "send");
+		sent +=
+				(uint64_t)check((int)send(fd, from + sent, bytes - sent > PART ? PART : bytes - sent, MSG_NOSIGNAL), "send");
 }
 
 static char *memory;
@@ -57,9 +61,9 @@ static uint64_t memory_bytes;
 static void *answer(void *connection) {
 	int fd = (int)(intptr_t)connection;
 	char kind;
-	need((int)recv(fd, &kind, 1, 0), "recv");
+	check((int)recv(fd, &kind, 1, 0), "recv");
 	for (uint64_t got = 0, bytes = memory_bytes; kind == 'p' && got < bytes;)
-		got += (uint64_t)need((int)recv(fd, memory + got, bytes - got > PART ? PART : bytes - got, 0), "recv");
+		got += (uint64_t)check((int)recv(fd, memory + got, bytes - got > PART ? PART : bytes - got, 0), "recv");
 	send_all(fd, memory, kind == 'g' ? memory_bytes : 1);
 	close(fd);
 	return NULL;
@@ -68,20 +72,20 @@ static void *answer(void *connection) {
 static void serve(uint64_t bytes) {
 	struct sockaddr_in address = loopback(0);
 	socklen_t length = sizeof address;
-	int listener = need(socket(AF_INET, SOCK_STREAM, 0), "socket");
+	int listener = check(socket(AF_INET, SOCK_STREAM, 0), "socket");
 	memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
 	memory_bytes = bytes;
 	if (memory == MAP_FAILED)
-		need(-1, "mmap");
-	need(bind(listener, (struct sockaddr *)&address, length), "bind");
-	need(listen(listener, 8), "listen");
-	need(getsockname(listener, (struct sockaddr *)&address, &length), "getsockname");
+		check(-1, "mmap");
+	check(bind(listener, (struct sockaddr *)&address, length), "bind");
+	check(listen(listener, 8), "listen");
+	check(getsockname(listener, (struct sockaddr *)&address, &length), "getsockname");
 	printf("%d\n", ntohs(address.sin_port));
 	fflush(stdout);
 	for (;;) {
 		pthread_t thread;
-		int fd = need(accept(listener, NULL, NULL), "accept");
-		need(-pthread_create(&thread, NULL, answer, (void *)(intptr_t)fd), "pthread_create");
+		int fd = check(accept(listener, NULL, NULL), "accept");
+		check(-pthread_create(&thread, NULL, answer, (void *)(intptr_t)fd), "pthread_create");
 		pthread_detach(thread);
 	}
 }
@@ -94,7 +98,7 @@ static int transfer(int port, uint64_t bytes, const char *request) {
 	for (uint64_t sent = 0; sent < bytes; sent += PART)
 		send_all(fd, part, bytes - sent > PART ? PART : bytes - sent);
 	for (int n = 1; n > 0; received += (uint64_t)n) {
-		n = need((int)recv(fd, part, PART, 0), "recv");
+		n = check((int)recv(fd, part, PART, 0), "recv");
 		if (received == 0)
 			memcpy(first, part, 12);
 	}
@@ -110,7 +114,7 @@ static uint64_t first_response(int fd, const char *request) {
 	uint64_t got = 0;
 	send_all(fd, request, strlen(request));
 	for (;;) {
-		int n = need((int)recv(fd, text + got, sizeof text - 1 - got, 0), "recv");
+		int n = check((int)recv(fd, text + got, sizeof text - 1 - got, 0), "recv");
 		got += (uint64_t)n;
 		text[got] = 0;
 		const char *end = strstr(text, "\r\n\r\n"), *length = strcasestr(text, "content-length:");
@@ -126,8 +130,8 @@ static uint64_t first_response(int fd, const char *request) {
 }
 
 static int requests(int port, int connections, uint64_t ms, const char *request) {
-	struct pollfd all[MOST_CONNECTIONS];
-	uint64_t missing[MOST_CONNECTIONS], size = 0, count = 0;
+	struct pollfd all[MAX_CONNECTIONS];
+	uint64_t missing[MAX_CONNECTIONS], size = 0, count = 0;
 	for (int i = 0; i < connections; i++) {
 		all[i] = (struct pollfd){.fd = connect_to(port), .events = POLLIN};
 		missing[i] = size = first_response(all[i].fd, request);
@@ -136,12 +140,12 @@ static int requests(int port, int connections, uint64_t ms, const char *request)
 	for (int i = 0; i < connections; i++)
 		send_all(all[i].fd, request, strlen(request));
 	while (pm_monotonic_ns() < end) {
-		need(poll(all, (nfds_t)connections, 0),
-		     "poll"); /* a client that sleeps would cost the server a wake-up for each response */
+		check(poll(all, (nfds_t)connections, 0),
+		      "poll"); /* busy-poll: sleeping would cost the server a wake-up per response */
 		for (int i = 0; i < connections; i++) {
 			if (all[i].revents == 0)
 				continue;
-			int n = need((int)recv(all[i].fd, part, PART, 0), "recv");
+			int n = check((int)recv(all[i].fd, part, PART, 0), "recv");
 			if (n == 0 || (uint64_t)n > missing[i]) {
 				fprintf(stderr, "a response is wrong, or the server closed the connection\n");
 				return 1;
@@ -163,7 +167,7 @@ int main(int count, char **args) {
 		serve(strtoull(args[2], NULL, 10));
 	if (count == 5 && strcmp(args[1], "transfer") == 0)
 		return transfer(atoi(args[2]), strtoull(args[3], NULL, 10), args[4]);
-	if (count == 6 && strcmp(args[1], "requests") == 0 && atoi(args[3]) <= MOST_CONNECTIONS)
+	if (count == 6 && strcmp(args[1], "requests") == 0 && atoi(args[3]) <= MAX_CONNECTIONS)
 		return requests(atoi(args[2]), atoi(args[3]), strtoull(args[4], NULL, 10), args[5]);
 	fprintf(stderr, "see perf/native/programs/tcp.c\n");
 	return 2;

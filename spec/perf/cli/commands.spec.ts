@@ -10,14 +10,14 @@ import { root } from "../../../scripts/paths.ts";
 import { isLong } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
-const kept = temporaryFolder("perf");
-afterAll(() => kept[Symbol.dispose]());
+const saved = temporaryFolder("perf");
+afterAll(() => saved[Symbol.dispose]());
 
 const TINY = ["--pairs", "2", "--most", "2", "--slices", "2", "--slice-ms", "1", "--warm-up-ms", "1"];
 
 function start(...args: string[]) {
   return Bun.spawn([process.execPath, join(root, "perf/cli/main.ts"), ...args], {
-    env: { ...process.env, PLASMID_PERF_KEPT: kept.path },
+    env: { ...process.env, PLASMID_PERF_KEPT: saved.path },
     stdio: ["ignore", "pipe", "pipe"],
   });
 }
@@ -73,26 +73,26 @@ describe("bun perf", () => {
     expect(await perf("--wrong")).toMatchObject({ code: 2, err: expect.stringContaining("--wrong") });
     expect(await perf("contention", "--only", "nothing")).toMatchObject({
       code: 2,
-      err: expect.stringContaining("there are peek, mixed"),
+      err: expect.stringContaining("choose from peek, mixed"),
     });
     expect(await perf("peek", "--only", "put")).toMatchObject({ code: 2, err: expect.stringContaining("contention") });
     expect(await perf("gate", "--only", "nothing")).toMatchObject({
       code: 2,
-      err: expect.stringContaining("no probe is called nothing"),
+      err: expect.stringContaining("unknown probe nothing"),
     });
     expect(await perf("gate", "--only", "peek,nothing")).toMatchObject({ code: 2 });
     expect(await perf("compare", "--only", "peek,")).toMatchObject({ code: 2, err: expect.stringContaining("empty") });
   }, 30_000);
 
   test("an invalid argument gives a one-line error, even if every object has a property of that name", async () => {
-    writeFileSync(join(kept.path, "broken.jsonl"), "{\n");
-    const file = join(kept.path, "marks.json");
+    writeFileSync(join(saved.path, "broken.jsonl"), "{\n");
+    const file = join(saved.path, "marks.json");
     for (const args of [
       ["constructor"],
       ["toString"],
       ["bisect", "toString", "--good", "HEAD"],
-      ["dashboard", "--history", join(kept.path, "broken.jsonl")],
-      ["dashboard", "--serve", "--history", join(kept.path, "broken.jsonl")],
+      ["dashboard", "--history", join(saved.path, "broken.jsonl")],
+      ["dashboard", "--serve", "--history", join(saved.path, "broken.jsonl")],
       ["dashboard", "--serve", "--port", "99999"],
       ["trend", "--mark", "nosuch@HEAD", "--why", "x", "--marks", file],
       ["trend", "nothing"],
@@ -129,12 +129,16 @@ describe("bun perf", () => {
   test("runs the selected benchmark, and prints a line of JSON for the setting and for each row", async () => {
     const { out, code } = await perf("peek-held", "--quick", "--json");
     expect(code).toBe(0);
-    const [setting, ...rows] = out
+    const [environment, ...rows] = out
       .trim()
       .split("\n")
       .map(line => JSON.parse(line));
-    expect(setting.ratio).toContain("above 1 is better");
-    expect(setting).toMatchObject({ bun: Bun.version, quick: true, revision: expect.stringMatching(/^[0-9a-f]{40}$/) });
+    expect(environment.ratio).toContain("above 1 is better");
+    expect(environment).toMatchObject({
+      bun: Bun.version,
+      quick: true,
+      revision: expect.stringMatching(/^[0-9a-f]{40}$/),
+    });
     expect(rows).toHaveLength(1);
     expect(rows[0]).toMatchObject({ bench: "peek-held", unit: "/s", measured: { median: expect.any(Number) } });
   }, 30_000);
@@ -157,17 +161,17 @@ describe("bun perf", () => {
 
   test("a bench that spills leaves no files on the disk after Ctrl-C", async () => {
     const child = start("spill", "--quick", "--json");
-    const folder = join(tmpdir(), `plasmid-perf-${child.pid}`);
-    while (child.exitCode === null && !existsSync(folder)) await Bun.sleep(20);
+    const directory = join(tmpdir(), `plasmid-perf-${child.pid}`);
+    while (child.exitCode === null && !existsSync(directory)) await Bun.sleep(20);
     child.kill("SIGINT");
     const lines = (await child.stdout.text()).trim().split("\n");
     expect(await child.exited).toBe(130);
-    expect(JSON.parse(lines.at(-1)!)).toEqual({ bench: "spill", failed: "it was broken off" });
-    expect(existsSync(folder)).toBe(false);
+    expect(JSON.parse(lines.at(-1)!)).toEqual({ bench: "spill", failed: "interrupted" });
+    expect(existsSync(directory)).toBe(false);
   }, 30_000);
 
   test("an interrupted run keeps the rows of the last run, and --readme refuses it", async () => {
-    const file = join(kept.path, "run.json");
+    const file = join(saved.path, "run.json");
     const row = { bench: "wake", what: "seal to get", unit: "µs", measured: exactly(2) };
     const before = { at: "2026-11-22T10:30:00.000Z", revision: "1".repeat(40), quick: false, rows: [row], failed: [] };
     writeFileSync(file, JSON.stringify(before));
@@ -191,20 +195,20 @@ describe("bun perf", () => {
     const lines = (await child.stdout.text()).trim().split("\n");
     expect(await child.exited).toBe(130);
     expect(lines.length).toBeLessThan(38);
-    expect(lines).toContainEqual(expect.stringMatching(/^interrupted: \d+ benches did not complete$/));
-    expect(lines.at(-1)).toMatch(/^every row: .*dashboard\.html, or bun perf --all$/);
-    expect(existsSync(join(kept.path, "dashboard.html"))).toBe(true);
-    writeFileSync(join(kept.path, "quick.json"), "{");
+    expect(lines).toContainEqual(expect.stringMatching(/^interrupted: \d+ benchmarks did not complete$/));
+    expect(lines.at(-1)).toMatch(/^all rows: .*dashboard\.html, or bun perf --all$/);
+    expect(existsSync(join(saved.path, "dashboard.html"))).toBe(true);
+    writeFileSync(join(saved.path, "quick.json"), "{");
     // The malformed file is reported before anything is measured.
     expect(await perf()).toMatchObject({ code: 2, out: "", err: expect.stringContaining("quick.json can't be read") });
-    rmSync(join(kept.path, "quick.json"));
+    rmSync(join(saved.path, "quick.json"));
   }, 60_000);
 
   test("a quick run does not replace a run with all repetitions", async () => {
     const { code } = await perf("peek-held", "--quick", "--keep");
     expect(code).toBe(0);
-    expect(existsSync(join(kept.path, "run.json"))).toBe(false);
-    expect(JSON.parse(readFileSync(join(kept.path, "quick.json"), "utf8")).rows).toHaveLength(1);
+    expect(existsSync(join(saved.path, "run.json"))).toBe(false);
+    expect(JSON.parse(readFileSync(join(saved.path, "quick.json"), "utf8")).rows).toHaveLength(1);
     expect(JSON.parse((await perf("dashboard", "--json")).out).recording.rows[0].bench).toBe("peek-held");
   }, 30_000);
 
@@ -287,22 +291,22 @@ describe("bun perf bisect and gate", () => {
     });
     expect(code).toBe(0);
     // The dashboard shows the last comparison, also one that the command line has started.
-    expect(await Bun.file(join(kept.path, "compare.json")).json()).toMatchObject({
+    expect(await Bun.file(join(saved.path, "compare.json")).json()).toMatchObject({
       base: expect.stringMatching(/^[0-9a-f]{40}$/),
       judgements: [{ probe: "peek-held" }],
     });
   }, 240_000);
 
   test.skipIf(Bun.which("valgrind") === null)(
-    "Ctrl-C ends gate while it counts instructions, and the gate does not open",
+    "Ctrl-C ends gate while it counts instructions, and the gate does not pass",
     async () => {
       const child = start("gate", "HEAD", "--only", "peek", ...TINY);
       while (child.exitCode === null && !hasChild(child.pid, "--tool=callgrind")) await Bun.sleep(20);
       child.kill("SIGINT");
       const out = await child.stdout.text();
       expect(await child.exited).toBe(130);
-      expect(out).toContain("broken off");
-      expect(out).not.toContain("open");
+      expect(out).toContain("interrupted");
+      expect(out).not.toContain("passed");
       expect(existsSync(join(testRoot(), `plasmid-perf-${child.pid}`))).toBe(false);
     },
     240_000,
@@ -317,7 +321,7 @@ describe("bun perf bisect and gate", () => {
   }, 480_000);
 
   test("a comparison that is interrupted before its first pair does not replace the last one", async () => {
-    const file = join(kept.path, "compare.json");
+    const file = join(saved.path, "compare.json");
     const before = readFileSync(file, "utf8");
     const child = start("compare", "HEAD", "--only", "peek", "--json", "--warm-up-ms", "60000");
     while (child.exitCode === null && !hasChild(child.pid, "worker.ts")) await Bun.sleep(20);
@@ -342,7 +346,7 @@ describe.if(isLong)("bun perf self-test", () => {
     // The regression in C was not found, and the success of the other part must not hide that.
     expect(first.code).toBe(1);
     // Two short pairs do not count towards the noise of comparisons.
-    expect(existsSync(join(kept.path, "noise.json"))).toBe(false);
+    expect(existsSync(join(saved.path, "noise.json"))).toBe(false);
     const rest = await partsOf();
     expect(rest.parts).toEqual(["regression in TypeScript"]);
     // Two pairs cannot show a change, so no regression was found, and the command must not report success.

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { contentionText } from "../../../perf/cli/contention-text.ts";
-import type { CrowdFigures, Row } from "../../../perf/run/row.ts";
+import type { Row, ScalingResult } from "../../../perf/run/row.ts";
 import { exactly, sampleOf } from "../../../perf/stats/sample.ts";
 
 const waits = { p50: 200, p999: 1_500, max: 4e6 };
-const row = (work: string, count: number, more: Partial<CrowdFigures>, judged: Partial<Row> = {}): Row => ({
+const row = (work: string, count: number, more: Partial<ScalingResult>, judged: Partial<Row> = {}): Row => ({
   what: `${work}: ${count}`,
   unit: "/s",
   measured: sampleOf([1.8e6, 2e6, 2.2e6]),
@@ -24,12 +24,12 @@ test("the text has a line per task and a column per number of processes, and the
   expect(parts[0]).toEqual([["a cache line from core to core: 246 ns"]]);
   expect(parts[1]).toEqual([["a busy machine"]]);
   expect(parts[2]!.filter((_, i) => i !== 1)).toEqual([
-    ["million calls a second, all together", "1 process", "2 processes"],
+    ["million calls/s in total", "1 process", "2 processes"],
     ["peek", "2.00 ±10%", "2.00 ±10%"],
     ["put", "2.00 ±10%", "2.00 ±10%"],
   ]);
   expect(parts[3]!.filter((_, i) => i !== 1)).toEqual([
-    ["times one process", "2 processes"],
+    ["speed-up over one process", "2 processes"],
     ["peek", "1.25"],
     ["put", "1.90"],
   ]);

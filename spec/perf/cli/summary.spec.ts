@@ -56,7 +56,7 @@ describe("the summary of a run", () => {
       ["peek of 10 bytes", "2.00 µs", "10.0 times slower than one process"],
       ["put of 800 MB", "2.00 µs", "as fast as one process"],
       [""],
-      ["4 of 5 goals missed, the first of each bench:"],
+      ["4 of 5 goals missed, showing the first per benchmark:"],
       ["peek", "peek of 10 bytes: an object of 2 fi…", "2.00 µs", "goal: under 1 µs"],
       ["put-warm", "put of 800 MB, warm pages", "1.00", "goal: at least 1.2"],
       ["codec (2)", "a: an object, encode", "0.500", "goal: at least 0.95"],
@@ -64,7 +64,7 @@ describe("the summary of a run", () => {
       ["1 row differs from the run of 2026-11-22 10:30 UTC (fedcba9); to test the code: bun perf compare"],
       ["2.00 times better", "wait: wait on 1,000 refs"],
       [""],
-      ["every row: build/perf/dashboard.html, or bun perf --all"],
+      ["all rows: build/perf/dashboard.html, or bun perf --all"],
     ]);
   });
 
@@ -101,7 +101,7 @@ describe("the summary of a run", () => {
   test("names the failed benches, and counts the benches that an interrupted run did not complete", () => {
     const lines = summary([], undefined, { failed: ["peek"], partial: ["peek", "wake", "wait"] }).split("\n");
     expect(lines).toContain("failed: peek");
-    expect(lines).toContain("interrupted: 2 benches did not complete");
+    expect(lines).toContain("interrupted: 2 benchmarks did not complete");
     expect(lines).toContain("no row with a goal was measured");
   });
 

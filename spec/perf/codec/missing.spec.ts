@@ -1,31 +1,31 @@
 import { expect, test } from "bun:test";
 import { cpSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { RunFolders } from "../../../perf/run/run-folders.ts";
+import { RunDirectories } from "../../../perf/run/run-directories.ts";
 import { root } from "../../../scripts/paths.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 /** Copies the harness to a folder in which some packages are not installed. */
-function without(folder: string, missing: readonly string[]): void {
-  cpSync(join(root, "perf"), join(folder, "perf"), { recursive: true });
+function without(directory: string, missing: readonly string[]): void {
+  cpSync(join(root, "perf"), join(directory, "perf"), { recursive: true });
   for (const name of ["src", "csrc", "scripts", "examples", "build", "package.json"])
-    symlinkSync(join(root, name), join(folder, name));
-  mkdirSync(join(folder, "node_modules"));
+    symlinkSync(join(root, name), join(directory, name));
+  mkdirSync(join(directory, "node_modules"));
   for (const name of readdirSync(join(root, "node_modules")).filter(name => !missing.includes(name)))
-    symlinkSync(join(root, "node_modules", name), join(folder, "node_modules", name));
+    symlinkSync(join(root, "node_modules", name), join(directory, "node_modules", name));
 }
 
 test("a peer that is not installed is reported as such, and the others are measured", async () => {
-  using folders = new RunFolders();
-  using folder = temporaryFolder("missing");
-  without(folder.path, ["lmdb", "msgpackr"]);
+  using directories = new RunDirectories();
+  using directory = temporaryFolder("missing");
+  without(directory.path, ["lmdb", "msgpackr"]);
   const outputOf = async (...command: string[]) => {
     const child = Bun.spawn([process.execPath, ...command], {
-      cwd: folder.path,
+      cwd: directory.path,
       env: {
         ...process.env,
-        PLASMID_PERF_FOLDER: folders.memory,
-        PLASMID_PERF_DISK_FOLDER: folders.disk,
+        PLASMID_PERF_FOLDER: directories.memory,
+        PLASMID_PERF_DISK_FOLDER: directories.disk,
         PLASMID_PERF_QUICK: "1",
       },
       stdio: ["ignore", "pipe", "inherit"],

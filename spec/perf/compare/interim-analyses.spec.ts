@@ -32,7 +32,7 @@ describe("interim analyses", () => {
   test("find a large change of one probe among 47, and run more pairs only for unsure probes", async () => {
     const random = randomFrom(1);
     const { run, asked } = runner(NAMES, probe => pairOf(probe === "probe 7" ? 0.5 : 0, 0.01, random));
-    const found = await runInterimAnalyses({ probes: NAMES, pairs: 10, most: 30, ...QUIET }, run);
+    const found = await runInterimAnalyses({ probes: NAMES, pairs: 10, maxPairs: 30, ...QUIET }, run);
     expect(found.filter(({ verdict }) => verdict !== "same").map(({ probe, verdict }) => [probe, verdict])).toEqual([
       ["probe 7", "regressed"],
     ]);
@@ -65,7 +65,7 @@ describe("interim analyses", () => {
         ? pairOf(at % 2 === 0 ? 0.01 : 0.045, 0.001, random)
         : pairOf(at % 2 === 0 ? 0.01 : -0.04, 0.001, random);
     });
-    const found = await runInterimAnalyses({ probes, pairs: 10, most: 30, ...QUIET }, run);
+    const found = await runInterimAnalyses({ probes, pairs: 10, maxPairs: 30, ...QUIET }, run);
     expect(asked.slice(1, 3)).toEqual([
       [1, 20],
       [20, 20],
@@ -76,9 +76,9 @@ describe("interim analyses", () => {
 
   test("a change that new pairs do not confirm is not reported", async () => {
     const random = randomFrom(5);
-    for (const most of [10, 30]) {
+    for (const maxPairs of [10, 30]) {
       const { run, asked } = runner(["it"], (_, at) => pairOf(at < 10 ? 0.1 : 0, 0.02, random));
-      const [found] = await runInterimAnalyses({ probes: ["it"], pairs: 10, most, ...QUIET }, run);
+      const [found] = await runInterimAnalyses({ probes: ["it"], pairs: 10, maxPairs, ...QUIET }, run);
       expect(["same", "unsure"]).toContain(found!.verdict);
       expect(asked[1]).toEqual([1, 20]);
     }
@@ -94,7 +94,7 @@ describe("interim analyses", () => {
       return await run([], until);
     };
     const [found] = await runInterimAnalyses(
-      { probes: ["it"], pairs: 10, most: 10, signal: controller.signal, ...QUIET },
+      { probes: ["it"], pairs: 10, maxPairs: 10, signal: controller.signal, ...QUIET },
       stopping,
     );
     expect(found).toMatchObject({ verdict: "unsure", pairs: 10 });
@@ -106,7 +106,7 @@ describe("interim analyses", () => {
       const random = randomFrom(seed);
       const probes = NAMES.slice(0, 3);
       const { run } = runner(probes, () => pairOf(0, 0.2, random));
-      const found = await runInterimAnalyses({ probes, pairs: 8, most: 20, ...QUIET }, run);
+      const found = await runInterimAnalyses({ probes, pairs: 8, maxPairs: 20, ...QUIET }, run);
       if (found.some(({ verdict }) => verdict === "regressed" || verdict === "improved")) alarms++;
     }
     expect(alarms).toBeLessThanOrEqual(2);
@@ -117,7 +117,7 @@ describe("interim analyses", () => {
     const random = randomFrom(1);
     const { run } = runner(NAMES, () => pairOf(0, 0.5, random));
     const found = await runInterimAnalyses(
-      { probes: NAMES, pairs: 6, most: 30, signal: controller.signal, ...QUIET },
+      { probes: NAMES, pairs: 6, maxPairs: 30, signal: controller.signal, ...QUIET },
       (left, n) => {
         if (n > 6) controller.abort();
         return run(left, n);

@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { makeOnce, removeUnused } from "../../../perf/compare/lockfile.ts";
+import { createOnce, removeUnused } from "../../../perf/compare/lockfile.ts";
 import { root } from "../../../scripts/paths.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
@@ -9,12 +9,12 @@ const temporary = temporaryFolder("lockfile");
 afterAll(() => temporary[Symbol.dispose]());
 
 /** Starts a process that makes a folder in 200 ms, unless it is complete, and logs its steps. With `stays`, it then runs until it is killed. */
-function startMaker(folder: string, stays = false) {
+function startMaker(directory: string, stays = false) {
   const text = `
     import { appendFileSync, mkdirSync } from "node:fs";
-    import { makeOnce } from ${JSON.stringify(join(root, "perf/compare/lockfile.ts"))};
-    const folder = ${JSON.stringify(folder)};
-    await makeOnce(folder, async () => {
+    import { createOnce } from ${JSON.stringify(join(root, "perf/compare/lockfile.ts"))};
+    const folder = ${JSON.stringify(directory)};
+    await createOnce(folder, async () => {
       appendFileSync(folder + ".log", "begun ");
       await Bun.sleep(200);
       mkdirSync(folder, { recursive: true });
@@ -25,61 +25,61 @@ function startMaker(folder: string, stays = false) {
   return Bun.spawn([process.execPath, "-e", text], { cwd: root, stdio: ["ignore", "pipe", "inherit"] });
 }
 
-const logOf = (folder: string) => readFileSync(`${folder}.log`, "utf8").trim();
+const logOf = (directory: string) => readFileSync(`${directory}.log`, "utf8").trim();
 
 describe.skipIf(Bun.which("flock") === null)("a folder with a lockfile", () => {
   test("is made by one process while the others wait, and all of them end", async () => {
-    const folder = join(temporary.path, "one");
-    const makers = [startMaker(folder), startMaker(folder), startMaker(folder)];
+    const directory = join(temporary.path, "one");
+    const makers = [startMaker(directory), startMaker(directory), startMaker(directory)];
     expect(await Promise.all(makers.map(child => child.exited))).toEqual([0, 0, 0]);
-    expect(logOf(folder)).toBe("begun made");
+    expect(logOf(directory)).toBe("begun made");
   }, 30_000);
 
   test("is made again after its maker was killed or has failed", async () => {
-    const folder = join(temporary.path, "two");
-    const child = startMaker(folder);
-    while (!existsSync(`${folder}.log`)) await Bun.sleep(5);
+    const directory = join(temporary.path, "two");
+    const child = startMaker(directory);
+    while (!existsSync(`${directory}.log`)) await Bun.sleep(5);
     child.kill("SIGKILL");
     await child.exited;
-    expect(logOf(folder)).toBe("begun");
-    await expect(makeOnce(folder, () => Promise.reject(new Error("no space")), 20)).rejects.toThrow("no space");
-    expect(await startMaker(folder).exited).toBe(0);
-    expect(logOf(folder)).toBe("begun begun made");
+    expect(logOf(directory)).toBe("begun");
+    await expect(createOnce(directory, () => Promise.reject(new Error("no space")), 20)).rejects.toThrow("no space");
+    expect(await startMaker(directory).exited).toBe(0);
+    expect(logOf(directory)).toBe("begun begun made");
   }, 30_000);
 
   test("is made again after its removal", async () => {
-    const folder = join(temporary.path, "removed");
-    expect(await startMaker(folder).exited).toBe(0);
-    rmSync(folder, { recursive: true });
-    expect(await startMaker(folder).exited).toBe(0);
-    expect(logOf(folder)).toBe("begun made begun made");
+    const directory = join(temporary.path, "removed");
+    expect(await startMaker(directory).exited).toBe(0);
+    rmSync(directory, { recursive: true });
+    expect(await startMaker(directory).exited).toBe(0);
+    expect(logOf(directory)).toBe("begun made begun made");
   }, 30_000);
 
   test("is removed only after the process that holds its lock has ended", async () => {
-    const folder = join(temporary.path, "three");
-    mkdirSync(folder);
-    const remove = async () => rmSync(folder, { recursive: true });
-    const child = startMaker(folder, true);
+    const directory = join(temporary.path, "three");
+    mkdirSync(directory);
+    const remove = async () => rmSync(directory, { recursive: true });
+    const child = startMaker(directory, true);
     await child.stdout.getReader().read();
-    await removeUnused(folder, remove);
-    expect(existsSync(folder)).toBe(true);
+    await removeUnused(directory, remove);
+    expect(existsSync(directory)).toBe(true);
     child.kill("SIGKILL");
     await child.exited;
-    for (let i = 0; i < 200 && existsSync(folder); i++) {
-      await removeUnused(folder, remove);
+    for (let i = 0; i < 200 && existsSync(directory); i++) {
+      await removeUnused(directory, remove);
       await Bun.sleep(20);
     }
-    expect(existsSync(folder)).toBe(false);
+    expect(existsSync(directory)).toBe(false);
   }, 30_000);
 
   test("is not locked if a signal aborts the wait", async () => {
-    const folder = join(temporary.path, "four");
-    mkdirSync(folder);
+    const directory = join(temporary.path, "four");
+    mkdirSync(directory);
     const controller = new AbortController();
-    await using held = await makeOnce(folder, async () => {}, 20);
+    await using held = await createOnce(directory, async () => {}, 20);
     expect(held).toBeDefined();
-    rmSync(`${folder}.finished`);
+    rmSync(`${directory}.finished`);
     setTimeout(() => controller.abort(), 100);
-    expect(await makeOnce(folder, async () => {}, 20, controller.signal)).toBeUndefined();
+    expect(await createOnce(directory, async () => {}, 20, controller.signal)).toBeUndefined();
   }, 30_000);
 });

@@ -2,15 +2,15 @@ import { describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { USUAL_BUDGET } from "../../../perf/compare/comparison.ts";
+import { DEFAULT_BUDGET } from "../../../perf/compare/comparison.ts";
 import { machineName } from "../../../perf/compare/machine.ts";
 import { addNoise, noiseOf, readNoise } from "../../../perf/compare/noise.ts";
 import { noiseLevel } from "../../../perf/compare/noise-level.ts";
 import type { Pair } from "../../../perf/compare/pair.ts";
 import { coresOf } from "../../../perf/compare/pin.ts";
-import { isUsual, mayAlarm } from "../../../perf/compare/self-test.ts";
-import { judge, leastPairs } from "../../../perf/compare/verdict.ts";
-import { keptFile } from "../../../perf/run/kept.ts";
+import { hasDefaultBudget, maxFalseAlarms } from "../../../perf/compare/self-test.ts";
+import { judge, minPairs } from "../../../perf/compare/verdict.ts";
+import { savedPath } from "../../../perf/run/saved.ts";
 import { randomFrom } from "../../../perf/stats/random.ts";
 
 /** Returns pairs whose second side is slower by `change`, with noise of up to `spread`. */
@@ -82,7 +82,7 @@ describe("verdicts", () => {
     expect(verdictOf(pairs, 0, others).detectable).toBe(alone.detectable);
     expect(verdictOf(pairs).detectable!).toBeLessThan(alone.detectable!);
     expect(verdictOf(pairsOf(0.5, 0.02, 10), 0, others)).toMatchObject({ verdict: "unsure", detectable: null });
-    expect([leastPairs(0.05, 1), leastPairs(0.05, 47), leastPairs(0.05 / 3, 47)]).toEqual([6, 11, 13]);
+    expect([minPairs(0.05, 1), minPairs(0.05, 47), minPairs(0.05 / 3, 47)]).toEqual([6, 11, 13]);
   });
 
   test("the detectable change is never less than the margin, even if all pairs are equal", () => {
@@ -118,15 +118,15 @@ describe("verdicts", () => {
   });
 
   test("one false alarm is allowed for every twenty runs", () => {
-    expect([1, 19, 20, 40].map(mayAlarm)).toEqual([0, 0, 1, 2]);
+    expect([1, 19, 20, 40].map(maxFalseAlarms)).toEqual([0, 0, 1, 2]);
   });
 });
 
 describe("noise", () => {
   test("is the 95th percentile of at least five differences measured on this machine", () => {
-    const folder = mkdtempSync(join(tmpdir(), "plasmid-noise-"));
+    const directory = mkdtempSync(join(tmpdir(), "plasmid-noise-"));
     try {
-      process.env.PLASMID_PERF_KEPT = join(folder, "deep");
+      process.env.PLASMID_PERF_KEPT = join(directory, "deep");
       for (let i = 0; i < 4; i++) addNoise(new Map([["peek", 0.01 * (i % 2 ? 1 : -1)]]));
       expect(noiseOf(readNoise(), "peek")).toBe(0);
       addNoise(new Map([["peek", -0.05]]));
@@ -137,28 +137,28 @@ describe("noise", () => {
       for (let i = 0; i < 80; i++) addNoise(new Map([["peek", 0.02]]));
       expect(readNoise().changes.peek).toHaveLength(60);
       writeFileSync(
-        keptFile("noise.json"),
+        savedPath("noise.json"),
         JSON.stringify({ ...readNoise(), machine: readNoise().machine.replace(/Linux .*/, "Linux 7.1.0-later") }),
       );
       expect(noiseOf(readNoise(), "peek")).toBe(0.02);
-      writeFileSync(keptFile("noise.json"), JSON.stringify({ ...readNoise(), machine: "another" }));
+      writeFileSync(savedPath("noise.json"), JSON.stringify({ ...readNoise(), machine: "another" }));
       expect(noiseOf(readNoise(), "peek")).toBe(0);
       // An older format, in which the differences have no dates.
       const undated = { machine: machineName(), changes: { peek: [9, 9, 9, 9, 9, 9] } };
-      writeFileSync(keptFile("noise.json"), JSON.stringify(undated));
+      writeFileSync(savedPath("noise.json"), JSON.stringify(undated));
       expect(noiseOf(readNoise(), "peek")).toBe(0);
     } finally {
       delete process.env.PLASMID_PERF_KEPT;
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     }
   });
 });
 
 test("a run counts towards the noise only with at least the usual number and length of pairs", () => {
-  expect(isUsual({ pairs: 10, budget: USUAL_BUDGET })).toBe(true);
-  expect(isUsual({ pairs: 11, budget: { ...USUAL_BUDGET } })).toBe(true);
-  expect(isUsual({ pairs: 9, budget: USUAL_BUDGET })).toBe(false);
-  expect(isUsual({ pairs: 10, budget: { ...USUAL_BUDGET, slices: 4 } })).toBe(false);
+  expect(hasDefaultBudget({ pairs: 10, budget: DEFAULT_BUDGET })).toBe(true);
+  expect(hasDefaultBudget({ pairs: 11, budget: { ...DEFAULT_BUDGET } })).toBe(true);
+  expect(hasDefaultBudget({ pairs: 9, budget: DEFAULT_BUDGET })).toBe(false);
+  expect(hasDefaultBudget({ pairs: 10, budget: { ...DEFAULT_BUDGET, slices: 4 } })).toBe(false);
 });
 
 test("coresOf returns the cores that a process may use", () => {

@@ -1,17 +1,25 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { Crowd, type Team } from "../../../perf/contention/crowd.ts";
+import { ContenderPool, type Team } from "../../../perf/contention/pool.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
-const folder = temporaryFolder("crowd");
-afterAll(() => folder[Symbol.dispose]());
+const directory = temporaryFolder("crowd");
+afterAll(() => directory[Symbol.dispose]());
 
 const TWO: Team = { kind: "processes", count: 2 };
 
 /** Starts processes without stores, which can only compute. */
-function start(timeoutMs = 20_000, workers = 0): Promise<Crowd> {
-  const env = { PLASMID_PERF_FOLDER: folder.path, PLASMID_PERF_DISK_FOLDER: folder.path };
-  return Crowd.start({ folder: folder.path, stores: new Map(), processes: 2, workers, warmUp: 1, timeoutMs, env });
+function start(timeoutMs = 20_000, workers = 0): Promise<ContenderPool> {
+  const env = { PLASMID_PERF_FOLDER: directory.path, PLASMID_PERF_DISK_FOLDER: directory.path };
+  return ContenderPool.start({
+    directory: directory.path,
+    stores: new Map(),
+    processes: 2,
+    workers,
+    warmUp: 1,
+    timeoutMs,
+    env,
+  });
 }
 
 /** Returns the processes that still exist. A killed process exists until its parent has waited for it. */
@@ -40,7 +48,7 @@ describe("a crowd", () => {
       while (when === "before" && alive(pids).length > 1) await Bun.sleep(1);
       // The first process waits at the barrier, which the killed one never reaches.
       await expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow(
-        "contender ended with code 137 before it responded",
+        "contender exited with code 137 before it responded",
       );
       const startMs = performance.now();
       await crowd[Symbol.asyncDispose]();
@@ -54,7 +62,7 @@ describe("a crowd", () => {
     const crowd = await start(2_000);
     const { pids } = crowd;
     process.kill(pids[0]!, "SIGSTOP");
-    await expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow("contender ended with code 137");
+    await expect(crowd.work("arithmetic", TWO, 30)).rejects.toThrow("contender exited with code 137");
     await crowd[Symbol.asyncDispose]();
     expect(alive(pids)).toEqual([]);
   }, 30_000);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import type { Share } from "../../../perf/contention/contender.ts";
-import { besideMedian, besideOne, coresUsed, evenness, sampleOfKnown } from "../../../perf/contention/ratios.ts";
+import type { WindowResult } from "../../../perf/contention/contender.ts";
+import { besideOne, coresUsed, evenness, relativeToMedian, sampleOfKnown } from "../../../perf/contention/ratios.ts";
 import { ContentionRows, EIGHT, ONE, TWO } from "../../../perf/contention/rows.ts";
 import { Windows } from "../../../perf/contention/series.ts";
 import { Histogram } from "../../../perf/stats/histogram.ts";
@@ -8,7 +8,7 @@ import { Histogram } from "../../../perf/stats/histogram.ts";
 const waits = new Histogram();
 waits.record(100);
 /** The calls of a thread in 100 ms, in which it had a core for `coreMs`. */
-const share = (calls: number, coreMs: number): Share => ({
+const share = (calls: number, coreMs: number): WindowResult => ({
   calls,
   ns: 1e8,
   coreNs: coreMs * 1e6,
@@ -32,7 +32,7 @@ test("evenness is the speed of the slowest process relative to the fastest", () 
   expect(evenness([50, 100, 80])).toBe(0.5);
   expect(evenness([0, 100])).toBe(0);
   expect(evenness([0, 0])).toBe(0);
-  expect(besideMedian([0.4, 0.8], [0.8, 0.8, 0.1])).toEqual([0.5, 1]);
+  expect(relativeToMedian([0.4, 0.8], [0.8, 0.8, 0.1])).toEqual([0.5, 1]);
 });
 
 describe("the rows of a task on two cores", () => {

@@ -9,8 +9,8 @@ import { parseProfile } from "../../../perf/count/profile.ts";
 import { PROBES } from "../../../perf/probes/list.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
-const folder = temporaryFolder("count");
-afterAll(() => folder[Symbol.dispose]());
+const directory = temporaryFolder("count");
+afterAll(() => directory[Symbol.dispose]());
 
 const PROFILE = `# callgrind format
 version: 1
@@ -124,7 +124,7 @@ test("the count per call is the difference of runs with 2N and N calls, divided 
 test.skipIf(Bun.which("valgrind") === null)(
   "Callgrind counts the instructions of a probe, and of each core function",
   async () => {
-    const [once, twice] = await profiles("seal", 10, thisTree(), folder.path);
+    const [once, twice] = await profiles("seal", 10, thisTree(), directory.path);
     expect(once.total).toBeGreaterThan(10_000);
     expect(twice.total).toBeGreaterThan(once.total);
     const { plasmid_seal: each } = countOf("seal", 10, once, twice).functions;

@@ -16,17 +16,17 @@ const EXECUTABLE = ["chromium", "chromium-browser", "google-chrome"]
 /** The folder of the screenshots, for people to inspect. */
 const SHOTS = process.env.PLASMID_TEST_SHOTS;
 
-const folder = temporaryFolder("dashboard");
-afterAll(() => folder[Symbol.dispose]());
-const fixture = writeFixture(folder.path);
-const file = join(folder.path, "dashboard.html");
+const directory = temporaryFolder("dashboard");
+afterAll(() => directory[Symbol.dispose]());
+const fixture = writeFixture(directory.path);
+const file = join(directory.path, "dashboard.html");
 let browser: Browser;
 
-async function write(kept: string, out: string): Promise<void> {
+async function write(savedDirectory: string, out: string): Promise<void> {
   const { history, marks } = fixture;
   const args = ["dashboard", "--out", out, "--history", history, "--marks", marks];
   const child = Bun.spawn([process.execPath, join(root, "perf/cli/main.ts"), ...args], {
-    env: { ...process.env, PLASMID_PERF_KEPT: kept },
+    env: { ...process.env, PLASMID_PERF_KEPT: savedDirectory },
     stdio: ["ignore", "pipe", "inherit"],
   });
   expect(await child.exited).toBe(0);
@@ -113,7 +113,7 @@ async function pointAtLast(page: Page): Promise<void> {
 
 describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
   beforeAll(async () => {
-    await write(folder.path, file);
+    await write(directory.path, file);
     browser = await chromium.launch({ executablePath: EXECUTABLE!, args: ["--no-sandbox", "--disable-gpu"] });
   }, 60_000);
 
@@ -168,15 +168,17 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
       expect(better.x).toBeCloseTo(limit.x, 0);
       expect(better.width).toBeGreaterThan(fast.width);
     }
-    expect(await textOf(opened.page)).toContain("Without a figure: Redis: not installed.");
+    expect(await textOf(opened.page)).toContain("Not measured: Redis: not installed.");
   }, 30_000);
 
   test("figures of an earlier run are shown with the date and machine of that run", async () => {
     await using opened = await open({ hash: "#suite" });
     const suite = await textOf(opened.page);
     expect(suite).toContain("2026-11-22 10:30 UTC");
-    expect(suite).toContain("slow is of an earlier run: an older machine </script>, Bun 1.4.5. 2026-11-20 07:45 UTC.");
-    expect(suite).not.toContain("fast is of an earlier run");
+    expect(suite).toContain(
+      "slow is from an earlier run: an older machine </script>, Bun 1.4.5. 2026-11-20 07:45 UTC.",
+    );
+    expect(suite).not.toContain("fast is from an earlier run");
     for (const view of ["sizes", "latency"]) {
       await follow(opened.page.locator(`nav a[href="#${view}"]`));
       const text = await textOf(opened.page);
@@ -278,11 +280,11 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
   }
 
   test("a view without measurements shows the command that measures them", async () => {
-    const path = join(folder.path, "bare.html");
+    const path = join(directory.path, "bare.html");
     const { history, marks } = fixture;
-    writeFileSync(join(folder.path, "none.jsonl"), "");
-    Object.assign(fixture, { history: join(folder.path, "none.jsonl") });
-    await write(join(folder.path, "nothing"), path);
+    writeFileSync(join(directory.path, "none.jsonl"), "");
+    Object.assign(fixture, { history: join(directory.path, "none.jsonl") });
+    await write(join(directory.path, "nothing"), path);
     Object.assign(fixture, { history, marks });
     await using opened = await open({ path });
     for (const [hash, command] of Object.entries({

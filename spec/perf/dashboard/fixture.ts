@@ -111,10 +111,10 @@ function laterAnchor(): HistoryLine[] {
 }
 
 /** Writes all data that the dashboard shows to a folder. */
-export function writeFixture(folder: string): { history: string; marks: string } {
-  mkdirSync(folder, { recursive: true });
-  const files = { history: join(folder, "history.jsonl"), marks: join(folder, "marks.json") };
-  const write = (name: string, document: unknown) => writeFileSync(join(folder, name), JSON.stringify(document));
+export function writeFixture(directory: string): { history: string; marks: string } {
+  mkdirSync(directory, { recursive: true });
+  const files = { history: join(directory, "history.jsonl"), marks: join(directory, "marks.json") };
+  const write = (name: string, document: unknown) => writeFileSync(join(directory, name), JSON.stringify(document));
   const earlier = ["slow", "latency", "sizes"];
   const settings = Object.fromEntries(earlier.map(bench => [bench, EARLIER]));
   write("run.json", { ...SETTING, quick: false, rows: rows(), failed: [], earlier, settings });

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
 import { BEGIN, benchesNamed, END, figuresOf, withFigures } from "../../../perf/history/figures.ts";
-import { objectionTo } from "../../../perf/history/published.ts";
-import { joined, type RecordedRow, type Recording, settingOf } from "../../../perf/history/recording.ts";
+import { publishBlocker } from "../../../perf/history/published.ts";
+import { environmentOf, mergeRuns, type RecordedRow, type Recording } from "../../../perf/history/recording.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
 
@@ -52,19 +52,19 @@ describe("the documented figures", () => {
       machine: "another machine",
       rows: [row("wake", "seal to get", { goal: "x" })],
     };
-    const both = joined(recording, again);
+    const both = mergeRuns(recording, again);
     expect(both.rows.map(({ bench }) => bench)).toEqual(["peers", "codec:a", "wake"]);
-    expect(objectionTo(both)).toContain("several runs");
-    const third = joined(both, { ...again, at: "2026-11-25T10:30:00.000Z", rows: [row("peers", "1 MiB")] });
+    expect(publishBlocker(both)).toContain("several runs");
+    const third = mergeRuns(both, { ...again, at: "2026-11-25T10:30:00.000Z", rows: [row("peers", "1 MiB")] });
     expect(third.settings).toMatchObject({
       "codec:a": { at: recording.at, machine: "a machine" },
       wake: { at: again.at, machine: "another machine" },
     });
     expect(third.settings).not.toHaveProperty("peers");
     expect(Object.keys(third.settings!.wake!)).not.toContain("rows");
-    expect(settingOf(third, "peers")).toMatchObject({ at: "2026-11-25T10:30:00.000Z" });
-    expect(objectionTo(joined(both, { ...recording, rows: both.rows }))).toBeUndefined();
-    expect(objectionTo(joined(undefined, again))).toBeUndefined();
+    expect(environmentOf(third, "peers")).toMatchObject({ at: "2026-11-25T10:30:00.000Z" });
+    expect(publishBlocker(mergeRuns(both, { ...recording, rows: both.rows }))).toBeUndefined();
+    expect(publishBlocker(mergeRuns(undefined, again))).toBeUndefined();
   });
 
   test("an interrupted run is merged with the last run, and is partial until every bench has completed", () => {
@@ -74,7 +74,7 @@ describe("the documented figures", () => {
       rows: [row("wake", "seal to get", { goal: "later" }), row("peers", "half of it"), row("new", "half of it")],
       partial: ["peers", "new", "codec:a"],
     };
-    const both = joined(recording, broken);
+    const both = mergeRuns(recording, broken);
     expect(both.rows.map(({ bench, what }) => `${bench} ${what}`)).toEqual([
       "peers 64 MiB",
       "codec:a a: an object, encode",
@@ -82,9 +82,9 @@ describe("the documented figures", () => {
       "new half of it",
     ]);
     expect(both).toMatchObject({ earlier: ["peers", "codec:a"], partial: ["peers", "new", "codec:a"] });
-    const mended = joined(both, { ...late, rows: [row("peers", "64 MiB"), row("new", "all of it")] });
+    const mended = mergeRuns(both, { ...late, rows: [row("peers", "64 MiB"), row("new", "all of it")] });
     expect(mended.partial).toEqual(["codec:a"]);
-    expect(joined(mended, { ...late, rows: [row("codec:a", "a: an object, encode")] }).partial).toBeUndefined();
+    expect(mergeRuns(mended, { ...late, rows: [row("codec:a", "a: an object, encode")] }).partial).toBeUndefined();
   });
 
   test("replace the old figures, and leave the other text unchanged", () => {
@@ -95,9 +95,9 @@ describe("the documented figures", () => {
   });
 
   test("every row without a unit declares whether more or less is better", () => {
-    const folder = join(root, "perf/benches");
-    const unitless = [...new Bun.Glob("*.ts").scanSync(folder)].flatMap(file =>
-      readFileSync(join(folder, file), "utf8")
+    const directory = join(root, "perf/benches");
+    const unitless = [...new Bun.Glob("*.ts").scanSync(directory)].flatMap(file =>
+      readFileSync(join(directory, file), "utf8")
         .split("report({")
         .filter(part => /^\s+unit: "",$/m.test(part)),
     );

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { HistoryError, type HistoryLine, readHistory } from "../../../perf/history/line.ts";
 import { addMark, readMarks } from "../../../perf/history/marks.ts";
 import { append, linesOf } from "../../../perf/history/record.ts";
-import { ENOUGH, trendsOf } from "../../../perf/history/trend.ts";
+import { MIN_TREND_LINES, trendsOf } from "../../../perf/history/trend.ts";
 import { root } from "../../../scripts/paths.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { fixtureHistory, revisionOf } from "../dashboard/fixture.ts";
 
-const folder = temporaryFolder("history");
-afterAll(() => folder[Symbol.dispose]());
-const fileOf = (name: string) => join(folder.path, name);
+const directory = temporaryFolder("history");
+afterAll(() => directory[Symbol.dispose]());
+const fileOf = (name: string) => join(directory.path, name);
 
 async function perf(...args: string[]) {
   const child = Bun.spawn([process.execPath, join(root, "perf/cli/main.ts"), ...args], {
@@ -56,22 +56,22 @@ describe("trends", () => {
     expect(peek.lines.at(-1)!.machine).toBe("2 x CPU, Linux 6.23.0-a");
   });
 
-  test(`fewer than ${ENOUGH} lines give no shift`, () => {
-    const few = fixtureHistory().slice(24 - ENOUGH + 1, 24 + ENOUGH - 1);
+  test(`fewer than ${MIN_TREND_LINES} lines give no shift`, () => {
+    const few = fixtureHistory().slice(24 - MIN_TREND_LINES + 1, 24 + MIN_TREND_LINES - 1);
     expect(trendsOf(few, []).map(({ lines, shifts }) => [lines.length, shifts.length])).toEqual([
-      [ENOUGH - 1, 0],
-      [ENOUGH - 1, 0],
+      [MIN_TREND_LINES - 1, 0],
+      [MIN_TREND_LINES - 1, 0],
     ]);
   });
 
-  test(`a clear step is found in ${ENOUGH} lines if it has at least four lines on each side`, () => {
+  test(`a clear step is found in ${MIN_TREND_LINES} lines if it has at least four lines on each side`, () => {
     const of = (name: string) => fixtureHistory().filter(({ probe }) => probe === name);
     const [peek, put] = [of("peek"), of("put")];
-    for (let before = 4; before <= ENOUGH - 4; before++) {
-      const lines = [...peek.slice(12 - before, 12), ...peek.slice(12, 12 + ENOUGH - before)];
+    for (let before = 4; before <= MIN_TREND_LINES - 4; before++) {
+      const lines = [...peek.slice(12 - before, 12), ...peek.slice(12, 12 + MIN_TREND_LINES - before)];
       expect(trendsOf(lines, [])[0]!.shifts.map(({ at }) => at)).toEqual([before]);
     }
-    expect(trendsOf(put.slice(0, ENOUGH), [])[0]!.shifts).toEqual([]);
+    expect(trendsOf(put.slice(0, MIN_TREND_LINES), [])[0]!.shifts).toEqual([]);
   });
 
   test("a mark explains the shift of its probe at its revision", () => {
@@ -155,7 +155,7 @@ describe("bun perf record and trend", () => {
     );
     const where = ["--file", file, "--marks", marks];
     const few = fileOf("few.jsonl");
-    append(fixtureHistory().slice(0, 2 * (ENOUGH - 1)), few);
+    append(fixtureHistory().slice(0, 2 * (MIN_TREND_LINES - 1)), few);
     expect((await perf("trend", "--file", few)).out.match(/not enough lines yet/g)).toHaveLength(2);
     const { out } = await perf("trend", ...where);
     expect(out).toContain(fixtureHistory()[0]!.machine);
@@ -181,8 +181,8 @@ describe("bun perf record and trend", () => {
       nsHigh: 2,
       pairs: 3,
     } as never;
-    const setting = { at: "", revision: "r", dirty: true, machine: "m", bun: "b", compiler: "c", load: [] };
-    expect(linesOf(setting, "anchor", "artifact", [found], () => 0.04)).toMatchObject([
+    const environment = { at: "", revision: "r", dirty: true, machine: "m", bun: "b", compiler: "c", load: [] };
+    expect(linesOf(environment, "anchor", "artifact", [found], () => 0.04)).toMatchObject([
       { ns: 123.46, ratio: 1.1, ratioLow: 1, ratioHigh: 1.2, noise: 0.04, dirty: true, anchor: "anchor" },
     ]);
   });

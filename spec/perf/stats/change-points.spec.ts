@@ -4,11 +4,11 @@ import { randomFrom } from "../../../perf/stats/random.ts";
 import fc from "../../support/fast-check.ts";
 
 /** Returns the best split, with the energy distance computed from its definition at every split. */
-function bySumming(values: number[], least: number) {
+function bySumming(values: number[], minLength: number) {
   const mean = (of: number[], with_: number[], pairs: number) =>
     pairs === 0 ? 0 : of.reduce((sum, a) => sum + with_.reduce((inner, b) => inner + Math.abs(a - b), 0), 0) / pairs;
   let best: { at: number; distance: number } | undefined;
-  for (let at = least; at <= values.length - least; at++) {
+  for (let at = minLength; at <= values.length - minLength; at++) {
     const [x, y] = [values.slice(0, at), values.slice(at)];
     const [m, n] = [x.length, y.length];
     const energy = 2 * mean(x, y, m * n) - mean(x, x, m * (m - 1)) - mean(y, y, n * (n - 1));
@@ -29,8 +29,8 @@ describe("change points", () => {
       fc.property(
         fc.array(fc.integer({ min: 0, max: 50 }), { maxLength: 14 }),
         fc.integer({ min: 1, max: 4 }),
-        (values, least) => {
-          const [mine, theirs] = [bestSplit(values, least), bySumming(values, least)];
+        (values, minLength) => {
+          const [mine, theirs] = [bestSplit(values, minLength), bySumming(values, minLength)];
           expect(mine === undefined).toBe(theirs === undefined);
           if (mine !== undefined) expect(mine.distance).toBeCloseTo(theirs!.distance, 8);
         },

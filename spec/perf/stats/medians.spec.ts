@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { medianInterval } from "../../../perf/stats/bootstrap.ts";
 import { logRatios, median, robustSpread } from "../../../perf/stats/median.ts";
-import { normalQuantile, normalShare } from "../../../perf/stats/normal.ts";
+import { normalCdf, normalQuantile } from "../../../perf/stats/normal.ts";
 import { randomFrom, shuffle } from "../../../perf/stats/random.ts";
 import { quantile, sampleOf } from "../../../perf/stats/sample.ts";
 import fc from "../../support/fast-check.ts";
@@ -47,12 +47,12 @@ describe("medians and quantiles", () => {
 
 describe("the normal distribution", () => {
   test("has the known shares and quantiles", () => {
-    expect(normalShare(1.959963984540054)).toBeCloseTo(0.975, 14);
-    expect(normalShare(-3)).toBeCloseTo(0.0013498980316301035, 15);
+    expect(normalCdf(1.959963984540054)).toBeCloseTo(0.975, 14);
+    expect(normalCdf(-3)).toBeCloseTo(0.0013498980316301035, 15);
     expect(normalQuantile(0.975)).toBeCloseTo(1.959963984540054, 10);
     expect(normalQuantile(0.8)).toBeCloseTo(0.8416212335729143, 10);
     expect(() => normalQuantile(1)).toThrow(RangeError);
-    expect(() => normalShare(Number.NaN)).toThrow(RangeError);
+    expect(() => normalCdf(Number.NaN)).toThrow(RangeError);
   });
 });
 

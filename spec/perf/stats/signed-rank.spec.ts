@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { fewestForSignedRank, mostSignedRank, signedRank } from "../../../perf/stats/signed-rank.ts";
+import { criticalRankSum, minPairsForSignedRank, signedRank } from "../../../perf/stats/signed-rank.ts";
 import fc from "../../support/fast-check.ts";
 
 /** Returns the p-value, by enumerating every combination of signs. */
@@ -34,10 +34,10 @@ describe("the signed-rank test", () => {
     // n = 10, the smaller sum of ranks 8: two-sided 0.048828125; n = 6, all signs equal: 2/64.
     expect(signedRank([-1, 2, 3, 4, 5, 6, -7, 8, 9, 10])).toBeCloseTo(0.048828125, 12);
     expect(signedRank([1, 2, 3, 4, 5, 6])).toBe(0.03125);
-    expect([1, 0.05, 0.03125, 0.03].map(fewestForSignedRank)).toEqual([1, 6, 6, 7]);
+    expect([1, 0.05, 0.03125, 0.03].map(minPairsForSignedRank)).toEqual([1, 6, 6, 7]);
     // n = 6: 2 at 10%, 0 at 5%; n = 20: 52 at 5%.
-    expect([mostSignedRank(5, 0.05), mostSignedRank(6, 0.05), mostSignedRank(6, 0.1)]).toEqual([-1, 0, 2]);
-    expect(mostSignedRank(20, 0.05)).toBe(52);
+    expect([criticalRankSum(5, 0.05), criticalRankSum(6, 0.05), criticalRankSum(6, 0.1)]).toEqual([-1, 0, 2]);
+    expect(criticalRankSum(20, 0.05)).toBe(52);
   });
 
   test("does not depend on the scale or the direction of the differences", () => {

@@ -1,8 +1,8 @@
 import type uPlot from "uplot";
-import { anchorText, ENOUGH, type Trend } from "../../../history/trend.ts";
-import { color, el, heading, nothingYet } from "../elements.ts";
+import { anchorText, MIN_TREND_LINES, type Trend } from "../../../history/trend.ts";
+import { color, el, emptyState, heading } from "../elements.ts";
 import { axis, plot } from "../plot.ts";
-import { nsText, shareText, three } from "../units.ts";
+import { nsText, percentText, threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
 const TITLE = "History";
@@ -10,35 +10,34 @@ const TITLE = "History";
 export const history: View = {
   id: "history",
   title: "History",
-  draw(place, { trends }, parts) {
+  draw(container, { trends }, parts) {
     const trend = shownOf(trends, parts);
     if (trend === undefined) {
-      place.append(...nothingYet(TITLE, "bun perf record"));
+      container.append(...emptyState(TITLE, "bun perf record"));
       return;
     }
     const metric =
-      "Time as a share of the anchor revision's, or the limit's, measured in the same session, with its 95% interval; the line at 1 is the anchor";
+      "Time relative to the anchor revision or the limit, measured in the same session, with its 95% interval; the line at 1 is the anchor";
     const { machine, at } = trend.lines.at(-1)!;
     const where = `${machine}, against ${anchorText(trend.anchor)}`;
-    place.append(...heading(`${TITLE}: ${trend.probe}`, metric, "down is better", where, at));
-    place.append(probeChips(trends, trend), ...groupChips(trends, trend));
+    container.append(...heading(`${TITLE}: ${trend.probe}`, metric, "down is better", where, at));
+    container.append(probeChips(trends, trend), ...groupChips(trends, trend));
     const chart = el("div");
-    const tip = el("p", { class: "tip", id: "tip" }, "Point at a measurement to see its commit.");
-    place.append(chart, tip, shiftsOf(trend));
+    const tip = el("p", { class: "tip", id: "tip" }, "Hover over a measurement to see its commit.");
+    container.append(chart, tip, shiftsOf(trend));
     const x = trend.lines.map((_, i) => i);
     plot(chart, optionsOf(trend, tip), [x, trend.lines.map(line => line.ratio)]);
   },
 };
 
 /**
- * Finds the newest trend for the address, which is `probe`, `probe/machine` or `probe/machine/anchor`. Without a match it is the newest of
- * all.
+ * Finds the newest trend that matches `probe`, `probe/machine` or `probe/machine/anchor`, or else the newest overall.
  */
 function shownOf(trends: readonly Trend[], [probe, machine = "", anchor = ""]: readonly string[]): Trend | undefined {
   const newest = trends.toSorted((a, b) => b.lines.at(-1)!.at.localeCompare(a.lines.at(-1)!.at));
   const mine = newest.filter(trend => trend.probe === probe);
-  const asked = mine.filter(trend => trend.machine === machine || machine === "");
-  return asked.find(trend => trend.anchor.startsWith(anchor)) ?? mine[0] ?? newest[0];
+  const matching = mine.filter(trend => trend.machine === machine || machine === "");
+  return matching.find(trend => trend.anchor.startsWith(anchor)) ?? mine[0] ?? newest[0];
 }
 
 function probeChips(trends: readonly Trend[], shown: Trend): HTMLElement {
@@ -63,16 +62,20 @@ function chip(parts: readonly string[], text: string, current: boolean): HTMLEle
 }
 
 function shiftsOf({ shifts, lines }: Trend): HTMLElement {
-  if (lines.length < ENOUGH) {
+  if (lines.length < MIN_TREND_LINES) {
     return el(
       "p",
       { class: "caption" },
-      `Not enough lines yet: ${lines.length} of the ${ENOUGH} from which on change points can be found.`,
+      `Not enough lines yet: ${lines.length} of the ${MIN_TREND_LINES} needed to find change points.`,
     );
   }
   if (shifts.length === 0) return el("p", { class: "caption" }, "No change point.");
   const items = shifts.map(({ revision, change, p, why }) =>
-    el("li", {}, `${shareText(change)} at ${revision.slice(0, 10)}: ${why ?? `not explained yet (p ${three(p)})`}`),
+    el(
+      "li",
+      {},
+      `${percentText(change)} at ${revision.slice(0, 10)}: ${why ?? `not explained yet (p ${threeDigits(p)})`}`,
+    ),
   );
   return el("ul", {}, ...items);
 }
@@ -81,31 +84,31 @@ function optionsOf(trend: Trend, tip: HTMLElement): Omit<uPlot.Options, "width" 
   const { lines } = trend;
   const lowest = Math.min(1, ...lines.map(line => line.ratioLow));
   const highest = Math.max(1, ...lines.map(line => line.ratioHigh));
-  const room = (highest - lowest) / 10 || 0.1;
+  const padding = (highest - lowest) / 10 || 0.1;
   return {
     scales: {
       x: { time: false, range: [-0.5, lines.length - 0.5] },
-      y: { range: [lowest - room, highest + room] },
+      y: { range: [lowest - padding, highest + padding] },
     },
-    // The tip shows the values instead.
+    // The tooltip shows the values instead.
     legend: { show: false },
     axes: [
       axis("measurement", {
         incrs: [1, 2, 5, 10, 20, 50, 100, 200, 500],
         values: (_, ticks) => ticks.map(tick => String(tick + 1)),
       }),
-      axis("of the anchor's time", { size: 60 }),
+      axis("time relative to the anchor", { size: 60 }),
     ],
     series: [{}, { label: "time", stroke: color("mine"), width: 2, points: { show: true, size: 7 } }],
     hooks: {
       drawAxes: [chart => drawAnchor(chart)],
       draw: [chart => drawIntervals(chart, trend), chart => drawShifts(chart, trend)],
-      setCursor: [chart => tell(tip, trend, chart.cursor.idx)],
+      setCursor: [chart => showTooltip(tip, trend, chart.cursor.idx)],
     },
   };
 }
 
-/** The time of the anchor. */
+/** Draws the reference line at ratio 1. */
 function drawAnchor(chart: uPlot): void {
   const { ctx, bbox } = chart;
   ctx.save();
@@ -144,11 +147,11 @@ function drawShifts(chart: uPlot, { shifts }: Trend): void {
   ctx.restore();
 }
 
-function tell(tip: HTMLElement, { lines }: Trend, at: number | null | undefined): void {
+function showTooltip(tip: HTMLElement, { lines }: Trend, at: number | null | undefined): void {
   const line = at == null ? undefined : lines[at];
   if (line === undefined) return;
   const { revision, dirty, ratio, ratioLow, ratioHigh, ns, pairs, compiler, bun, machine } = line;
   tip.textContent =
-    `${revision.slice(0, 10)}${dirty ? " and changes" : ""}, ${line.at.slice(0, 10)}: ${three(ratio)} ` +
-    `(${three(ratioLow)} to ${three(ratioHigh)}) of the anchor's time, ${nsText(ns)}, ${pairs} pairs; ${machine}, Bun ${bun}, ${compiler}`;
+    `${revision.slice(0, 10)}${dirty ? " and changes" : ""}, ${line.at.slice(0, 10)}: ${threeDigits(ratio)} ` +
+    `(${threeDigits(ratioLow)} to ${threeDigits(ratioHigh)}) of the anchor's time, ${nsText(ns)}, ${pairs} pairs; ${machine}, Bun ${bun}, ${compiler}`;
 }

@@ -1,32 +1,31 @@
 import type uPlot from "uplot";
-import { type RecordedRow, settingOf } from "../../../history/recording.ts";
-import { color, el, heading, nothingYet } from "../elements.ts";
+import { environmentOf, type RecordedRow } from "../../../history/recording.ts";
+import { color, el, emptyState, heading } from "../elements.ts";
 import { axis, logAxis, plot } from "../plot.ts";
-import { otherwise, whereOf } from "../settings.ts";
-import { bytesText, three } from "../units.ts";
+import { earlierRunNotes, whereOf } from "../settings.ts";
+import { bytesText, threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
 const TITLE = "Throughput by size";
 const LINES = { put: "mine", get: "third", lease: "fourth", memcpy: "limit" } as const;
-/** As the legend says it. */
+/** Legend labels. */
 const NAMES = { put: "put", get: "get, held", lease: "get, not held", memcpy: "memcpy" } as const;
 
 export const sizes: View = {
   id: "sizes",
   title: "Sizes",
-  draw(place, { recording }) {
+  draw(container, { recording }) {
     const rows = recording?.rows.filter(row => row.point !== undefined) ?? [];
     if (recording === undefined || rows.length === 0) {
-      place.append(...nothingYet(TITLE, "bun perf"));
+      container.append(...emptyState(TITLE, "bun perf"));
       return;
     }
-    const metric =
-      "GB a second that put copies into the store, that get makes readable, and that memcpy copies; both axes logarithmic";
+    const metric = "GB/s copied by put, made readable by get, and copied by memcpy; both axes are logarithmic";
     const benches = rows.map(({ bench }) => bench);
-    const setting = settingOf(recording, benches[0]!);
-    place.append(...heading(TITLE, metric, "up is better", whereOf(setting), setting.at));
+    const environment = environmentOf(recording, benches[0]!);
+    container.append(...heading(TITLE, metric, "up is better", whereOf(environment), environment.at));
     const chart = el("div");
-    place.append(...otherwise(recording, benches, setting), chart);
+    container.append(...earlierRunNotes(recording, benches, environment), chart);
     const names = Object.keys(LINES) as (keyof typeof LINES)[];
     const bytes = [...new Set(rows.map(row => row.point!.bytes))].sort((a, b) => a - b);
     const series = names.map(name => bytes.map(at => speedAt(rows, name, at)));
@@ -50,7 +49,10 @@ function optionsOf(
         filter: (_, splits) => splits,
         values: (_, splits) => splits.map(bytesText),
       }),
-      logAxis(10, "GB/s", { size: 70, values: (_, ticks) => ticks.map(tick => (tick === null ? "" : three(tick))) }),
+      logAxis(10, "GB/s", {
+        size: 70,
+        values: (_, ticks) => ticks.map(tick => (tick === null ? "" : threeDigits(tick))),
+      }),
     ],
     series: [
       { label: "size", value: (_, at) => (at == null ? "" : bytesText(at)) },
@@ -59,7 +61,7 @@ function optionsOf(
         stroke: color(LINES[name]),
         width: 2,
         points: { show: true },
-        value: (_: uPlot, speed: number | null) => (speed === null ? "" : `${three(speed)} GB/s`),
+        value: (_: uPlot, speed: number | null) => (speed === null ? "" : `${threeDigits(speed)} GB/s`),
       })),
     ],
   };

@@ -1,38 +1,37 @@
 import type { RecordedRow, Recording } from "../../../history/recording.ts";
 import { directionOf, speedUp } from "../../../run/speed-up.ts";
 import { type Bar, bar } from "../bars.ts";
-import { el, heading, legend, nothingYet } from "../elements.ts";
-import { otherwise, whereOf } from "../settings.ts";
-import { three } from "../units.ts";
+import { el, emptyState, heading, legend } from "../elements.ts";
+import { earlierRunNotes, whereOf } from "../settings.ts";
+import { threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
 const TITLE = "The suite against peers and limits";
-/** The logarithmic scale goes from a 100th of the limit to 100 times the limit, which is in the middle. */
-const REACH = Math.log(100);
+/** The log scale runs from 1/100 to 100 times the limit, which is in the middle. */
+const RANGE = Math.log(100);
 
 export const suite: View = {
   id: "suite",
   title: "Suite",
-  draw(place, { recording }, [part]) {
+  draw(container, { recording }, [part]) {
     const rows = recording?.rows.filter(row => speedUp(row) !== undefined && row.point === undefined) ?? [];
     if (recording === undefined || rows.length === 0) {
-      place.append(...nothingYet(TITLE, "bun perf"));
+      container.append(...emptyState(TITLE, "bun perf"));
       return;
     }
-    const metric =
-      "How many times as good as the limit or the peer that was measured in the same run, on a log scale that ends at 100 times";
+    const metric = "Performance relative to the limit or peer measured in the same run, on a log scale up to 100 times";
     const where = `${whereOf(recording)}${recording.quick ? ", a quick run" : ""}`;
-    place.append(...heading(TITLE, metric, "right of the line is better", where, recording.at));
-    place.append(legend({ "at least as good": "mine", "less good": "peer", "the limit or peer": "limit" }));
+    container.append(...heading(TITLE, metric, "right of the line is better", where, recording.at));
+    container.append(legend({ "at least as good": "mine", worse: "peer", "the limit or peer": "limit" }));
     const benches = groups(recording, rows);
     const chips = benches.map(([bench]) =>
       el("a", { href: `#suite/${bench}`, "aria-current": String(bench === part) }, bench),
     );
-    place.append(el("div", { class: "chips" }, ...chips));
+    container.append(el("div", { class: "chips" }, ...chips));
     for (const [bench, group] of benches) {
       const head = el("h3", {}, bench);
-      place.append(head, ...otherwise(recording, [bench], recording));
-      place.append(...group.map(row => bar(barOf(row))), ...missingIn(recording, bench));
+      container.append(head, ...earlierRunNotes(recording, [bench], recording));
+      container.append(...group.map(row => bar(barOf(row))), ...missingIn(recording, bench));
       if (bench === part) head.scrollIntoView();
     }
   },
@@ -45,20 +44,20 @@ function groups(recording: Recording, rows: RecordedRow[]): [string, RecordedRow
     .filter(([, group]) => group.length > 0);
 }
 
-/** The peers of a bench that could not be measured, and why. */
+/** Lists a benchmark's peers that could not be measured, and why. */
 function missingIn({ rows }: Recording, bench: string): HTMLElement[] {
   const without = rows.filter(row => row.bench === bench && row.limit !== undefined && speedUp(row) === undefined);
   const names = [...new Set(without.map(({ limit }) => limit!.what))];
-  return names.length === 0 ? [] : [el("p", { class: "caption" }, `Without a figure: ${names.join(", ")}.`)];
+  return names.length === 0 ? [] : [el("p", { class: "caption" }, `Not measured: ${names.join(", ")}.`)];
 }
 
 function barOf(row: RecordedRow): Bar {
   const times = speedUp(row)!;
-  const at = 0.5 + Math.log(times) / REACH / 2;
+  const at = 0.5 + Math.log(times) / RANGE / 2;
   return {
     name: row.what,
-    note: `${row.limit!.what}: ${`${three(row.limit!.measured.median)} ${row.unit}`.trim()}; ${directionOf(row)} is better`,
-    value: `${three(row.measured.median)} ${row.unit} · ${three(times)}×`,
+    note: `${row.limit!.what}: ${`${threeDigits(row.limit!.measured.median)} ${row.unit}`.trim()}; ${directionOf(row)} is better`,
+    value: `${threeDigits(row.measured.median)} ${row.unit} · ${threeDigits(times)}×`,
     from: 0.5,
     to: at,
     color: times >= 1 ? "mine" : "peer",

@@ -3,17 +3,17 @@ import { Decoder, encode } from "../../src/codec/index.ts";
 import type { ObjectRef, OpenOptions, Store } from "../../src/index.ts";
 import { randomFrom } from "../stats/random.ts";
 
-/** The work that every process of a row repeats. */
-export interface Work {
+/** The operation that every process repeats. */
+export interface Workload {
   about: string;
   options: OpenOptions;
-  /** The calls between two reads of the clock. The first of them is timed alone. */
+  /** Calls per step, that is, between clock reads. The first call of each step is timed individually. */
   every: number;
-  /** Whether it shares nothing, and so shows what the engine and the machine allow. It has no goals. */
+  /** A control shares nothing, so it shows how well the runtime and the machine can scale. It has no goals. */
   isControl?: true;
-  /** Fills the new store. The filling process closes it afterwards, so that nobody holds the objects. */
+  /** Fills the new store. The caller then closes it, so that no process holds refs to the objects. */
   fill(store: Store): void;
-  /** Starts the work of one thread, which has a number of its own. Returns a function that does `count` calls. */
+  /** Sets up one thread, and returns a function that makes `count` calls. */
   start(store: Store, thread: number): (count: number) => void;
 }
 
@@ -22,7 +22,7 @@ const UNPINNED = 10_000;
 const PINNED = 1_000;
 const OWN = 1_000;
 const REPLACES = 0.05;
-/** The number of prepared random choices: a power of two. */
+/** The number of precomputed random indexes; a power of two. */
 const CHOICES = 16_384;
 
 const unpinned = namesOf("unpinned", UNPINNED);
@@ -32,7 +32,7 @@ function namesOf(kind: string, count: number): string[] {
   return Array.from({ length: count }, (_, i) => `${kind}/${i}`);
 }
 
-/** Random indexes below `count`, others for each thread. */
+/** Random indexes below `count`, seeded by the thread. */
 function choices(count: number, thread: number): Uint16Array {
   const random = randomFrom(thread + 1);
   return Uint16Array.from({ length: CHOICES }, () => Math.floor(random() * count));
@@ -46,14 +46,14 @@ function fillPinned(store: Store): void {
   for (const name of pinned) store.put(VALUE, { name, pin: true });
 }
 
-/** Reads a value. @throws if it is missing, because a benchmark of missing objects would look fast */
+/** Reads a value. @throws if it is missing, because misses would make the benchmark look fast */
 function read(store: Store, target: string | ObjectRef): void {
   const value = store.peek(target);
   if (value === undefined) throw new Error(`${target} is not in the store`);
   do_not_optimize(value);
 }
 
-/** Reads random ones of these targets. */
+/** Returns a function that reads randomly chosen targets. */
 function reads(store: Store, targets: readonly (string | ObjectRef)[], thread: number): (count: number) => void {
   const chosen = choices(targets.length, thread);
   let at = 0;
@@ -62,8 +62,8 @@ function reads(store: Store, targets: readonly (string | ObjectRef)[], thread: n
   };
 }
 
-/** The rows of the benchmark by name, except for those of one process. */
-export const WORKS = {
+/** The multi-process workloads, by name. */
+export const WORKLOADS = {
   peek: {
     about: "peek by name, unpinned",
     options: { capacity: "64MiB" },
@@ -147,17 +147,17 @@ export const WORKS = {
       };
     },
   },
-} satisfies Record<string, Work>;
+} satisfies Record<string, Workload>;
 
-export type WorkName = keyof typeof WORKS;
+export type WorkloadName = keyof typeof WORKLOADS;
 
-/** The row of one process, which writes into the same pages again. */
+/** The one single-process row, which rewrites the same pages. */
 export const SECOND_WRITE = "second-write";
 
-/** The names that choose rows. */
-export const ROW_NAMES: readonly string[] = [...Object.keys(WORKS), SECOND_WRITE];
+/** The names accepted by `--only`. */
+export const ROW_NAMES: readonly string[] = [...Object.keys(WORKLOADS), SECOND_WRITE];
 
-/** A loop that only computes. It shows what more cores can give to any program. */
+/** A CPU-only loop: the best case for scaling to more cores. */
 export function arithmetic(count: number): void {
   let x = 1;
   for (let i = 0; i < count * 50; i++) x = Math.imul(x, 1_664_525) + 1_013_904_223;

@@ -1,10 +1,10 @@
 import { loadavg } from "node:os";
 import { run } from "../../scripts/command.ts";
 import { machineName } from "../compare/machine.ts";
-import type { Setting } from "./recording.ts";
+import type { Environment } from "./recording.ts";
 
 /** Describes the code and the machine of this process. */
-export async function settingHere(): Promise<Setting> {
+export async function currentEnvironment(): Promise<Environment> {
   const [revision, status, compiler] = await Promise.all([
     run(["git", "rev-parse", "HEAD"]),
     run(["git", "status", "--porcelain", "--untracked-files=no"]),

@@ -4,13 +4,13 @@ import type { Sample } from "./sample.ts";
 export function textOf(sample: Sample, unit = ""): string {
   // JSON turns NaN into null.
   if (!Number.isFinite(sample.median)) return "-";
-  const spread = sample.count > 1 ? ` (${figure(sample.low)}..${figure(sample.high)})` : "";
+  const spread = sample.count > 1 ? ` (${formatNumber(sample.low)}..${formatNumber(sample.high)})` : "";
   const parted = unit.startsWith("/") || unit === "" ? unit : ` ${unit}`;
-  return `${figure(sample.median)}${parted}${spread}`;
+  return `${formatNumber(sample.median)}${parted}${spread}`;
 }
 
 /** Formats a number with three significant digits and separated thousands. */
-export function figure(value: number): string {
+export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return String(value);
   const digits = value === 0 ? 0 : Math.max(0, 2 - Math.floor(Math.log10(Math.abs(value))));
   const rounded = Math.abs(value) >= 1000 ? Number(value.toPrecision(3)) : value;
@@ -19,7 +19,7 @@ export function figure(value: number): string {
 
 /** Formats nanoseconds in a suitable unit. */
 export function timeText(ns: number): string {
-  if (ns < 1e3) return `${figure(ns)} ns`;
-  if (ns < 1e6) return `${figure(ns / 1e3)} µs`;
-  return ns < 1e9 ? `${figure(ns / 1e6)} ms` : `${figure(ns / 1e9)} s`;
+  if (ns < 1e3) return `${formatNumber(ns)} ns`;
+  if (ns < 1e6) return `${formatNumber(ns / 1e3)} µs`;
+  return ns < 1e9 ? `${formatNumber(ns / 1e6)} ms` : `${formatNumber(ns / 1e9)} s`;
 }

@@ -1,7 +1,7 @@
-/** The ways to send bytes to another process. */
-export type Way = "plasmid" | "redis" | "lmdb" | "file" | "ipc";
+/** The transports for sending bytes to another process. */
+export type Transport = "plasmid" | "redis" | "lmdb" | "file" | "ipc";
 
-/** Tells a receiver that bytes are ready, how many, and when the transfer started. Only `ipc` has the bytes in it. */
+/** Notifies a receiver of a payload's length and start time. Only `ipc` includes the bytes. */
 export interface Notice {
   startNs: number;
   length: number;
