@@ -102,7 +102,7 @@ class Decoder:
         self.graph = False
 
     def fail(self, reason):
-        raise DecodeError(f"{why} (before byte {self.p})")
+        raise DecodeError(f"{reason} (before byte {self.p})")
 
     def take(self, size):
         if size > len(self.data) - self.p:

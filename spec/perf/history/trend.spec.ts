@@ -86,7 +86,7 @@ describe("the history files", () => {
     const file = fileOf("broken.jsonl");
     writeFileSync(file, `${JSON.stringify(fixtureHistory()[0])}\n{"schema":`);
     expect(() => readHistory(file)).toThrow(
-      new HistoryError(`${file}:2 is no JSON: put it right, or take the line out`),
+      new HistoryError(`${file}:2 is not valid JSON: fix or remove the line`),
     );
     writeFileSync(file, '{"schema":99}\n');
     expect(() => readHistory(file)).toThrow(HistoryError);
