@@ -292,7 +292,9 @@ class Decoder:
         return self.register(JsValue("ArrayBuffer", bytes=self.take(size)))
 
     def type_18(self, size, _):
-        return self.register(JsValue("ArrayBuffer", bytes=bytes(self.table_entry(self.buffers, size))))
+        return self.register(
+            JsValue("ArrayBuffer", bytes=bytes(self.table_entry(self.buffers, size)))
+        )
 
     def type_45(self, size, end):
         max_length = self.value()
@@ -385,7 +387,8 @@ class Decoder:
         if code == 7:
             scale = 1000 if kind == 6 else 1
             return [
-                self.register(JsValue("Date", ms=None if ms != ms else int(ms) * scale)) for ms in items
+                self.register(JsValue("Date", ms=None if ms != ms else int(ms) * scale))
+                for ms in items
             ]
         if code == 9:
             return [None if n == 256 ** WIDTHS[kind] - 1 else self.back_reference(n) for n in items]

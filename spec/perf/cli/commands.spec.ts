@@ -60,7 +60,7 @@ describe("bun perf", () => {
     expect(await perf("no-such-bench")).toMatchObject({ code: 2, err: expect.stringContaining("put-warm") });
     expect(await perf("compare", "no-such-revision")).toMatchObject({
       code: 2,
-      err: expect.stringContaining("no revision"),
+      err: expect.stringContaining("unknown revision"),
     });
     expect(await perf("compare", "--only", "nothing")).toMatchObject({
       code: 2,

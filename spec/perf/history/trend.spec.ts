@@ -85,9 +85,7 @@ describe("the history files", () => {
   test("a malformed history is refused, and the error names the line", () => {
     const file = fileOf("broken.jsonl");
     writeFileSync(file, `${JSON.stringify(fixtureHistory()[0])}\n{"schema":`);
-    expect(() => readHistory(file)).toThrow(
-      new HistoryError(`${file}:2 is not valid JSON: fix or remove the line`),
-    );
+    expect(() => readHistory(file)).toThrow(new HistoryError(`${file}:2 is not valid JSON: fix or remove the line`));
     writeFileSync(file, '{"schema":99}\n');
     expect(() => readHistory(file)).toThrow(HistoryError);
     expect(readHistory(fileOf("none"))).toEqual([]);
