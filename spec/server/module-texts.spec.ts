@@ -1,6 +1,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { useClock } from "../../src/base/clock.ts";
+import { realClock } from "../../src/base/real-clock.ts";
 import { ModuleTexts } from "../../src/cluster/tasks/module-texts.ts";
 import { temporaryFolder } from "../support/program.ts";
 
@@ -9,7 +11,7 @@ test("the version of a module is cached for a second, even if the scan of its fi
   const module = join(folder.path, "module.ts");
   writeFileSync(module, "export const value = 1;");
   let now = 0;
-  using _clock = spyOn(performance, "now").mockImplementation(() => now);
+  using _clock = useClock({ ...realClock, now: () => now });
   using _slowScan = spyOn(Bun, "hash").mockImplementation(((text: string) => {
     now += 5000;
     return text.length;

@@ -1,11 +1,11 @@
 import { checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { inNextTurn, MAX_TIMER_MS, startUserTimeout } from "../base/clock.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { inNextTurn, startUserTimeout } from "../store/real-time.ts";
 import { Store } from "../store/store.ts";
-import { aborted, checkSignal, LONGEST_TIMER_MS, whenAborted } from "../store/wait/wait-options.ts";
+import { aborted, checkSignal, whenAborted } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
 import { decodedBytesOf, Entries, storeNameOf } from "./entries.ts";
 import type { Entry } from "./entry.ts";
@@ -513,7 +513,7 @@ function settled(result: Promise<unknown>): Promise<Arrived> {
 
 /** Waits for an outcome, at most for so long. 0: until all functions have ended that need no turn of the event loop. */
 function within(outcome: Promise<Arrived>, ms: number): Promise<Arrived | undefined> {
-  if (ms > LONGEST_TIMER_MS) return outcome;
+  if (ms > MAX_TIMER_MS) return outcome;
   return new Promise(resolve => {
     const late = () => resolve(undefined);
     const timer = ms === 0 ? undefined : startUserTimeout(late, ms);

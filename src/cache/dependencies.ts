@@ -1,5 +1,5 @@
+import { startTimeout } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
-import { startTimeout } from "../store/real-time.ts";
 import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 

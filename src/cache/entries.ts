@@ -1,3 +1,4 @@
+import { now, startTimeout } from "../base/clock.ts";
 import {
   FreedError,
   NameTakenError,
@@ -7,14 +8,13 @@ import {
   StoreFullError,
   TableFullError,
 } from "../base/errors.ts";
+import { SharedClock } from "../base/fake-time.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import { Exchange } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";
-import { SharedClock } from "../store/fake-time.ts";
 import { checkStoreName } from "../store/name.ts";
-import { now, startTimeout } from "../store/real-time.ts";
 import { claimBytes } from "../store/shared/claims.ts";
 import { laterFormatError } from "../store/shared/format-versions.ts";
 import { type SharedStructure, StructureKind, type StructureLayout } from "../store/shared/structures.ts";

@@ -1,5 +1,5 @@
 import { shown } from "../base/arguments.ts";
-import { now } from "../store/real-time.ts";
+import { now } from "../base/clock.ts";
 import type { Entry } from "./entry.ts";
 
 /** Errors whose classes a thread remembers. */

@@ -1,9 +1,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { MAX_TIMER_MS, startTimeout, startUserTimeout, type Timeout } from "../base/clock.ts";
 import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
-import { startTimeout, startUserTimeout, type Timeout } from "../store/real-time.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
-import { LONGEST_TIMER_MS } from "../store/wait/wait-options.ts";
 import { Dependencies, type Wanted } from "./dependencies.ts";
 
 /** How often a computation that only other threads wait for checks that they still do. */
@@ -117,7 +116,7 @@ export class Flights {
    */
   wait(flight: Flight, canGoOn: boolean, hardTimeout: number): Wait {
     const own = canGoOn ? undefined : running(computing.getStore());
-    const isImpatient = hardTimeout < flight.job.hardTimeout && hardTimeout <= LONGEST_TIMER_MS;
+    const isImpatient = hardTimeout < flight.job.hardTimeout && hardTimeout <= MAX_TIMER_MS;
     if (own === undefined && !isImpatient) return { result: flight.result, end: nothing };
     const { name } = flight.job;
     const { promise: result, resolve, reject } = Promise.withResolvers<unknown>();
@@ -208,7 +207,7 @@ export class Flights {
   }
 
   #startHardTimeout({ job, abort }: Flight): Timeout | undefined {
-    if (job.hardTimeout > LONGEST_TIMER_MS) return undefined;
+    if (job.hardTimeout > MAX_TIMER_MS) return undefined;
     return startUserTimeout(() => abort.abort(this.#late()), job.hardTimeout);
   }
 

@@ -1,9 +1,9 @@
 import { inspect } from "node:util";
 import { checkInteger, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { startUserTimeout } from "../base/clock.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
-import { startUserTimeout } from "../store/real-time.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { checkSignal, type WaitOptions, whenAborted } from "../store/wait/wait-options.ts";

@@ -1,9 +1,9 @@
+import { now } from "../base/clock.ts";
 import { FreedError, ObjectLostError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { now } from "../store/real-time.ts";
 import type { Store } from "../store/store.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { largeOriginal, type Original, smallOriginal } from "./originals.ts";

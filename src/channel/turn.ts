@@ -1,4 +1,4 @@
-import { inNextTurn, now } from "../store/real-time.ts";
+import { nextTurn, now } from "../base/clock.ts";
 
 /** So long a program may send or receive without a turn of its event loop. */
 const LONGEST_MS = 10;
@@ -23,7 +23,7 @@ export class Turn {
   }
 
   async take(): Promise<undefined> {
-    await new Promise<void>(inNextTurn);
+    await nextTurn();
     this.#since = now();
   }
 }

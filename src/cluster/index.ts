@@ -1,5 +1,7 @@
 /** A store as a node of a cluster: its programs read the objects of other machines as if they were here. */
+
 import { shown } from "../base/arguments.ts";
+import { now } from "../base/clock.ts";
 import {
   FreedError,
   InvalidArgumentError,
@@ -81,7 +83,7 @@ export class NodeConnection implements Disposable {
     const { anywhere = false, ...waiting } = options;
     if (anywhere && Array.isArray(target)) return await Promise.all(target.map(one => this.get(one, options)));
     if (typeof target !== "string" || !anywhere || isRefText(target)) return await this.store.get(target, waiting);
-    const end = performance.now() + timeoutOf(waiting);
+    const end = now() + timeoutOf(waiting);
     const signal = signalOf(waiting, this.store.name);
     for (let last: ObjectRef | undefined; ; ) {
       const ref = await this.#find<T>(target, end, signal);
@@ -154,7 +156,7 @@ export class NodeConnection implements Disposable {
     this.close();
   }
 
-  // `end`: of `performance.now()`.
+  // `end`: on the clock of `now()`.
   async #find<T>(name: string, end: number, given: AbortSignal | undefined): Promise<ObjectRef<T>> {
     const closing = this.#closing.signal;
     const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
@@ -174,7 +176,7 @@ export class NodeConnection implements Disposable {
 }
 
 function timeUntil(end: number): number {
-  return Math.max(0, end - performance.now());
+  return Math.max(0, end - now());
 }
 
 /** The path of a published name on the server. `fetch` removes `.` and `..` from paths. @throws BadNameError */

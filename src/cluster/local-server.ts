@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { MAX_TIMER_MS, timeoutSignal } from "../base/clock.ts";
 import {
   AbortedError,
   DirectoryUnavailableError,
@@ -35,8 +36,6 @@ export interface NodeInfo {
 
 /** How long a server has for an answer that waits for nothing. A stopped process never answers. */
 const ANSWER_MS = 10_000;
-/** Timers take no longer time. */
-const LONGEST_MS = 2 ** 31 - 1;
 
 /** The parts of a request beside its path. */
 export interface Question {
@@ -72,7 +71,7 @@ export class LocalServer {
 
   /** Sends a request. @throws NodeUnavailableError, AbortedError, and the error of the answer */
   async ask<T>(method: string, path: string, { body, signal, waitMs = 0 }: Question = {}): Promise<T> {
-    const late = AbortSignal.timeout(Math.min(waitMs + this.#answerMs, LONGEST_MS));
+    const late = timeoutSignal(Math.min(waitMs + this.#answerMs, MAX_TIMER_MS));
     const init = {
       method,
       unix: this.#socket,

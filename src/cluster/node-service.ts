@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
+import { now, sleep, startInterval, startTimeout, type Timeout } from "../base/clock.ts";
 import { timeouts } from "../base/timeouts.ts";
 import { ObjectRef, parsedOriginOf } from "../object/ref.ts";
 import { decodeMessage } from "../rpc/encoding.ts";
@@ -68,7 +69,7 @@ export class NodeService {
   onActorLost: (name: string) => void = () => undefined;
   readonly #log: Report;
   #directory!: Directory;
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
   #isUpdating = false;
   #isStopped = false;
   /** When this node was last asked for a collection, or has asked others. */
@@ -171,7 +172,7 @@ export class NodeService {
 
   /** Collects garbage on this machine, because it may keep objects of another node that needs space. */
   collect(): void {
-    this.#collectedAt = performance.now();
+    this.#collectedAt = now();
     this.#store.node.collectAll();
   }
 
@@ -258,7 +259,7 @@ export class NodeService {
 
   /** Notes that a node has sent a message. */
   hear(peer: string): void {
-    this.#heard.set(peer, performance.now());
+    this.#heard.set(peer, now());
   }
 
   /** Describes objects to another node, which refers to them from now on. */
@@ -310,10 +311,10 @@ export class NodeService {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#ready.stop();
     await this.#fetcher.stop();
-    while (this.#isUpdating) await Bun.sleep(1);
+    while (this.#isUpdating) await sleep(1);
     this.#peers.close();
     await this.#directory.close().catch(() => undefined);
     this.#store.node.leave();
@@ -356,36 +357,36 @@ export class NodeService {
     for (const { words, bytes } of this.#store.node.copies()) this.#copies.add(words, bytes);
     this.#store.node.onNeedOfSpace(() => this.#askForCollections());
     this.#fetcher.run().catch(error => this.#log("fetching has ended", error));
-    this.#timer = setInterval(() => void this.#update(), UPDATE_MS);
+    this.#timer = startInterval(() => void this.#update(), UPDATE_MS);
   }
 
   // This store is full. The garbage of other nodes may keep objects in it.
   #askForCollections(): void {
-    if (performance.now() - this.#collectedAt < COLLECTION_PAUSE_MS) return;
-    this.#collectedAt = performance.now();
+    if (now() - this.#collectedAt < COLLECTION_PAUSE_MS) return;
+    this.#collectedAt = now();
     for (const node of this.#exported.counts().keys())
       this.#peers.send(node, "/v1/cluster/collect", null).catch(() => undefined);
   }
 
   #left(node: ClusterNode): void {
     this.#peers.left(node);
-    this.#forgetLater(node.id, performance.now());
+    this.#forgetLater(node.id, now());
   }
 
   #forgetLater(node: string, since: number): void {
     const forget = () => {
       if (this.#isStopped || this.#peers.isAlive(node)) return;
       // A node that still sends messages only lost the directory, and is about to come back.
-      if ((this.#heard.get(node) ?? 0) > since) return this.#forgetLater(node, performance.now());
+      if ((this.#heard.get(node) ?? 0) > since) return this.#forgetLater(node, now());
       this.#forget(node);
     };
-    setTimeout(forget, timeouts.nodeGoneMs);
+    startTimeout(forget, timeouts.nodeGoneMs);
   }
 
   // A node without the directory can still ask for objects after it has left. Nobody reports its end then.
   #forgetUnlisted(): void {
     for (const [node, heardAt] of this.#heard)
-      if (performance.now() - heardAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
+      if (now() - heardAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
   }
 
   #forget(node: string): void {

@@ -2,9 +2,6 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, PlatformError } from "../base/errors.ts";
 
-/** The timers of the engine, taken when the package loads. The program may replace the global ones by fake timers before it opens a store. */
-export const { clearInterval, setImmediate, setInterval } = globalThis;
-
 let decided: boolean | undefined;
 
 /**

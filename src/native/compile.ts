@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
+import { now } from "../base/clock.ts";
 import { PlatformError } from "../base/errors.ts";
 import { coreFolders } from "./private-folder.ts";
 
@@ -91,7 +92,7 @@ function compile(sources: string, target: string, library: string, environment: 
       `Install a compiler: apt-get install ${apt}, dnf install ${dnf}, or apk add ${apk}.`,
     );
   }
-  const started = performance.now();
+  const started = now();
   const out = mkdtempSync(`${library}.`);
   try {
     const files = coreSources(sources).filter(path => path.endsWith(".c"));
@@ -124,7 +125,7 @@ function compile(sources: string, target: string, library: string, environment: 
   } finally {
     rmSync(out, { recursive: true, force: true });
   }
-  const seconds = ((performance.now() - started) / 1000).toFixed(0);
+  const seconds = ((now() - started) / 1000).toFixed(0);
   process.stderr.write(`plasmid: compiled its core for ${target} in ${seconds} s, and keeps it as ${library}\n`);
   return library;
 }

@@ -1,3 +1,4 @@
+import { startTimeout, type Timeout } from "../base/clock.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreEvent } from "../store/wait/events.ts";
 
@@ -36,7 +37,7 @@ class Feed {
   #since = "";
   #before = 0;
   #subscription: AsyncIterableIterator<StoreEvent> | undefined;
-  #linger: Timer | undefined;
+  #linger: Timeout | undefined;
 
   constructor(store: Store) {
     this.#store = store;
@@ -49,7 +50,7 @@ class Feed {
     this.#start();
     const subscription = this.#subscription;
     this.#readers.add(reader);
-    clearTimeout(this.#linger);
+    this.#linger?.cancel();
     const onAbort = () => notify();
     signal.addEventListener("abort", onAbort, { once: true });
     let at = after === undefined ? this.#last : this.#numberOf(after);
@@ -73,14 +74,14 @@ class Feed {
       signal.removeEventListener("abort", onAbort);
       this.#readers.delete(reader);
       if (this.#readers.size === 0) {
-        this.#linger = setTimeout(() => this.stop(), LINGER_MS);
+        this.#linger = startTimeout(() => this.stop(), LINGER_MS);
         this.#linger.unref();
       }
     }
   }
 
   stop(): void {
-    clearTimeout(this.#linger);
+    this.#linger?.cancel();
     void this.#subscription?.return?.();
     this.#subscription = undefined;
     this.#kept.length = 0;

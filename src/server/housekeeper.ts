@@ -1,3 +1,4 @@
+import { MAX_TIMER_MS, now, startInterval, type Timeout } from "../base/clock.ts";
 import { Code, OpenFlag } from "../native/code.ts";
 import { Stats, u64 } from "../native/layout.ts";
 import { Segment } from "../native/segment.ts";
@@ -40,8 +41,6 @@ const COMPACT_EVERY = 200;
 /** The sum of the cache visits all objects under the lock, so the pause after it is this many times as long. */
 const SUM_PAUSE = 200;
 const LONGEST_PAUSE_MS = 10_000;
-/** A timer cannot wait longer. */
-const MOST_MS = 2 ** 31 - 1;
 
 /** Checks one store, and makes space in it before somebody needs it. The core reaps dead processes on a thread of its own. */
 export class Housekeeper {
@@ -49,7 +48,7 @@ export class Housekeeper {
   readonly #household: Household;
   readonly #stats = new Uint32Array(Stats.size / 4);
   readonly #listener: Listener;
-  readonly #timers: Timer[] = [];
+  readonly #timers: Timeout[] = [];
   #looks = 0;
   #isSpilling = false;
   #nextSumMs = 0;
@@ -60,9 +59,10 @@ export class Housekeeper {
     this.#segment = Segment.open(household.directory, household.store, settings);
     this.#household = household;
     this.#listener = listener;
-    this.#timers.push(setInterval(() => this.#look(), LOOK_MS));
+    this.#timers.push(startInterval(() => this.#look(), LOOK_MS));
     const { checkEvery } = household;
-    if (checkEvery > 0) this.#timers.push(setInterval(() => this.#check(), Math.min(checkEvery * 1000, MOST_MS)));
+    if (checkEvery > 0)
+      this.#timers.push(startInterval(() => this.#check(), Math.min(checkEvery * 1000, MAX_TIMER_MS)));
   }
 
   /** Spills at other shares from now on. */
@@ -131,19 +131,19 @@ export class Housekeeper {
 
   /** Sums up the objects that nothing keeps. Returns undefined if the last sum is too recent, or the store is locked. */
   #cacheBytes(): number | undefined {
-    const start = performance.now();
+    const start = now();
     if (start < this.#nextSumMs) return undefined;
     try {
       return holderRows(this.#segment)[0]!.draft.bytes;
     } catch {
       return undefined;
     } finally {
-      this.#nextSumMs = start + Math.min((performance.now() - start) * SUM_PAUSE, LONGEST_PAUSE_MS);
+      this.#nextSumMs = start + Math.min((now() - start) * SUM_PAUSE, LONGEST_PAUSE_MS);
     }
   }
 
   #end(): void {
-    for (const timer of this.#timers) clearInterval(timer);
+    for (const timer of this.#timers) timer.cancel();
     this.#listener.destroyed(this.#household.store);
   }
 }

@@ -1,4 +1,5 @@
 /** The thread of the housekeeping. It also evicts single objects and lists objects, because both can take long. */
+import { startInterval, startTimeout } from "../base/clock.ts";
 import { StoreNotFoundError } from "../base/errors.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
@@ -36,7 +37,7 @@ function keep(household: Household): void {
     }
     // The process may lack descriptors or memory only for a moment. The other stores still need their housekeeping.
     report({ delayed: { store: household.store, reason: (error as Error).message } });
-    setTimeout(keep, RETRY_MS, household);
+    startTimeout(() => keep(household), RETRY_MS);
   }
 }
 
@@ -89,7 +90,7 @@ self.onmessage = ({ data }: MessageEvent<Order>) => {
     return;
   }
   if ("sweep" in data) {
-    setInterval(sweep, data.sweep.everyMs, data.sweep);
+    startInterval(sweep.bind(undefined, data.sweep), data.sweep.everyMs);
     return;
   }
   if ("shares" in data) {

@@ -1,6 +1,7 @@
 import type { RequestListener } from "node:http";
 import packageJson from "../../package.json" with { type: "json" };
 import { forHttp } from "../base/advice.ts";
+import { now, sleep } from "../base/clock.ts";
 import { loadArrow } from "../forms/arrow.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext } from "./context.ts";
@@ -139,9 +140,9 @@ export class PlasmidServer {
   /** Refuses new requests, and waits for running ones, at most 10 seconds. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    const end = performance.now() + STOP_MS;
+    const end = now() + STOP_MS;
     await this.#context.tasks.stop(STOP_MS);
-    while (this.#running > 0 && performance.now() < end) await Bun.sleep(20);
+    while (this.#running > 0 && now() < end) await sleep(20);
     await this.#context.node?.stop();
     this.#close();
   }

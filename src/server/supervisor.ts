@@ -1,16 +1,17 @@
+import { startInterval, type Timeout } from "../base/clock.ts";
 import { symbols } from "../native/symbols.ts";
 
 /** Tells systemd about the state of a service (type `notify`), and that it still runs. Does nothing without systemd. */
 export class Supervisor {
   readonly #socket: string | undefined;
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
 
   constructor(environment: Record<string, string | undefined> = process.env) {
     this.#socket = environment.NOTIFY_SOCKET || undefined;
     const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = environment;
     if (this.#socket === undefined || !Number(interval) || (pid && Number(pid) !== process.pid)) return;
     // systemd advises half of the interval. The event loop sends it, so a blocked server is noticed.
-    this.#timer = setInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000);
+    this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000);
     this.#timer.unref();
   }
 
@@ -24,7 +25,7 @@ export class Supervisor {
   }
 
   stopping(): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#send("STOPPING=1");
   }
 

@@ -1,3 +1,4 @@
+import { nextTurn, now } from "../base/clock.ts";
 import { AbortedError } from "../base/errors.ts";
 
 /** The longest piece of work before other requests get a turn. */
@@ -5,15 +6,15 @@ const PIECE_MS = 1;
 
 /** Long work on the event loop, which other requests interrupt. */
 class Turn {
-  #since = performance.now();
+  #since = now();
 
   get isOver(): boolean {
-    return performance.now() - this.#since > PIECE_MS;
+    return now() - this.#since > PIECE_MS;
   }
 
   async next(): Promise<void> {
-    await new Promise(resolve => setImmediate(resolve));
-    this.#since = performance.now();
+    await nextTurn();
+    this.#since = now();
   }
 }
 

@@ -1,6 +1,6 @@
+import { now, startTimeout } from "../base/clock.ts";
 import { FreedError, TimedOutError } from "../base/errors.ts";
-import { startStopwatch } from "../store/fake-time.ts";
-import { now, startTimeout } from "../store/real-time.ts";
+import { startStopwatch } from "../base/fake-time.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";

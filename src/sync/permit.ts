@@ -1,6 +1,6 @@
 import { refuseNew } from "../base/arguments.ts";
+import { startTimeout } from "../base/clock.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
-import { startTimeout } from "../store/real-time.ts";
 import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { type Flow, FlowPromise, flowHere, newFlow, permitsIn } from "./flow.ts";

@@ -1,5 +1,6 @@
 import { read as readAt, write as writeAt } from "node:fs";
 import { promisify } from "node:util";
+import { sleep } from "../base/clock.ts";
 
 const readSome = promisify(readAt);
 const writeSome = promisify(writeAt);
@@ -106,7 +107,7 @@ async function retried<T>(call: () => Promise<T>): Promise<T> {
       return await call();
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
-      await Bun.sleep(1);
+      await sleep(1);
     }
   }
 }

@@ -1,4 +1,5 @@
 import { Option } from "commander";
+import { now } from "../../base/clock.ts";
 import { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
@@ -62,10 +63,10 @@ async function measure({ directory, json }: Options): Promise<void> {
 /** The time of a call in nanoseconds: the median of many batches, because other programs interrupt some of them. */
 function timePerCall(call: () => unknown, calls = CALLS): number {
   const times: number[] = [];
-  const end = performance.now() + SHARE_MS;
-  for (let start = performance.now(); start < end; start = performance.now()) {
+  const end = now() + SHARE_MS;
+  for (let start = now(); start < end; start = now()) {
     for (let i = 0; i < calls; i++) call();
-    times.push(performance.now() - start);
+    times.push(now() - start);
   }
   const median = times.sort((a, b) => a - b)[times.length >> 1]!;
   return Math.round((median / calls) * 1e6);
@@ -83,10 +84,10 @@ async function timeOfWake(store: Store, directory: string | undefined): Promise<
     await store.get(`answer/${i}`, { timeoutMs: 10_000 });
   };
   await ask(0);
-  const start = performance.now();
+  const start = now();
   let asked = 0;
-  while (performance.now() - start < SHARE_MS) await ask(++asked);
-  const ns = Math.round(((performance.now() - start) / asked / 2) * 1e6);
+  while (now() - start < SHARE_MS) await ask(++asked);
+  const ns = Math.round(((now() - start) / asked / 2) * 1e6);
   store.put("end", { name: `ask/${asked + 1}` });
   await other.exited;
   return ns;

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { now, timeoutSignal } from "../../base/clock.ts";
 import { hidePassword } from "../../base/hide-password.ts";
 import { decodeText } from "../../base/text-file.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
@@ -32,10 +33,10 @@ export const ping = command("ping", {
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action(async (options: Options) => {
-    const since = performance.now();
+    const since = now();
     const { address, status } = await ask(options);
     const ready = status === 200;
-    const ms = Math.round(performance.now() - since);
+    const ms = Math.round(now() - since);
     if (options.json) printJson({ ready, address, ms });
     else if (ready) print(`${printable(address)} is ready (${ms} ms)`);
     else throw new Failure(`${address} is not ready: it answers with status ${status}`);
@@ -56,7 +57,7 @@ async function ask({
   const address = url === undefined ? `unix:${unix}` : hidePassword(url);
   const headers = tokenFile === undefined ? undefined : { authorization: `Bearer ${tokenIn(tokenFile)}` };
   try {
-    const signal = AbortSignal.timeout(timeout);
+    const signal = timeoutSignal(timeout);
     // A route that needs no token only tells that the server runs; with a token, this checks the token, too.
     const path = headers === undefined ? "/readyz" : "/v1/stores";
     const { status } = await fetch(new URL(path, url ?? "http://localhost"), {

@@ -1,4 +1,5 @@
 import { RedisClient } from "bun";
+import { now, startTimeout } from "../../base/clock.ts";
 import { DirectoryUnavailableError, InvalidArgumentError } from "../../base/errors.ts";
 import { hidePassword } from "../../base/hide-password.ts";
 import { directoryError, replyCode } from "./failure.ts";
@@ -122,16 +123,16 @@ export class Connection {
   async #inTime<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
     const { promise, reject } = Promise.withResolvers<never>();
     const end = () => reject(new DirectoryUnavailableError(`the directory at ${this.#place} does not reply`));
-    const due = performance.now() + timeoutMs;
-    let timer = setTimeout(() => {
+    const due = now() + timeoutMs;
+    let timer = startTimeout(() => {
       // If this process itself was busy, the reply may be here, but unread.
-      if (performance.now() - due < STALL_MS) end();
-      else timer = setTimeout(end, STALL_MS);
+      if (now() - due < STALL_MS) end();
+      else timer = startTimeout(end, STALL_MS);
     }, timeoutMs);
     try {
       return await Promise.race([reply, promise]);
     } finally {
-      clearTimeout(timer);
+      timer.cancel();
     }
   }
 }

@@ -1,3 +1,4 @@
+import { sleep, startTimeout } from "../../base/clock.ts";
 import { AbortedError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
 import { checkObjectName } from "../../store/name.ts";
 import type { DirectoryAddress } from "./connection.ts";
@@ -163,13 +164,13 @@ export class Directory {
       const wake = () => resolve();
       const forget = this.#publications.watch(objectField(name), wake);
       signal?.addEventListener("abort", wake);
-      const timer = setTimeout(wake, LOOK_MS);
+      const timer = startTimeout(wake, LOOK_MS);
       try {
         const ref = await this.lookUp(name);
         if (ref !== undefined) return ref;
         await promise;
       } finally {
-        clearTimeout(timer);
+        timer.cancel();
         signal?.removeEventListener("abort", wake);
         forget();
       }
@@ -208,7 +209,7 @@ export class Directory {
     for (;;) {
       const reply = await call();
       if (reply !== "SETTLING") return reply;
-      await Bun.sleep(SETTLING_MS);
+      await sleep(SETTLING_MS);
     }
   }
 }

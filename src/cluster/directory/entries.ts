@@ -1,3 +1,4 @@
+import { nextTurn } from "../../base/clock.ts";
 import type { Script } from "./connection.ts";
 import { LIFE_MS } from "./members.ts";
 import { ADD, REMOVE, RESTORE } from "./scripts.ts";
@@ -55,7 +56,7 @@ export class Entries {
   async lose(entries: readonly string[]): Promise<void> {
     if (entries.length === 0) return;
     // The reply to a publish() of this node may have come at the same time. It counts first, and so does its caller.
-    await new Promise(setImmediate);
+    await nextTurn();
     for (const entry of entries) {
       const space = entry.indexOf(" ");
       const name = entry.slice(space + 1);

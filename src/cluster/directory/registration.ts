@@ -1,3 +1,4 @@
+import { now, sleep, startTimeout } from "../../base/clock.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { Connection, type DirectoryAddress, REPLY_MS, type Script } from "./connection.ts";
 import type { Entries } from "./entries.ts";
@@ -23,7 +24,7 @@ export class Registration {
   /** Resolves when this node is registered; undefined while it is. */
   #registered: PromiseWithResolvers<void> | undefined = Promise.withResolvers<void>();
   /** The last reply of the directory, by the monotonic clock. */
-  #answered = performance.now();
+  #answered = now();
   /** When the last list of nodes was asked for. */
   #listedAt = Number.NEGATIVE_INFINITY;
   /** The length of the list of lost names at the last reply. */
@@ -78,13 +79,13 @@ export class Registration {
    * @throws DirectoryUnavailableError; NodeUnavailableError if the node's server has started again elsewhere
    */
   async run(script: Script, args: readonly string[]): Promise<unknown> {
-    const start = performance.now();
+    const start = now();
     for (;;) {
       if (this.#end !== undefined) throw this.#end;
-      const left = (this.isAvailable ? start : this.#answered) + REPLY_MS - performance.now();
+      const left = (this.isAvailable ? start : this.#answered) + REPLY_MS - now();
       if (left <= 0) throw this.#failure ?? new DirectoryUnavailableError("the directory cannot be reached");
       if (!this.isAvailable) {
-        await Promise.race([this.#registered?.promise ?? Bun.sleep(1), Bun.sleep(left)]);
+        await Promise.race([this.#registered?.promise ?? sleep(1), sleep(left)]);
         continue;
       }
       const connection = this.#connection!;
@@ -102,7 +103,7 @@ export class Registration {
   /** Whether the list of nodes is from that time or later. If not, the next renewal comes early. */
   isListedSince(time: number): boolean {
     if (this.#listedAt >= time) return true;
-    if (this.isAvailable && performance.now() - this.#listedAt > FRESH_MS) this.#wake();
+    if (this.isAvailable && now() - this.#listedAt > FRESH_MS) this.#wake();
     return false;
   }
 
@@ -137,10 +138,10 @@ export class Registration {
     while (this.#end === undefined) {
       await this.#pause(this.isAvailable ? waitMs : Math.min(waitMs, RETRY_MS));
       if (this.#end !== undefined) break;
-      const start = performance.now();
+      const start = now();
       try {
         await this.#refresh();
-        waitMs = Math.max(0, start + RENEWAL_MS - performance.now());
+        waitMs = Math.max(0, start + RENEWAL_MS - now());
       } catch (error) {
         this.#failure = error as Error;
         this.#connection?.close();
@@ -152,10 +153,10 @@ export class Registration {
 
   async #pause(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = setTimeout(resolve, ms);
+    const timer = startTimeout(resolve, ms);
     this.#wake = resolve;
     await promise;
-    clearTimeout(timer);
+    timer.cancel();
   }
 
   #unregister(): void {
@@ -164,7 +165,7 @@ export class Registration {
   }
 
   async #refresh(): Promise<void> {
-    const start = performance.now();
+    const start = now();
     if (!this.#connection?.isOpen) {
       const connection = await Connection.open(this.#address);
       this.#connection = connection;
@@ -180,7 +181,7 @@ export class Registration {
     const [records, lost, origin, version] = reply as [string[], string[], string, number];
     this.#origin = origin;
     this.#version = version;
-    this.#answered = performance.now();
+    this.#answered = now();
     this.#lostNames = lost.length;
     await this.#entries.lose(lost);
     const others = records.map(readNode).filter(node => node !== undefined && node.id !== this.#node.id);
@@ -207,7 +208,7 @@ export class Registration {
     await this.#entries.lose(lost as string[]);
     this.#entries.doubtAll();
     await this.#write();
-    this.#answered = performance.now();
+    this.#answered = now();
     this.#registered?.resolve();
     this.#registered = undefined;
     if (first === "0") this.#members.returned();

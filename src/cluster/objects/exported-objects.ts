@@ -1,3 +1,4 @@
+import { now } from "../../base/clock.ts";
 import { ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -143,10 +144,10 @@ export class ExportedObjects {
    */
   update(freedTotal: number): Map<string, Uint32Array> {
     if (this.#isStart) {
-      const now = performance.now();
-      if (freedTotal === this.#freedTotal && now - this.#startedAt < LOOK_MS) return new Map();
+      const time = now();
+      if (freedTotal === this.#freedTotal && time - this.#startedAt < LOOK_MS) return new Map();
       this.#freedTotal = freedTotal;
-      this.#startedAt = now;
+      this.#startedAt = time;
     }
     const objects = this.#nextObjects();
     const words = objects.map(([, { words }]) => words);
@@ -160,13 +161,13 @@ export class ExportedObjects {
       } else if (states[i] === Code.FREED || states[i] === Code.LOST) {
         this.#objects.delete(key);
         // An evicted object only left this cache. Copies elsewhere are as good as before. A pinned one can only have been freed.
-        const isPinned = object.pin !== undefined && performance.now() - object.pinnedAt < PIN_MS;
+        const isPinned = object.pin !== undefined && now() - object.pinnedAt < PIN_MS;
         if (states[i] === Code.FREED || isPinned)
           for (const { node } of object.interests) push(freed, node, object.words);
       } else if (object.pin === undefined) {
         // An object that had no bytes yet, or no space for a pin.
         if (this.#pinIfNeeded(object) !== 0) this.#freedTotal = -1;
-      } else if (performance.now() - object.pinnedAt > RENEW_MS) {
+      } else if (now() - object.pinnedAt > RENEW_MS) {
         this.#renew(object);
       }
     }
@@ -189,7 +190,7 @@ export class ExportedObjects {
     if (typeof pin === "number") return pin;
     if (object.pin !== undefined) this.#access.unpin(object.words, object.pin);
     object.pin = pin;
-    object.pinnedAt = performance.now();
+    object.pinnedAt = now();
     return 0;
   }
 

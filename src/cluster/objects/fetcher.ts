@@ -1,3 +1,4 @@
+import { now, sleep, startTimeout } from "../../base/clock.ts";
 import {
   AbortedError,
   FreedError,
@@ -151,7 +152,7 @@ export class Fetcher {
         if (signal.aborted) return;
         if (error instanceof StoreDestroyedError) throw error;
         this.#log("requests for objects cannot be read", error);
-        await Bun.sleep(LONGEST_PAUSE_MS);
+        await sleep(LONGEST_PAUSE_MS);
         continue;
       }
       let home = "";
@@ -178,7 +179,7 @@ export class Fetcher {
   /** Ends all transfers. Their drafts are aborted when it resolves. */
   async stop(): Promise<void> {
     this.#stop.abort();
-    while (this.#running > 0) await Bun.sleep(1);
+    while (this.#running > 0) await sleep(1);
   }
 
   #enqueue(wanted: Wanted): void {
@@ -213,7 +214,7 @@ export class Fetcher {
   // Asks the home about its objects. The message ends here, but the objects may take longer.
   async #ask(home: string, batch: readonly Wanted[]): Promise<void> {
     let answers: PackedAnswers;
-    const since = performance.now();
+    const since = now();
     try {
       answers = await this.#describe(home, home, batch);
     } catch (error) {
@@ -340,10 +341,10 @@ export class Fetcher {
   async #receive(wanted: Wanted, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
     const { inband, buffers } = answer;
     const bytes = buffers.reduce((sum, length) => sum + length, inband);
-    const end = performance.now() + timeouts.fetchSpaceMs;
+    const end = now() + timeouts.fetchSpaceMs;
     for (;;) {
       // What nobody waits for takes only free space.
-      const left = wanted.priority > 1 ? Math.max(0, end - performance.now()) : 0;
+      const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
       const options = { timeoutMs: Math.min(TURN_MS, left), signal: this.#stop.signal };
       try {
         return await this.#admission.run(bytes, wanted.priority, async () => {
@@ -416,7 +417,7 @@ export class Fetcher {
         next = [wanted.home, ...(await this.#peers.holders(id))].find(other => !tried.has(other));
       }
       this.#checkHome(wanted);
-      if (from === before) await Bun.sleep(SILENT_PAUSE_MS);
+      if (from === before) await sleep(SILENT_PAUSE_MS);
       const answer = await this.#describeOne(wanted.home, wanted);
       if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
       if (answer?.state === "lost" && tried.size === 1) throw new ObjectLostError("the object has left its node");
@@ -444,10 +445,10 @@ export class Fetcher {
   /** Returns if the home may answer later. @throws ObjectLostError, NodeUnavailableError */
   #checkHome(wanted: Wanted): void {
     this.#stop.signal.throwIfAborted();
-    wanted.silentSince ??= performance.now();
+    wanted.silentSince ??= now();
     if (this.#peers.hasEnded(wanted.home, wanted.silentSince))
       throw new ObjectLostError("the object's node has ended, and no other node has a copy");
-    if (performance.now() - wanted.silentSince >= timeouts.fetchSilenceMs)
+    if (now() - wanted.silentSince >= timeouts.fetchSilenceMs)
       throw wanted.silence ?? new NodeUnavailableError("the object's node does not answer");
   }
 
@@ -458,11 +459,11 @@ export class Fetcher {
     const pauseMs = this.#ready.delete(key) ? 0 : Math.min(longestMs, wanted.pauseMs);
     wanted.pauseMs = Math.min(LONGEST_PAUSE_MS, wanted.pauseMs * 2);
     const again = () => {
-      clearTimeout(timer);
+      timer.cancel();
       this.#later.delete(key);
       if (!this.#stop.signal.aborted && this.#access.isPromised(wanted.words)) this.#enqueue(wanted);
     };
-    const timer = setTimeout(again, pauseMs);
+    const timer = startTimeout(again, pauseMs);
     this.#later.set(key, again);
   }
 }

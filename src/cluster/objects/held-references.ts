@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { now, sleep } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
@@ -128,7 +129,7 @@ export class HeldReferences {
 
   #isReady(home: string): boolean {
     const known = this.#homes.get(home);
-    const isFree = known === undefined || (!known.isBusy && performance.now() >= known.retryAt);
+    const isFree = known === undefined || (!known.isBusy && now() >= known.retryAt);
     return isFree && this.#peers.isAlive(home);
   }
 
@@ -146,7 +147,7 @@ export class HeldReferences {
     };
     for (const { refs, kept } of this.#access.remotes()) {
       for (let i = 0; i < kept.length; i++) note(refs, i * REMOTE_WORDS, kept[i]!);
-      await Bun.sleep(0);
+      await sleep(0);
     }
     for (const refs of this.#arriving) for (let i = 0; i < refs.length; i += REMOTE_WORDS) note(refs, i, true);
     found.delete(this.#access.number!);
@@ -193,7 +194,7 @@ export class HeldReferences {
       // The home may have got the request or not. Frees would be lost with the list.
       for (const [key, ref] of gone.filter(isFreed)) if (!refs.has(key)) refs.set(key, ref);
       this.#resets.add(home);
-      known.retryAt = performance.now() + known.pauseMs;
+      known.retryAt = now() + known.pauseMs;
       known.pauseMs = Math.min(LONGEST_PAUSE_MS, known.pauseMs * 2);
     } finally {
       known.isBusy = false;

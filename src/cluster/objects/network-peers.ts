@@ -1,3 +1,4 @@
+import { now, sleep, startTimeout } from "../../base/clock.ts";
 import { AbortedError, NodeUnavailableError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
@@ -48,7 +49,7 @@ export class NetworkPeers implements Peers {
   }
 
   left(node: ClusterNode): void {
-    this.#left.set(node.id, performance.now());
+    this.#left.set(node.id, now());
     this.#links.get(node.id)?.client.close();
     this.#links.delete(node.id);
   }
@@ -60,16 +61,16 @@ export class NetworkPeers implements Peers {
   hasEnded(node: string, since: number): boolean {
     // The node may have returned after the last renewal.
     if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
-    const now = performance.now();
+    const time = now();
     // A node that has just joined is not in this node's list yet.
-    const left = this.#left.get(node) ?? this.#firstMiss(node, now) + RENEWAL_MS;
+    const left = this.#left.get(node) ?? this.#firstMiss(node, time) + RENEWAL_MS;
     // After a failure of the directory, all nodes may still be about to register.
-    return now - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
+    return time - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
   }
 
   /** When the node was first looked for in vain. */
-  #firstMiss(node: string, now: number): number {
-    const since = this.#unknown.get(node) ?? now;
+  #firstMiss(node: string, time: number): number {
+    const since = this.#unknown.get(node) ?? time;
     // Refs can name any number of nodes that never were.
     if (this.#unknown.size >= MOST_UNKNOWN) this.#unknown.clear();
     this.#unknown.set(node, since);
@@ -92,12 +93,12 @@ export class NetworkPeers implements Peers {
       reject(new NodeUnavailableError(`the node ${node} does not answer in time`));
     };
     const abort = () => reject(new AbortedError("the request to another node was aborted", { cause: signal?.reason }));
-    const timer = setTimeout(late, timeoutMs);
+    const timer = startTimeout(late, timeoutMs);
     signal?.addEventListener("abort", abort);
     try {
       return await Promise.race([link.send(path, body), promise]);
     } finally {
-      clearTimeout(timer);
+      timer.cancel();
       signal?.removeEventListener("abort", abort);
     }
   }
@@ -122,7 +123,7 @@ export class NetworkPeers implements Peers {
   async holders(id: string): Promise<string[]> {
     try {
       // Without the directory, the home is the better choice.
-      const late = Bun.sleep(HOLDERS_MS).then(() => undefined);
+      const late = sleep(HOLDERS_MS).then(() => undefined);
       const nodes = (await Promise.race([this.#directory?.holders(id), late])) ?? [];
       return nodes.map(node => node.id).filter(node => node !== this.#access.number);
     } catch {

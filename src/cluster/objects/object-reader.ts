@@ -1,3 +1,4 @@
+import { now, startTimeout } from "../../base/clock.ts";
 import { FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
@@ -49,7 +50,7 @@ export class ObjectReader {
     }
     const payload = this.#gathered.slice(0, bytes);
     const objects: ObjectAnswer[] = [];
-    const end = performance.now() + PATIENCE_MS;
+    const end = now() + PATIENCE_MS;
     let parts = 0;
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
@@ -78,7 +79,7 @@ export class ObjectReader {
         return { state: "failed", reason: `it has over ${MOST_REFERENCES} refs: split it into several containers` };
       if (info?.state !== "spilled") return this.#describeLeased(ref);
       // The asker asks again for what is not read from disk in time.
-      const answer = performance.now() < end ? await resultBy(this.#describeSpilled(ref), end) : undefined;
+      const answer = now() < end ? await resultBy(this.#describeSpilled(ref), end) : undefined;
       return answer ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };
@@ -124,7 +125,7 @@ export class ObjectReader {
     const key = `${idText(ref)} ${file.place}`;
     const verified =
       this.#verified.get(key) ??
-      file.isIntact().finally(() => setTimeout(() => this.#verified.delete(key), VERIFIED_MS).unref());
+      file.isIntact().finally(() => startTimeout(() => this.#verified.delete(key), VERIFIED_MS).unref());
     this.#verified.set(key, verified);
     return verified;
   }
@@ -148,10 +149,10 @@ function isInline(lengths: readonly number[]): boolean {
 async function resultBy<R>(work: Promise<R>, end: number): Promise<R | undefined> {
   work.catch(() => undefined);
   const timer = Promise.withResolvers<undefined>();
-  const timeout = setTimeout(() => timer.resolve(undefined), Math.max(0, end - performance.now()));
+  const timeout = startTimeout(() => timer.resolve(undefined), Math.max(0, end - now()));
   try {
     return await Promise.race([work, timer.promise]);
   } finally {
-    clearTimeout(timeout);
+    timeout.cancel();
   }
 }

@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import { nextTurn, startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../native/layout.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
@@ -70,7 +71,7 @@ export class PayloadSender {
     response.once("close", () => closing.abort());
     response.flushHeaders();
     // The head leaves this process at the end of a turn of the event loop.
-    await new Promise(resolve => setImmediate(resolve));
+    await nextTurn();
     try {
       closing.signal.throwIfAborted();
       const transfer = { host, port, ownPort, parts, sums, offset, idleMs: STALL_MS };
@@ -91,7 +92,8 @@ export class PayloadSender {
     let isFull = false;
     let wake = () => {};
     const change = () => new Promise<void>(resolve => (wake = resolve));
-    const timer = setTimeout(() => response.destroy(), STALL_MS);
+    const startStallTimer = () => startTimeout(() => response.destroy(), STALL_MS);
+    let timer = startStallTimer();
     response.on("drain", () => {
       isFull = false;
       wake();
@@ -104,12 +106,13 @@ export class PayloadSender {
     try {
       for await (const chunk of chunks) {
         // While the other node keeps up, nothing else here returns to the event loop.
-        if (number > from / CHUNK_BYTES) await new Promise(resolve => setImmediate(resolve));
+        if (number > from / CHUNK_BYTES) await nextTurn();
         // The system sends the last chunk while this one is read and summed.
         const sum = sums.get(number++, () => this.#access.checksum(chunk));
         while (isFull && !isClosed) await change();
         if (isClosed) break;
-        timer.refresh();
+        timer.cancel();
+        timer = startStallTimer();
         this.#traffic.addSent(node, chunk.length);
         response.write(chunk);
         isFull = !response.write(sum);
@@ -120,6 +123,6 @@ export class PayloadSender {
       response.destroy();
     }
     while (!isClosed) await change();
-    clearTimeout(timer);
+    timer.cancel();
   }
 }

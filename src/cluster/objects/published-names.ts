@@ -1,3 +1,4 @@
+import { now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -56,8 +57,8 @@ export class PublishedNames {
   async #end(name: string, named: Named, code: number): Promise<void> {
     if (code === Code.LOST) {
       this.#endedTotal = -1;
-      if (performance.now() < named.nextLook) return;
-      named.nextLook = performance.now() + PAUSE_MS;
+      if (now() < named.nextLook) return;
+      named.nextLook = now() + PAUSE_MS;
       if (await this.#list.hasCopy(idText(named.ref))) return;
     }
     // The name may have a new object by now.

@@ -1,3 +1,4 @@
+import { now } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
 import { REF_WORDS } from "./messages.ts";
 import type { Peers } from "./peers.ts";
@@ -40,11 +41,11 @@ export class ReadyNotices {
     const { signal } = this.#stop;
     const waiting = this.#waiting.get(node)!;
     const words = new Map(refs.map(ref => [this.#store.node.refOf(ref), ref]));
-    const end = performance.now() + WAIT_MS;
+    const end = now() + WAIT_MS;
     let pending = [...words.keys()];
     try {
       while (pending.length > 0 && this.#peers.isAlive(node)) {
-        const timeoutMs = Math.max(0, end - performance.now());
+        const timeoutMs = Math.max(0, end - now());
         const found = await this.#store.wait(pending, { count: 1, timeoutMs, signal });
         if (found.ready.length === 0) break;
         pending = found.pending;

@@ -1,3 +1,4 @@
+import { startTimeout } from "../../base/clock.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
@@ -46,7 +47,7 @@ export async function streamedDownload(
 ): Promise<number> {
   const filler = new Filler(access, destinations, from);
   const silence = new AbortController();
-  let timer = setTimeout(() => silence.abort(), SILENCE_MS);
+  let timer = startTimeout(() => silence.abort(), SILENCE_MS);
   let received = from;
   const chunk = new Uint8Array(CHUNK_BYTES + SUM_BYTES);
   let filled = 0;
@@ -54,8 +55,8 @@ export async function streamedDownload(
     const response = await open(AbortSignal.any([signal, silence.signal]));
     if (!response.ok || response.body === null) return received;
     for await (const part of response.body as unknown as AsyncIterable<Uint8Array>) {
-      clearTimeout(timer);
-      timer = setTimeout(() => silence.abort(), SILENCE_MS);
+      timer.cancel();
+      timer = startTimeout(() => silence.abort(), SILENCE_MS);
       for (let at = 0; at < part.length; ) {
         const size = Math.min(CHUNK_BYTES, bytes - received) + SUM_BYTES;
         const piece = part.subarray(at, at + size - filled);
@@ -74,7 +75,7 @@ export async function streamedDownload(
   } catch {
     // The next node continues where this one failed.
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
   }
   return received;
 }

@@ -1,3 +1,4 @@
+import { sleep, startInterval, type Timeout } from "../../base/clock.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../../tasks/client/actor.ts";
@@ -40,7 +41,7 @@ export class ClusterTasks implements Placement {
   readonly #texts: ModuleTexts;
   readonly #away: RemoteDispatcher;
   readonly #guests: RemoteExecutor;
-  readonly #look: Timer;
+  readonly #look: Timeout;
   readonly #offers: Offers;
   /** The jobs that wait for their places, by program. Another node may have to answer first. */
   readonly #lines = new Map<number, Sequencer>();
@@ -57,7 +58,7 @@ export class ClusterTasks implements Placement {
     this.#guests = new RemoteExecutor(node, store, host, rules, texts, log);
     this.#offers = new Offers(node, host.scheduler, this.#away, this.#guests);
     node.onActorLost = name => host.loseActorName(name);
-    this.#look = setInterval(() => {
+    this.#look = startInterval(() => {
       const living = new Set(node.others);
       this.#guests.removeOthers(living);
       this.#offers.update(living);
@@ -71,7 +72,7 @@ export class ClusterTasks implements Placement {
     this.#isStopped = true;
     this.#offers.stop();
     this.#guests.stop();
-    clearInterval(this.#look);
+    this.#look.cancel();
     this.#texts.clear();
   }
 
@@ -98,7 +99,7 @@ export class ClusterTasks implements Placement {
         return number === undefined ? undefined : { number, node };
       }
       // The node has just joined. This one learns its address with the next renewal.
-      await Bun.sleep(PAUSE_MS);
+      await sleep(PAUSE_MS);
     }
   }
 
@@ -145,7 +146,7 @@ export class ClusterTasks implements Placement {
         () => false,
       );
       if (isOpen) return;
-      await Bun.sleep(PAUSE_MS);
+      await sleep(PAUSE_MS);
     }
   }
 

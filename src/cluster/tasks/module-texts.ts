@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { now } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 
 /** The name of this package in imports. A bundle leaves it out: a worker has one copy, which knows the tasks. */
@@ -56,7 +57,7 @@ export class ModuleTexts {
   /** A hash of the texts of a module and of its own imports; an empty text without the module. */
   versionOf(module: string): string {
     const known = this.#versions.get(module);
-    if (known !== undefined && performance.now() - known.at < timeouts.moduleVersionMs) return known.version;
+    if (known !== undefined && now() - known.at < timeouts.moduleVersionMs) return known.version;
     const texts = textsOf(module);
     for (const [path, text] of texts) {
       const hash = Bun.hash(text);
@@ -65,7 +66,7 @@ export class ModuleTexts {
     }
     const version = versionOf(texts);
     // Timed from the end of the scan: after one that outlasts the interval, every call would otherwise scan again.
-    this.#versions.set(module, { version, at: performance.now() });
+    this.#versions.set(module, { version, at: now() });
     return version;
   }
 

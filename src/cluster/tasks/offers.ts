@@ -1,3 +1,4 @@
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Job } from "../../tasks/scheduler/job.ts";
 import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
 import type { NodeService } from "../node-service.ts";
@@ -55,7 +56,7 @@ export class Offers {
   /** The nodes that are looked at, as long as any job waits. */
   readonly #targets = new Map<string, Target>();
   readonly #workers = new Map<string, number>();
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
   /** The scheduler's queue has had jobs for `IDLE_MS`. */
   #isQueueDue = false;
   #isStopped = false;
@@ -92,7 +93,7 @@ export class Offers {
 
   /** Jobs may wait that other nodes could run. */
   onWaiting(): void {
-    this.#timer ??= setTimeout(() => {
+    this.#timer ??= startTimeout(() => {
       this.#timer = undefined;
       this.#isQueueDue = this.#scheduler.waitingCount > 0;
       if (this.#hasJobs) for (const node of [this.#node.number, ...this.#node.others]) this.#targetOf(node);
@@ -104,7 +105,7 @@ export class Offers {
     const target = this.#targets.get(node);
     if (target === undefined) return;
     if (target.jobs.size > 0) target.wake();
-    else setTimeout(() => target.wake(), IDLE_MS).unref();
+    else startTimeout(() => target.wake(), IDLE_MS).unref();
   }
 
   /** Takes note of nodes that have come or left. */
@@ -139,9 +140,9 @@ export class Offers {
       const queued = isOwn ? [] : this.#takeQueued(node, load.idle - jobs.length);
       if (isOwn) this.#keep(jobs);
       else await this.#send(node, jobs, queued);
-      const timer = setTimeout(resolve, isOwn ? IDLE_MS : PAUSE_MS);
+      const timer = startTimeout(resolve, isOwn ? IDLE_MS : PAUSE_MS);
       await promise;
-      clearTimeout(timer);
+      timer.cancel();
     }
     this.#targets.delete(node);
     this.#keep(target.take(Number.POSITIVE_INFINITY));
@@ -151,14 +152,14 @@ export class Offers {
   #takeOwn(node: string, target: Target, { workers, free }: Load): Job[] {
     // They would wait as long as all other workers are busy.
     if (workers === 0) this.#keep(target.take(Number.POSITIVE_INFINITY));
-    const now = performance.now();
-    if (free > 0) target.ahead = now - target.filledAt < QUICK_MS ? Math.min(MOST_AHEAD, target.ahead * 2) : 1;
-    const isOverdue = now - target.fullSince > PATIENCE_MS;
+    const time = now();
+    if (free > 0) target.ahead = time - target.filledAt < QUICK_MS ? Math.min(MOST_AHEAD, target.ahead * 2) : 1;
+    const isOverdue = time - target.fullSince > PATIENCE_MS;
     const turns = isOverdue ? workers - this.#away.jobCountOf(node) : 0;
     const jobs = target.take(Math.max(free * target.ahead, turns));
     if (target.jobs.size === 0) return jobs;
-    if (free > 0) target.filledAt = now;
-    target.fullSince = Math.min(target.fullSince, now);
+    if (free > 0) target.filledAt = time;
+    target.fullSince = Math.min(target.fullSince, time);
     return jobs;
   }
 
@@ -167,7 +168,7 @@ export class Offers {
     const isPossible = (job: Job) => node === this.#node.number || this.#canSend(node, job);
     const jobs: Job[] = [];
     for (const other of this.#targets.values())
-      if (performance.now() - other.fullSince >= IDLE_MS) jobs.push(...other.take(count - jobs.length, isPossible));
+      if (now() - other.fullSince >= IDLE_MS) jobs.push(...other.take(count - jobs.length, isPossible));
     if (this.#scheduler.waitingCount === 0) this.#isQueueDue = false;
     return jobs;
   }

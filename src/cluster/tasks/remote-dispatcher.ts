@@ -1,3 +1,4 @@
+import { now, sleep } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -113,7 +114,7 @@ export class RemoteDispatcher {
   isPossible(node: string, { call }: Pick<Job, "call">): boolean {
     // The module of this node, if there is one, is not the version in the bundle.
     if (call.file !== undefined) return false;
-    return (this.#refused.get(call.module)?.get(node)?.until ?? 0) <= performance.now();
+    return (this.#refused.get(call.module)?.get(node)?.until ?? 0) <= now();
   }
 
   /** The jobs that a node has, without generators, which mostly wait for their readers. */
@@ -132,7 +133,7 @@ export class RemoteDispatcher {
 
   #refuse(node: string, { call: { module } }: Job, why: string): void {
     const nodes = this.#refused.get(module) ?? new Map();
-    this.#refused.set(module, nodes.set(node, { why, until: performance.now() + REFUSED_MS }));
+    this.#refused.set(module, nodes.set(node, { why, until: now() + REFUSED_MS }));
   }
 
   /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */
@@ -343,7 +344,7 @@ export class RemoteDispatcher {
     const open = this.#resending.get(node) ?? { count: 0, end: Promise.withResolvers<void>() };
     this.#resending.set(node, open);
     open.count++;
-    void Promise.race([Promise.allSettled([sending]), Bun.sleep(timeouts.taskOrderMs)]).then(() => {
+    void Promise.race([Promise.allSettled([sending]), sleep(timeouts.taskOrderMs)]).then(() => {
       if (--open.count > 0) return;
       this.#resending.delete(node);
       open.end.resolve();

@@ -1,3 +1,4 @@
+import { inNextTurn, now, sleep, startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { ObjectRef } from "../../object/ref.ts";
@@ -115,10 +116,10 @@ export class RemoteExecutor {
 
   /** The calls that are about to need a worker, also those of this node. */
   get arriving(): number {
-    const now = performance.now();
+    const time = now();
     return this.#arriving
       .values()
-      .reduce((count, since) => count + Number(now - since < ARRIVAL_MS), this.#host.scheduler.heldWithin(ARRIVAL_MS));
+      .reduce((count, since) => count + Number(time - since < ARRIVAL_MS), this.#host.scheduler.heldWithin(ARRIVAL_MS));
   }
 
   /** Whether another node has sent this job. */
@@ -182,15 +183,15 @@ export class RemoteExecutor {
 
   /** Resolves when other nodes had the time to ask for the last results, or at `end`. This node may stop then. */
   async settled(end: number): Promise<void> {
-    const isDue = () => this.#telling === 0 && performance.now() - this.#toldAt > FETCH_MS;
-    while (!isDue() && performance.now() < end) await Bun.sleep(10);
+    const isDue = () => this.#telling === 0 && now() - this.#toldAt > FETCH_MS;
+    while (!isDue() && now() < end) await sleep(10);
   }
 
   /** Ends the tasks of nodes that have left. */
   removeOthers(living: ReadonlySet<string>): void {
     for (const [peer, guest] of [...this.#guests]) {
       if (living.has(peer)) guest.newUntil = 0;
-      else if (performance.now() >= guest.newUntil) this.#remove(peer);
+      else if (now() >= guest.newUntil) this.#remove(peer);
     }
   }
 
@@ -235,9 +236,9 @@ export class RemoteExecutor {
     guest.calls.set(number, entry);
     this.#numbers.set(call, number);
     // By then, the other node has told that its reader needs the first value.
-    if (stream) setTimeout(() => (entry.results = call.results), KEEP_MS).unref();
+    if (stream) startTimeout(() => (entry.results = call.results), KEEP_MS).unref();
     const { owner, line } = this.#programOf(peer, guest, sent.program ?? 0);
-    this.#arriving.set(entry, performance.now());
+    this.#arriving.set(entry, now());
     const arrived = () => {
       this.#arriving.delete(entry);
       // The list keeps their objects.
@@ -324,7 +325,7 @@ export class RemoteExecutor {
     const known = this.#guests.get(peer);
     if (known?.epoch === epoch) return known;
     if (known !== undefined) this.#remove(peer);
-    const newUntil = this.#node.others.includes(peer) ? 0 : performance.now() + LIFE_MS;
+    const newUntil = this.#node.others.includes(peer) ? 0 : now() + LIFE_MS;
     const guest = {
       epoch,
       programs: new Map(),
@@ -377,7 +378,7 @@ export class RemoteExecutor {
     if (guest.news !== undefined) return guest.news;
     guest.news = { parts: [], lines: [] };
     this.#telling++;
-    setImmediate(() => void this.#tell(peer, guest).finally(() => this.#telling--));
+    inNextTurn(() => void this.#tell(peer, guest).finally(() => this.#telling--));
     return guest.news;
   }
 
@@ -397,9 +398,9 @@ export class RemoteExecutor {
   }
 
   #told(guest: Guest, numbers: readonly number[]): void {
-    this.#toldAt = performance.now();
+    this.#toldAt = now();
     this.#release(guest, numbers, KEEP_MS);
-    setTimeout(() => {
+    startTimeout(() => {
       for (const number of numbers) guest.calls.delete(number);
     }, REMEMBER_MS).unref();
   }
@@ -414,7 +415,7 @@ export class RemoteExecutor {
       call.results = [];
       return false;
     });
-    if (left.length > 0) setTimeout(() => this.#release(guest, left, leftMs - LOOK_MS), LOOK_MS).unref();
+    if (left.length > 0) startTimeout(() => this.#release(guest, left, leftMs - LOOK_MS), LOOK_MS).unref();
   }
 }
 

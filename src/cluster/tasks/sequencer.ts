@@ -1,3 +1,4 @@
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 
 interface Place {
@@ -11,7 +12,7 @@ interface Place {
 export class Sequencer {
   readonly #places = new Set<Place>();
   readonly #onEmpty: () => void;
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
 
   constructor(onEmpty: () => void = () => undefined) {
     this.#onEmpty = onEmpty;
@@ -19,7 +20,7 @@ export class Sequencer {
 
   /** Takes the next place. Returns the function that gets the step, once. The step must not throw. */
   join(): (step: () => void) => void {
-    const place: Place = { until: performance.now() + timeouts.taskOrderMs, step: undefined, isPassed: false };
+    const place: Place = { until: now() + timeouts.taskOrderMs, step: undefined, isPassed: false };
     this.#places.add(place);
     this.#advance();
     return step => {
@@ -31,9 +32,9 @@ export class Sequencer {
 
   #advance(): void {
     for (const place of this.#places) {
-      const leftMs = place.step === undefined ? place.until - performance.now() : 0;
+      const leftMs = place.step === undefined ? place.until - now() : 0;
       if (leftMs > 0) {
-        this.#timer ??= setTimeout(() => {
+        this.#timer ??= startTimeout(() => {
           this.#timer = undefined;
           this.#advance();
         }, leftMs).unref();
@@ -43,7 +44,7 @@ export class Sequencer {
       place.isPassed = true;
       place.step?.();
     }
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
     this.#timer = undefined;
     this.#onEmpty();
   }

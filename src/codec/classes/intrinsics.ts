@@ -1,4 +1,4 @@
-import { isNative } from "./unsupported-reasons.ts";
+import { isNative } from "../../base/is-native.ts";
 
 // The engine's classes, getters and methods, taken when the codec loads. They read the internal slots of an object: its own properties,
 // its class and a global that is replaced later can't change what they say.

@@ -1,3 +1,4 @@
+import { isNative } from "../../base/is-native.ts";
 import { isFromPackage } from "../../engine/package-class.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { type Callable, hasNamesake, nameOf, registeredClass } from "./names.ts";
@@ -15,14 +16,6 @@ export function isRevoked(value: unknown): boolean {
   } catch {
     return true;
   }
-}
-
-const asText = Function.prototype.toString;
-
-/** Whether the engine, not JavaScript, is what a function or class is made of. */
-export function isNative(callable: Callable): boolean {
-  // The mark is at the end. The text before it may be long.
-  return /\{\s*\[native code\]\s*\}\s*$/.test(asText.call(callable).slice(-40));
 }
 
 /** Why a function or class can't be encoded. */

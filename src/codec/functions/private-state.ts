@@ -1,4 +1,4 @@
-import { isNative } from "../classes/unsupported-reasons.ts";
+import { isNative } from "../../base/is-native.ts";
 import { sourceOf } from "./source.ts";
 
 const known = new WeakMap<object, boolean>();

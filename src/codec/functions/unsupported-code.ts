@@ -1,6 +1,6 @@
+import { isNative } from "../../base/is-native.ts";
 import { isFromPackage } from "../../engine/package-class.ts";
 import type { Callable } from "../classes/names.ts";
-import { isNative } from "../classes/unsupported-reasons.ts";
 import { builtinName } from "./builtin.ts";
 import { captured } from "./capture.ts";
 import { PARENT_NAME } from "./class-analysis.ts";

@@ -1,8 +1,9 @@
 import * as types from "node:util/types";
+import { isNative } from "../../base/is-native.ts";
 import { isEngineClass } from "../classes/intrinsics.ts";
 import { type Callable, nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
-import { constructorOf, isNative, ownConstructor } from "../classes/unsupported-reasons.ts";
+import { constructorOf, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Decoder } from "../decoder.ts";
 import type { Allowed, Composite, Leaf } from "../extension.ts";
 import { isPlainError } from "../types/error.ts";

@@ -1,8 +1,9 @@
+import { isNative } from "../../base/is-native.ts";
 import { isSafeBuilder } from "../classes/engine-classes.ts";
 import { type Callable, nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { type Class, customOf, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
-import { constructorOf, isNative, UnsupportedValue } from "../classes/unsupported-reasons.ts";
+import { constructorOf, UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import type { Step } from "../wire/path.ts";

@@ -1,3 +1,4 @@
+import { isNative } from "../../base/is-native.ts";
 import {
   accepts,
   classNow,
@@ -8,7 +9,7 @@ import {
   withoutStack,
 } from "../classes/intrinsics.ts";
 import { type Callable, nameOf } from "../classes/names.ts";
-import { constructorOf, isNative, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
+import { constructorOf, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Allowed, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";

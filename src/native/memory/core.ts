@@ -1,5 +1,5 @@
 import { type Pointer, toArrayBuffer } from "bun:ffi";
-import { clearInterval, setInterval } from "../backend.ts";
+import { MAX_TIMER_MS, startInterval, type Timeout } from "../../base/clock.ts";
 import { BufferRow, Exchange, Item, Structure, setU64, u64 } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
 import { bytesAt, Instance } from "./instance.ts";
@@ -31,7 +31,7 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
     drop: store => exports.plasmid_drop(0, store),
   });
   const calls = new Calls(instance, released);
-  setInterval(() => calls.endReleased(), IDLE_MS).unref();
+  startInterval(() => calls.endReleased(), IDLE_MS).unref();
   const core: Record<string, unknown> = {};
   for (const [name, { args, returns }] of Object.entries(signatures)) core[name] = calls.of(name, args, returns);
   return Object.assign(core, {
@@ -57,16 +57,15 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
 
 /** How often a program that makes no calls handles the ends of its buffers. */
 const IDLE_MS = 250;
-const FOREVER_MS = 2 ** 31 - 1;
 
 function connect(instance: Instance, fd: number, woken: () => void) {
   instance.listeners.set(fd, woken);
-  let hold: Timer | undefined;
-  const unref = () => clearInterval(hold);
+  let hold: Timeout | undefined;
+  const unref = () => hold?.cancel();
   return {
     ref() {
       unref();
-      hold = setInterval(() => {}, FOREVER_MS);
+      hold = startInterval(() => {}, MAX_TIMER_MS);
     },
     unref,
     terminate() {

@@ -1,8 +1,8 @@
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { readFileSync } from "node:fs";
+import { inNextTurn, MAX_TIMER_MS } from "../../base/clock.ts";
 import { PlatformError } from "../../base/errors.ts";
-import { setImmediate } from "../backend.ts";
-import { unstoppable } from "../clocks.ts";
+import { unstoppable } from "../../base/stopped-clocks.ts";
 
 /** The exports of csrc/platform/wasm, and the functions of plasmid.h. */
 interface Exports {
@@ -88,7 +88,7 @@ export class Instance {
       host_pid: () => process.pid,
       host_grow: (bytes: number) => this.#grow(bytes),
       host_say: (at: number, count: number) => void process.stderr.write(this.#at(at, count).slice()),
-      host_sleep: (ms: number) => Bun.sleepSync(Math.min(ms, 2 ** 31 - 1)),
+      host_sleep: (ms: number) => Bun.sleepSync(Math.min(ms, MAX_TIMER_MS)),
       host_run_threads: () => this.runThreads(),
       host_suspend: () => {
         throw SUSPENDED;
@@ -109,7 +109,7 @@ export class Instance {
   runThreads(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => this.#turn());
+    inNextTurn(() => this.#turn());
   }
 
   /** Lets the threads of the core work at once. No function of the core may run meanwhile. */

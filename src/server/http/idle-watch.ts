@@ -1,5 +1,6 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
+import { now, startInterval, type Timeout } from "../../base/clock.ts";
 
 const EVERY_MS = 1000;
 
@@ -7,25 +8,25 @@ const EVERY_MS = 1000;
 export class IdleWatch {
   /** By socket: since when it has no request. */
   readonly #idle = new Map<Socket, number>();
-  readonly #timer: Timer;
+  readonly #timer: Timeout;
 
   constructor(server: Server, timeoutS: number) {
     server.on("connection", socket => {
-      this.#idle.set(socket, performance.now());
+      this.#idle.set(socket, now());
       socket.once("close", () => this.#idle.delete(socket));
     });
     server.on("request", ({ socket }, response) => {
       this.#idle.delete(socket);
       response.once("close", () => {
-        if (!socket.destroyed) this.#idle.set(socket, performance.now());
+        if (!socket.destroyed) this.#idle.set(socket, now());
       });
     });
-    this.#timer = setInterval(() => this.#look(performance.now() - timeoutS * 1000), EVERY_MS);
+    this.#timer = startInterval(() => this.#look(now() - timeoutS * 1000), EVERY_MS);
     this.#timer.unref();
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 
   #look(before: number): void {

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { inNextTurn, startTimeout } from "../../base/clock.ts";
 import { bytesIn, cutPieces, type Pieces } from "../../forms/pieces.ts";
 import { discard, isPostponed } from "./body.ts";
 import { HttpError } from "./http-error.ts";
@@ -47,8 +48,8 @@ function isSending(request: IncomingMessage): boolean {
 
 /** Many clients only read a response after the last byte of their body. So the server takes the rest of a refused body before it closes. */
 function endAfterBody(response: ServerResponse): void {
-  const timer = setTimeout(() => response.destroy(), REST_MS);
-  response.once("close", () => clearTimeout(timer));
+  const timer = startTimeout(() => response.destroy(), REST_MS);
+  response.once("close", () => timer.cancel());
   response.req.once("end", () => response.end());
   response.req.on("data", discard).resume();
 }
@@ -157,7 +158,7 @@ function sendParts(response: ServerResponse, parts: Pieces, stalls: StallWatch):
         // While a client keeps up, neither `write` nor "drain" returns to the event loop.
         if (written >= turnEnd) {
           turnEnd = written + PART;
-          setImmediate(write);
+          inNextTurn(write);
           return;
         }
         const part = parts[next++]!;

@@ -1,3 +1,5 @@
+import { now, startInterval, type Timeout } from "../../base/clock.ts";
+
 /** A transfer slower than this is a stalled one. */
 const LEAST_BYTES_PER_SECOND = 1024;
 const EVERY_MS = 1000;
@@ -13,28 +15,28 @@ interface Watched {
 /** Ends the transfers of clients that send or take almost nothing for a while. One timer serves all of them. */
 export class StallWatch {
   readonly #watched = new Set<Watched>();
-  readonly #timer: Timer;
+  readonly #timer: Timeout;
 
   constructor(timeoutS: number) {
-    this.#timer = setInterval(() => this.#look(timeoutS * 1000), EVERY_MS);
+    this.#timer = startInterval(() => this.#look(timeoutS * 1000), EVERY_MS);
     this.#timer.unref();
   }
 
   /** Watches a transfer until the returned function is called. `end` cuts it off. */
   watch(moved: () => number, end: () => void): () => void {
-    const watched = { moved, end, last: moved(), since: performance.now() };
+    const watched = { moved, end, last: moved(), since: now() };
     this.#watched.add(watched);
     return () => this.#watched.delete(watched);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
   }
 
   #look(timeoutMs: number): void {
-    const now = performance.now();
+    const time = now();
     for (const watched of this.#watched) {
-      const elapsed = now - watched.since;
+      const elapsed = time - watched.since;
       if (elapsed < timeoutMs) continue;
       const moved = watched.moved();
       if (moved - watched.last < (LEAST_BYTES_PER_SECOND * elapsed) / 1000) {
@@ -42,7 +44,7 @@ export class StallWatch {
         watched.end();
       } else {
         watched.last = moved;
-        watched.since = now;
+        watched.since = time;
       }
     }
   }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { timeoutSignal } from "../../base/clock.ts";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
 import type { ServerContext } from "../context.ts";
@@ -46,7 +47,7 @@ async function lookUp(call: ClusterCall): Promise<void> {
   const name = nameOf(call);
   const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? LONGEST_WAIT_MS), LONGEST_WAIT_MS);
   if (!(timeoutMs >= 0)) throw new HttpError(400, "ERR_PLASMID_INVALID", "timeoutMs is no number of milliseconds");
-  const signal = query.has("wait") ? AbortSignal.any([endOf(call), AbortSignal.timeout(timeoutMs)]) : undefined;
+  const signal = query.has("wait") ? AbortSignal.any([endOf(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.lookUp(name, signal);
   if (ref === undefined) {
     if (call.context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");

@@ -1,3 +1,4 @@
+import { timeoutSignal } from "../../base/clock.ts";
 import type { Release } from "../budget.ts";
 import type { ServerContext } from "../context.ts";
 import { copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
@@ -35,7 +36,7 @@ export async function withWholeBody<T>(
 
 /** Waits for a share of the memory for request bodies. @throws HttpError */
 export function shareOf(call: Call<ServerContext>, bytes: number): Promise<Release> {
-  const signal = AbortSignal.any([goneOf(call), AbortSignal.timeout(TURN_MS)]);
+  const signal = AbortSignal.any([goneOf(call), timeoutSignal(TURN_MS)]);
   return call.context.bodies.reads.take(bytes, signal).catch(() => {
     throw new HttpError(503, "ERR_PLASMID_BUSY", "other long bodies take all memory for them: send it again later");
   });

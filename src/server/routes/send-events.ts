@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { startInterval } from "../../base/clock.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
 import { endOf } from "./end-of.ts";
@@ -20,14 +21,14 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
     return;
   }
   response.write(": events\n\n");
-  const heartbeat = setInterval(() => response.write(": still here\n\n"), HEARTBEAT_MS);
+  const heartbeat = startInterval(() => response.write(": still here\n\n"), HEARTBEAT_MS);
   try {
     for await (const { id, event } of context.feeds.read(store, last, ended)) {
       const text = `id: ${id}\nevent: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;
       if (!response.write(text)) await drained(call, ended);
     }
   } finally {
-    clearInterval(heartbeat);
+    heartbeat.cancel();
     response.end();
   }
 }

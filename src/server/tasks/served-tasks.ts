@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import type { Report } from "../../cluster/objects/report.ts";
@@ -79,7 +80,7 @@ export class ServedTasks {
 
   /** Ends the tasks that wait, and waits for the others for so long. */
   async stop(ms: number): Promise<void> {
-    const end = performance.now() + ms;
+    const end = now() + ms;
     this.#cluster?.stop();
     await Promise.all([...this.#hosts.values()].map(host => host.stop(ms)));
     await this.#cluster?.settled(end);

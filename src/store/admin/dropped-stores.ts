@@ -1,6 +1,6 @@
+import { startTimeout } from "../../base/clock.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { Segment } from "../../native/segment.ts";
-import { startTimeout } from "../real-time.ts";
 import { holderRows } from "./holders.ts";
 import { objectNamesOf } from "./object-info.ts";
 import { statsOf } from "./stats.ts";

@@ -1,8 +1,8 @@
+import { startTimeout } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
-import { startTimeout } from "../real-time.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 
 /** Smaller objects have no views. */

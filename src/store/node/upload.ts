@@ -1,3 +1,4 @@
+import { startInterval } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
@@ -23,11 +24,11 @@ export async function upload(
     reported = Math.max(reported, send.bytes);
     return code !== undefined;
   };
-  const timer = setInterval(look, PROGRESS_MS);
+  const timer = startInterval(look, PROGRESS_MS);
   try {
     await waits.until(look, { signal }, () => undefined);
   } finally {
-    clearInterval(timer);
+    timer.cancel();
     send.end();
   }
   segment.check(code!);

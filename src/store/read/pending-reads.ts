@@ -1,10 +1,10 @@
 import { shown } from "../../base/arguments.ts";
+import { now, startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { now, startTimeout } from "../real-time.ts";
 import { areRefs, type Target, targetOf, targetText } from "../target.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { Readiness } from "../wait/readiness.ts";

@@ -1,8 +1,8 @@
+import { now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { now } from "../real-time.ts";
 import { type Target, targetText } from "../target.ts";
 import { SLICE_MS } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";

@@ -1,8 +1,8 @@
+import { startTimeout } from "../../base/clock.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import { Structure } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
-import { startTimeout } from "../real-time.ts";
 import type { Refs } from "../refs.ts";
 import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";

@@ -1,7 +1,7 @@
 import { edenGC, heapSize, numberOfDFGCompiles } from "bun:jsc";
+import { now } from "../../base/clock.ts";
 import { makeCode } from "../../codec/jit/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import { now } from "../real-time.ts";
 
 /** One of so many collections is a full one, because objects that survive the young collections are old. */
 const FULL_EVERY = 16;

@@ -1,9 +1,9 @@
+import { now, startTimeout } from "../../base/clock.ts";
 import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
-import { now, startTimeout } from "../real-time.ts";
 import type { GcTrigger } from "./gc-trigger.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import type { WaitOptions } from "./wait-options.ts";

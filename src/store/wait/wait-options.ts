@@ -1,7 +1,7 @@
 import { checkOptions, shown, warnOfOptions, warnOnce } from "../../base/arguments.ts";
+import { MAX_TIMER_MS, now, startUserTimeout } from "../../base/clock.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
 import type { OptionNames } from "../../base/option-names.ts";
-import { now, startUserTimeout } from "../real-time.ts";
 
 /**
  * How long a call waits.
@@ -105,11 +105,8 @@ export function aborted(signal: AbortSignal, store: string): AbortedError {
   return new AbortedError("the wait was aborted by its signal", { store, cause: signal.reason });
 }
 
-/** With a longer timeout `setTimeout` fires at once. */
-export const LONGEST_TIMER_MS = 2 ** 31 - 1;
-
 /**
- * Waits for work of this process until `deadline` (of `performance.now()`), or until the signal is aborted. The work itself continues.
+ * Waits for work of this process until `deadline` (on the clock of `now()`), or until the signal is aborted. The work itself continues.
  *
  * @param what the name of the work in the error
  */
@@ -124,7 +121,7 @@ export function within<T>(
     const onAbort = () => finish(() => reject(aborted(signal!, store)));
     const onTimeout = () => finish(() => reject(new TimedOutError(`${what} takes longer than timeoutMs`, { store })));
     const leftMs = Math.max(0, Math.ceil(deadline - now()));
-    const timer = leftMs <= LONGEST_TIMER_MS ? startUserTimeout(onTimeout, leftMs) : undefined;
+    const timer = leftMs <= MAX_TIMER_MS ? startUserTimeout(onTimeout, leftMs) : undefined;
     const finish = (end: () => void) => {
       timer?.cancel();
       forgetSignal?.();

@@ -1,6 +1,6 @@
+import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
-import { startUserTimeout, type Timeout } from "../real-time.ts";
-import { aborted, checkSignal, LONGEST_TIMER_MS, timeoutOf, type WaitOptions, whenAborted } from "./wait-options.ts";
+import { aborted, checkSignal, timeoutOf, type WaitOptions, whenAborted } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
 /** So many awaited objects need no pause between two looks. */
@@ -103,7 +103,7 @@ export class WaitQueue implements WakeHandler {
       };
       this.#pending.add(pending);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
-      if (timeoutMs <= LONGEST_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(late)), timeoutMs);
+      if (timeoutMs <= MAX_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(late)), timeoutMs);
     });
   }
 

@@ -1,8 +1,8 @@
+import { now, startTimeout } from "../../base/clock.ts";
 import { type PlasmidError, SystemError } from "../../base/errors.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
-import { now, startTimeout } from "../real-time.ts";
 import type { GcTrigger } from "./gc-trigger.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 

@@ -1,7 +1,7 @@
 import { fstatSync } from "node:fs";
 import type { Socket } from "bun";
+import { startTimeout } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
-import { startTimeout } from "../real-time.ts";
 
 /** How often a thread that waits checks its descriptor. */
 const CHECK_EVERY_MS = 1000;

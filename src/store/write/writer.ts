@@ -1,5 +1,6 @@
 import type { Pointer } from "bun:ffi";
 import { shown, warnOnce } from "../../base/arguments.ts";
+import { now } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
@@ -13,7 +14,6 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { privateCopy } from "../../object/snapshot.ts";
 import { checkObjectName, nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
-import { now } from "../real-time.ts";
 import type { Refs } from "../refs.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";

@@ -1,5 +1,5 @@
+import { now, sleep } from "../../base/clock.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
-import { now, sleep } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";

@@ -1,4 +1,5 @@
 import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { now } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -47,14 +48,14 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
   const running: ObjectRef[] = [];
   const { capacity, used } = store.stats();
   const aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
-  let last = performance.now();
+  let last = now();
   let meanMs = AHEAD_MS;
   const reader = new ResultReader(store, capacity - used);
   const take = async () => {
     for (const result of (await reader.read(running.shift()!)) as unknown[]) results.push(result);
-    const now = performance.now();
-    meanMs += (now - last - meanMs) * NEWEST;
-    last = now;
+    const time = now();
+    meanMs += (time - last - meanMs) * NEWEST;
+    last = time;
   };
   const isBusy = () => {
     const workers = Math.max(1, pool.workers());

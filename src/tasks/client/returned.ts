@@ -2,7 +2,7 @@
  * Captures what the program's functions return before other calls can change it. Calls that run at the same time in one process may all use
  * one buffer for their results.
  */
-import { inNextTurn } from "../../store/real-time.ts";
+import { nextTurn } from "../../base/clock.ts";
 
 /** The promises that functions returned in this turn of the event loop, until their values are captured. */
 const uncaptured = new Set<Promise<unknown>>();
@@ -31,7 +31,7 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
 
 async function clearAfterTurn(): Promise<void> {
   isClearScheduled = true;
-  await new Promise<void>(inNextTurn);
+  await countedTurn();
   isClearScheduled = false;
   uncaptured.clear();
 }
@@ -41,13 +41,13 @@ async function clearAfterTurn(): Promise<void> {
  * microtasks, and this call could run between the other's `return` and the capture of its value.
  */
 export function ownTurn(): Promise<void> | undefined {
-  return uncaptured.size === 0 && waitingCalls === 0 ? undefined : nextTurn();
+  return uncaptured.size === 0 && waitingCalls === 0 ? undefined : countedTurn();
 }
 
 // The engine runs all microtasks after each immediate, and immediates keep their order.
-async function nextTurn(): Promise<void> {
+async function countedTurn(): Promise<void> {
   waitingCalls++;
-  await new Promise<void>(inNextTurn);
+  await nextTurn();
   waitingCalls--;
 }
 

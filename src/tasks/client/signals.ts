@@ -1,5 +1,5 @@
+import { startTimeout } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { startTimeout } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import type { RefWords } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";

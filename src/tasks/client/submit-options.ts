@@ -1,15 +1,13 @@
 import { checkInteger, shown } from "../../base/arguments.ts";
+import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { JobOptions } from "../protocol/job-options.ts";
 import { checkRef } from "../protocol/ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 
-/** The longest time of a timer. A longer one means no limit. */
-const LONGEST_MS = 2 ** 31 - 1;
-
 /** A time limit in whole milliseconds. @throws InvalidArgumentError */
 function limitOf(timeoutMs: number | undefined): number | undefined {
-  if (timeoutMs === undefined || timeoutMs > LONGEST_MS) return undefined;
+  if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
   throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give a number of milliseconds");
 }

@@ -1,9 +1,9 @@
 import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
+import { startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { startTimeout } from "../../store/real-time.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
 import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";

@@ -1,6 +1,6 @@
+import { now, sleep } from "../../base/clock.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { now, sleep } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";

@@ -1,4 +1,5 @@
 import { checkInteger } from "../../base/arguments.ts";
+import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -89,7 +90,7 @@ export class Actors {
   readonly #ending = new Set<Promise<void>>();
   // A number of an earlier host must not lead to another actor.
   #numbers = Math.floor(Math.random() * 2 ** 40);
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
   /** Undefined if there are none. */
   others: OtherNodes | undefined;
   /** Called when a call has its result. */
@@ -218,7 +219,7 @@ export class Actors {
   }
 
   async endAll(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     for (const claim of this.#claims.values()) claim.isAbandoned = true;
     await this.#endWhere(() => true);
     await Promise.all(this.#ending);
@@ -241,7 +242,7 @@ export class Actors {
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     };
-    this.#timer ??= setInterval(look, LOOK_MS);
+    this.#timer ??= startInterval(look, LOOK_MS);
     this.#timer.unref();
   }
 

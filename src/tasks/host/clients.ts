@@ -1,3 +1,4 @@
+import { startTimeout, type Timeout } from "../../base/clock.ts";
 import type { ToClient } from "../protocol/messages.ts";
 import type { Job } from "../scheduler/job.ts";
 
@@ -25,7 +26,7 @@ export class Clients {
   readonly #rows = new Map<number, Row>();
   readonly #jobs: () => ReadonlyMap<number, Job>;
   #owners = 0;
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
 
   /** `jobs`: those that are not done. */
   constructor(jobs: () => ReadonlyMap<number, Job>) {
@@ -53,7 +54,7 @@ export class Clients {
 
   /** Tells how many tasks run, from now until all jobs are done. */
   watch(): void {
-    if (this.#rows.size > 0) this.#timer ??= setTimeout(() => this.#tellRunning(), RUNNING_MS).unref();
+    if (this.#rows.size > 0) this.#timer ??= startTimeout(() => this.#tellRunning(), RUNNING_MS).unref();
   }
 
   ended(job: Job): void {

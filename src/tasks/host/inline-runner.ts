@@ -1,5 +1,5 @@
+import { startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { startUserTimeout, type Timeout } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
 import type { Progress } from "../client/progress.ts";

@@ -1,4 +1,4 @@
-import { now, sleep } from "../../store/real-time.ts";
+import { now, sleep } from "../../base/clock.ts";
 import "../client/names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";

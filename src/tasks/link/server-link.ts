@@ -1,10 +1,10 @@
 import { createConnection } from "node:net";
+import { startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
 import { connect } from "../../rpc/connect.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { startTimeout } from "../../store/real-time.ts";
 import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;

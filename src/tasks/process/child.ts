@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Subprocess } from "bun";
+import { now, startTimeout } from "../../base/clock.ts";
 import { PlatformError, VersionError } from "../../base/errors.ts";
-import { now, startTimeout } from "../../store/real-time.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../protocol/messages.ts";
 import { launchOf } from "./launch.ts";
 

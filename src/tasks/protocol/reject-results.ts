@@ -1,8 +1,8 @@
+import { now, sleep } from "../../base/clock.ts";
 import { StoreFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
-import { now, sleep } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import type { Failure } from "./failure.ts";
 import { wordsOf } from "./ref-words.ts";

@@ -1,4 +1,4 @@
-import type { Timeout } from "../../store/real-time.ts";
+import type { Timeout } from "../../base/clock.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /** The worker that a job was sent to: see `WorkerProcess`. */

@@ -1,6 +1,6 @@
+import { now, startTimeout, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { now, startTimeout, startUserTimeout, type Timeout } from "../../store/real-time.ts";
 import type { Store } from "../../store/store.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { Failure } from "../protocol/failure.ts";

@@ -1,4 +1,4 @@
-import { now } from "../../store/real-time.ts";
+import { now } from "../../base/clock.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
 import type { FromWorker, NamedTask, PackedReports, RefWords, ToWorker } from "../protocol/messages.ts";
 import { aheadAfter, REPORT_WORDS, RunFlag } from "../protocol/messages.ts";

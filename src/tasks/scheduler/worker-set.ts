@@ -1,5 +1,5 @@
+import { startTimeout } from "../../base/clock.ts";
 import type { VersionError } from "../../base/errors.ts";
-import { startTimeout } from "../../store/real-time.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";

@@ -1,4 +1,4 @@
-import { setImmediate } from "node:timers/promises";
+import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
 import { actorConflictOf, findActorType } from "../client/actor.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
@@ -33,7 +33,7 @@ export class ActorRunner {
   #isListening = false;
   /** The calls that are done since the last report. */
   readonly #done: number[] = [];
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
 
   /** `onFailure` is called after a constructor that throws. */
   constructor(store: Store, message: ActorMessage, send: (message: FromWorker) => void, onFailure: () => void) {
@@ -46,7 +46,7 @@ export class ActorRunner {
 
   add(calls: readonly CallMessage[]): void {
     this.#queue.push(...calls);
-    this.#heardAt = performance.now();
+    this.#heardAt = now();
     this.#next();
   }
 
@@ -89,7 +89,7 @@ export class ActorRunner {
 
   #next(): void {
     if (this.#isListening || this.#queue.length === 0) return;
-    if (performance.now() - this.#heardAt > DEAF_MS) {
+    if (now() - this.#heardAt > DEAF_MS) {
       void this.#listen();
       return;
     }
@@ -100,10 +100,10 @@ export class ActorRunner {
   // The event loop reads messages between two of its turns.
   async #listen(): Promise<void> {
     this.#isListening = true;
-    await setImmediate();
-    await setImmediate();
+    await nextTurn();
+    await nextTurn();
     this.#isListening = false;
-    this.#heardAt = performance.now();
+    this.#heardAt = now();
     this.#next();
   }
 
@@ -136,11 +136,11 @@ export class ActorRunner {
   // A message wakes the host, so calls share one. Only the death of this process makes the host look at the calls that it knows.
   #report(job: number): void {
     if (this.#done.push(job) === MOST_UNREPORTED) this.#flush();
-    else this.#timer ??= setTimeout(() => this.#flush(), REPORT_MS);
+    else this.#timer ??= startTimeout(() => this.#flush(), REPORT_MS);
   }
 
   #flush(): void {
-    clearTimeout(this.#timer);
+    this.#timer?.cancel();
     this.#timer = undefined;
     this.#send({ called: this.#done.splice(0) });
   }

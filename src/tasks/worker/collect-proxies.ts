@@ -1,3 +1,4 @@
+import { startInterval } from "../../base/clock.ts";
 import { proxyCounts } from "../client/actor.ts";
 
 const LOOK_MS = 1000;
@@ -24,5 +25,5 @@ export function collectProxies(): void {
       Bun.gc(true);
     }
   };
-  setInterval(look, LOOK_MS).unref();
+  startInterval(look, LOOK_MS).unref();
 }

@@ -1,3 +1,4 @@
+import { now } from "../../base/clock.ts";
 import { currentJob } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 
@@ -13,8 +14,8 @@ export function forwardLines(send: (message: FromWorker) => void): LineListener 
   let length = 0;
   let since = Number.NEGATIVE_INFINITY;
   return (lines, isError) => {
-    const now = performance.now();
-    if (now - since >= PERIOD_MS) [since, length] = [now, 0];
+    const time = now();
+    if (time - since >= PERIOD_MS) [since, length] = [time, 0];
     if (length > MOST_LENGTH) return;
     length += lines.length;
     const notice = `(pid ${process.pid}) prints too much: see the output of the server\n`;

@@ -1,3 +1,4 @@
+import { startTimeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -45,16 +46,16 @@ export function unstoredResults(): number {
 // Results that wait for the space of each other's parameters would wait for ever. So a long wait frees those of its own task.
 async function noticed<T>(store: Store, work: Promise<T>, used?: UsedParameters): Promise<T> {
   let isLong = false;
-  let timer = setTimeout(() => {
+  let timer = startTimeout(() => {
     isLong = true;
     if (++waiting === 1) react(true);
     if (used !== undefined)
-      timer = setTimeout(() => freeParameters(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
+      timer = startTimeout(() => freeParameters(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
   }, SHORT_MS);
   try {
     return await work;
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     if (isLong && --waiting === 0) react(false);
   }
 }

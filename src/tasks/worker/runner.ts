@@ -1,3 +1,4 @@
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
@@ -72,7 +73,7 @@ export class Runner {
   #done: number[] = [];
   /** When the first task of `#done` began. */
   #unreportedSince = 0;
-  #reporting: Timer | undefined;
+  #reporting: Timeout | undefined;
   /** The tasks that the host may send ahead. */
   #ahead = 1;
   /** When the worker began to compute, or reported last. */
@@ -81,7 +82,7 @@ export class Runner {
   #measured = Number.NEGATIVE_INFINITY;
   #blocked = 0;
   #isFull = false;
-  #timer: Timer | undefined;
+  #timer: Timeout | undefined;
 
   constructor(store: Store, send: (message: FromWorker) => void, { state, origin }: RunnerSettings) {
     this.#store = store;
@@ -96,7 +97,7 @@ export class Runner {
   }
 
   add({ run, tasks, more = [] }: Extract<ToWorker, { run: unknown }>): void {
-    if (this.#running.size === 0) this.#since = performance.now();
+    if (this.#running.size === 0) this.#since = now();
     this.#tasks.push(...tasks);
     const others = new Map(more);
     for (let at = 0; at < run.length; at += PACKED_WORDS) {
@@ -152,7 +153,7 @@ export class Runner {
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
     if (call.isLight) this.#light++;
-    const start = performance.now();
+    const start = now();
     let outcome: CallOutcome = "failed";
     const found = code ? undefined : (findTask(call.module, call.task) ?? (await this.#import(call)));
     if (found instanceof Failure) {
@@ -178,37 +179,37 @@ export class Runner {
   #finish(job: number, start: number, hasFailed: boolean): void {
     this.#running.delete(job);
     const us = (ms: number) => Math.round(ms * 1000);
-    const now = performance.now();
-    this.#done.push(job, us(start - this.#origin), us(now - start), hasFailed ? 1 : 0);
+    const time = now();
+    this.#done.push(job, us(start - this.#origin), us(time - start), hasFailed ? 1 : 0);
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
     // Short tasks share a report, because a message takes longer than they do. It leaves in time for the host to send the next ones.
     const count = this.#done.length / REPORT_WORDS;
-    if (2 * count >= this.#ahead || now - this.#unreportedSince > REPORT_MS) this.flush();
-    else this.#reporting ??= setTimeout(() => this.flush(), REPORT_MS);
+    if (2 * count >= this.#ahead || time - this.#unreportedSince > REPORT_MS) this.flush();
+    else this.#reporting ??= startTimeout(() => this.flush(), REPORT_MS);
     this.#next();
   }
 
   /** Reports the tasks that are done. */
   flush(): void {
-    clearTimeout(this.#reporting);
+    this.#reporting?.cancel();
     this.#reporting = undefined;
     if (this.#done.length === 0) return;
     const done = this.#done;
     this.#done = [];
-    const now = performance.now();
-    this.#ahead = aheadAfter(this.#ahead, done, now - this.#since);
-    if (now - this.#measured > MEMORY_MS) {
+    const time = now();
+    this.#ahead = aheadAfter(this.#ahead, done, time - this.#since);
+    if (time - this.#measured > MEMORY_MS) {
       this.#rss = process.memoryUsage.rss();
-      this.#measured = now;
+      this.#measured = time;
     }
-    this.#send({ done, ms: now - this.#since, rss: this.#rss });
-    this.#since = now;
+    this.#send({ done, ms: time - this.#since, rss: this.#rss });
+    this.#since = time;
   }
 
   // A timer only fires when no task computes. Then every running task waits, and at most as many as there are waits wait for the store.
   #watch(): void {
     if (this.#timer !== undefined || this.#running.size === 0) return;
-    this.#timer = setTimeout(() => {
+    this.#timer = startTimeout(() => {
       this.#timer = undefined;
       const unstored = unstoredResults();
       const waits = this.#store.waiting - unstored + Math.min(unstored, MOST_UNSTORED);

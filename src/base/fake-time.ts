@@ -1,6 +1,7 @@
-import { isNative } from "../codec/classes/unsupported-reasons.ts";
-import { areClocksStopped, unixMs } from "../native/clocks.ts";
-import { areTimersReplaced, now } from "./real-time.ts";
+import { now } from "./clock.ts";
+import { isNative } from "./is-native.ts";
+import { areTimersReplaced } from "./real-clock.ts";
+import { areClocksStopped, unixMs } from "./stopped-clocks.ts";
 
 /** The resolution of `now` under bun:test's fake timers. A clock adds it at each switch, so that it never goes back. */
 const RESOLUTION_MS = 1;
@@ -42,7 +43,7 @@ function readFakeClock(): FakeSession | undefined {
     const [seconds, nanoseconds] = clock.hrtime();
     return advance(clock, seconds * 1000 + nanoseconds / 1e6, 0);
   }
-  if (isNative(performance.now as never)) {
+  if (isNative(performance.now)) {
     session = undefined;
     return undefined;
   }

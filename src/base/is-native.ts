@@ -1,0 +1,7 @@
+const { toString: sourceOf } = Function.prototype;
+
+/** Whether a function or class is implemented by the engine rather than in JavaScript. */
+export function isNative(callable: object): boolean {
+  // Only the end is matched, because the source can be long.
+  return /\{\s*\[native code\]\s*\}\s*$/.test(sourceOf.call(callable).slice(-40));
+}

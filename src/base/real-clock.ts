@@ -1,0 +1,95 @@
+import { isNative } from "./is-native.ts";
+import { areClocksStopped, isMarked, unstoppable } from "./stopped-clocks.ts";
+
+// The engine's clock and timers, captured when the package loads. An application's tests may replace the globals with
+// fake timers that stand still, and then no wait would ever end. If that happened before loading, other time sources of
+// the engine are used.
+
+const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
+const readClock = performance.now;
+const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(isNative);
+const isImmediateReal = isNative(setImmediate);
+
+/** A running timer. */
+export interface Timeout {
+  /** Lets the process exit while the timer is pending. */
+  unref(): this;
+  /** No-op if the timer has already fired. */
+  cancel(): void;
+}
+
+/** A source of time and timers. */
+export interface Clock {
+  /** Monotonic time in milliseconds. Called without `this`. */
+  readonly now: () => number;
+  /** Calls `work` once after `ms`. */
+  startTimeout(work: () => void, ms: number): Timeout;
+  /** Calls `work` in the next iteration of the event loop. */
+  inNextTurn(work: () => void): void;
+}
+
+/** Real time, which keeps running under fake timers. */
+export const realClock: Clock = {
+  now: unstoppable(isReal ? () => readClock.call(performance) : () => Bun.nanoseconds() / 1e6),
+  startTimeout(work, ms) {
+    if (areClocksStopped()) return startWaiter(work, ms);
+    return isReal ? startTimer(work, ms) : startSignal(work, ms);
+  },
+  inNextTurn(work) {
+    if (isImmediateReal) setImmediate(work);
+    else realClock.startTimeout(work, 0);
+  },
+};
+
+/** Whether the global timers may be fake. */
+export function areTimersReplaced(): boolean {
+  const current = globalThis.setTimeout;
+  // This runs on every cache hit, so the common case reads the global only once.
+  return isReal ? current !== setTimeout || isMarked(current) : isMarked(current) || !isNative(current);
+}
+
+/** Builds a `Timeout` from its two operations. */
+export function createTimeout(cancel: () => void, unref?: () => void): Timeout {
+  return {
+    cancel,
+    unref() {
+      unref?.();
+      return this;
+    },
+  };
+}
+
+function startTimer(work: () => void, ms: number): Timeout {
+  const timer = setTimeout(work, ms);
+  return createTimeout(
+    () => clearTimeout(timer),
+    () => timer.unref(),
+  );
+}
+
+// Waits on a cell that never changes. This is the only timeout in the engine that bun:test's fake timers don't stop.
+function startWaiter(work: () => void, ms: number): Timeout {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  // A zero timeout would resolve immediately, and a loop of such timers would starve the event loop.
+  const waiter = Atomics.waitAsync(cell, 0, 0, Math.max(1, ms));
+  let isCancelled = false;
+  void Promise.resolve(waiter.value).then(() => isCancelled || work());
+  const cancel = () => {
+    isCancelled = true;
+    Atomics.notify(cell, 0);
+  };
+  return createTimeout(cancel);
+}
+
+/** Signals of the timers that have neither fired nor been cancelled. */
+const pending = new Set<AbortSignal>();
+
+function startSignal(work: () => void, ms: number): Timeout {
+  const signal = AbortSignal.timeout(Math.ceil(ms));
+  pending.add(signal);
+  const onEnd = () => {
+    if (pending.delete(signal)) work();
+  };
+  signal.addEventListener("abort", onEnd, { once: true });
+  return createTimeout(() => pending.delete(signal));
+}
