@@ -39,7 +39,7 @@ endif()
 
 # A file added to csrc/, spec/csrc/ or perf/native/programs/ joins the next build by itself.
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/csrc/*.c)
-# They take the place of the other files of platform/ in the core for stores within one process: see scripts/memory-core.ts.
+# They take the place of the other files of platform/ in the core for stores within one process: see scripts/build/memory-core.ts.
 list(FILTER core_sources EXCLUDE REGEX "/csrc/platform/wasm/")
 file(GLOB test_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/spec/csrc/*.c)
 file(GLOB perf_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/perf/native/programs/*.c)

@@ -1,5 +1,5 @@
+import { setUpOrExit } from "./build/setup.ts";
 import { runInForeground } from "./command.ts";
-import { setUpOrExit } from "./setup.ts";
 
 await setUpOrExit();
 process.exit(await runInForeground("examples/demo/main.ts", process.argv.slice(2)));

@@ -1,5 +1,5 @@
+import { setUpOrExit } from "./build/setup.ts";
 import { runInForeground } from "./command.ts";
-import { setUpOrExit } from "./setup.ts";
 
 await setUpOrExit(["perf_tools"]);
 process.exit(await runInForeground("perf/cli/main.ts", process.argv.slice(2)));

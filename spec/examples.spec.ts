@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { updateMemoryCore } from "../scripts/memory-core.ts";
+import { updateMemoryCore } from "../scripts/build/memory-core.ts";
 import { root } from "../scripts/paths.ts";
 import { isLong } from "./support/long.ts";
 import { runProgram, runText, well } from "./support/program.ts";

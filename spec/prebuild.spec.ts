@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { cpSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildMemoryCore } from "../scripts/memory-core.ts";
+import { buildMemoryCore } from "../scripts/build/memory-core.ts";
 import { root } from "../scripts/paths.ts";
-import { CORES, type CoreName, prebuild, TARGETS } from "../scripts/prebuild.ts";
-import { findZig } from "../scripts/zig.ts";
+import { CORES, type CoreName, prebuild, TARGETS } from "../scripts/release/prebuild.ts";
+import { findZig } from "../scripts/tools/zig.ts";
 import { copyPackage } from "./support/package.ts";
 import { runProgram, temporaryFolder, well } from "./support/program.ts";
 import { tour } from "./support/snippets.ts";
@@ -24,7 +24,7 @@ async function buildIn(folder: string, core: CoreName): Promise<string> {
   for (const part of ["csrc", "src", "scripts", "package.json"])
     cpSync(join(root, part), join(folder, part), { recursive: true });
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  const program = `import { prebuild, prebuiltLibrary } from "./scripts/prebuild.ts";
+  const program = `import { prebuild, prebuiltLibrary } from "./scripts/release/prebuild.ts";
     await prebuild(${JSON.stringify(zig)}, "${core}"); console.log(prebuiltLibrary("${core}"));`;
   const child = Bun.spawn([process.execPath, "-e", program], { cwd: folder, stdout: "pipe", stderr: "pipe" });
   const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);

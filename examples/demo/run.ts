@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { Store } from "plasmid-store";
 import { Pool } from "plasmid-store/tasks";
-import { directoryProgram } from "../../scripts/directory-program.ts";
+import { directoryProgram } from "../../scripts/tools/redis.ts";
 import { isInProcess } from "../../src/native/backend.ts";
 import { transferByFile } from "./baseline-file.ts";
 import { transferByIpc } from "./baseline-ipc.ts";

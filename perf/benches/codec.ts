@@ -3,7 +3,7 @@
  * variance between processes exceeds that between rounds. Quick runs and peers without goals use one process.
  */
 import { join } from "node:path";
-import { findPython } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/tools/python.ts";
 import { DATA } from "../codec/data.ts";
 import { GOALS } from "../codec/goals.ts";
 import type { Outcome } from "../codec/head-to-head.ts";

@@ -3,7 +3,7 @@
  * Transferring the pickled bytes is not timed.
  */
 import { join } from "node:path";
-import { findPython } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/tools/python.ts";
 import { directory, times } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";

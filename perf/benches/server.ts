@@ -3,7 +3,7 @@
  * ones, a C program that transfers the same number of bytes.
  */
 import { join } from "node:path";
-import { ownBytes } from "../../scripts/own-bytes.ts";
+import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { destroyStore, newStore, times } from "../run/bench.ts";
 import { buildDirectory } from "../run/limits.ts";
 import { report } from "../run/row.ts";

@@ -1,6 +1,6 @@
 /** Memory use of 100,000 queued tasks while the driver holds refs to their results. */
 import { join } from "node:path";
-import { ownBytes } from "../../scripts/own-bytes.ts";
+import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { directory } from "../run/bench.ts";
 import { report } from "../run/row.ts";
 import { formatNumber } from "../stats/format.ts";

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ownBytes } from "../../scripts/own-bytes.ts";
 import { root } from "../../scripts/paths.ts";
+import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { type ObjectRef, Store } from "../../src/index.ts";
 import { RedisServer } from "../peers/redis.ts";
 import { directory as runDirectory } from "../run/bench.ts";

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { writeTo } from "../../scripts/child-input.ts";
+import { writeTo } from "../../scripts/support/child-input.ts";
 
 export interface ChildOptions {
   /** Opens Bun's IPC channel to the child too. */

@@ -1,5 +1,5 @@
 /** The specs of the public API, once more with stores that live in one process. */
-import { updateMemoryCore } from "../memory-core.ts";
+import { updateMemoryCore } from "../build/memory-core.ts";
 import { quick } from "../test/environment.ts";
 import type { Report } from "../test/report.ts";
 import { ALL_CORES, machine } from "../test/slots.ts";

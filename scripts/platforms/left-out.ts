@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../paths.ts";
-import type { TargetName } from "../prebuild.ts";
+import type { TargetName } from "../release/prebuild.ts";
 import { coreTests } from "../test/core.ts";
 
 /** A test that does not run on a platform. */

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { run, tail } from "../command.ts";
-import { installDebianPackages } from "../debian.ts";
+import { installDebianPackages } from "../tools/debian.ts";
 import { MissingError } from "./missing.ts";
 
 const LOADER = "/lib/ld-musl-x86_64.so.1";

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../command.ts";
-import { installFromConda } from "../conda.ts";
-import { installDebianPackages } from "../debian.ts";
 import { root } from "../paths.ts";
+import { installFromConda } from "../tools/conda.ts";
+import { installDebianPackages } from "../tools/debian.ts";
 import { MissingError } from "./missing.ts";
 
 /** QEMU for Bun, with a C library for arm64. Versions before 8 refuse an `mprotect` of no bytes, with which Bun makes resizable buffers. */

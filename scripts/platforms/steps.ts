@@ -1,4 +1,4 @@
-import type { TargetName } from "../prebuild.ts";
+import type { TargetName } from "../release/prebuild.ts";
 import { done, type Report } from "../test/report.ts";
 import { ALL_CORES, machine } from "../test/slots.ts";
 import { leftOut } from "./left-out.ts";

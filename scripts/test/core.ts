@@ -1,8 +1,8 @@
 /** Builds and runs the C tests. */
 import { basename } from "node:path";
+import { buildCore } from "../build/setup.ts";
 import { excerpt, run } from "../command.ts";
 import { type Preset, root } from "../paths.ts";
-import { buildCore } from "../setup.ts";
 import { type Environment, shellLine } from "./environment.ts";
 import { countOf, withJUnitReport } from "./junit.ts";
 import type { Failure, Outcome } from "./report.ts";

@@ -1,9 +1,9 @@
 /** Programs that some tests use. Without one, its tests are skipped. */
 import { existsSync } from "node:fs";
-import { installDebianPackages } from "../debian.ts";
-import { directoryProgram } from "../directory-program.ts";
-import { findPython, installArrowPython } from "../python.ts";
-import { findZig } from "../zig.ts";
+import { installDebianPackages } from "../tools/debian.ts";
+import { findPython, installArrowPython } from "../tools/python.ts";
+import { directoryProgram } from "../tools/redis.ts";
+import { findZig } from "../tools/zig.ts";
 import { done, type Outcome } from "./report.ts";
 
 interface Need {

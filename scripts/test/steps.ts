@@ -1,7 +1,8 @@
 /** The steps that the test commands share. */
-import { SharedFolder } from "../leftovers.ts";
-import { linters } from "../lint.ts";
-import { setUp } from "../setup.ts";
+
+import { setUp } from "../build/setup.ts";
+import { linters } from "../lint/main.ts";
+import { SharedFolder } from "../support/leftovers.ts";
 import { installPrograms, type Program } from "./programs.ts";
 import { done, failed, Report } from "./report.ts";
 import { machine } from "./slots.ts";

@@ -1,7 +1,7 @@
 import { afterAll, afterEach } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import { type Body, type Child, endProcesses, startProcess } from "../store/process.ts";
 

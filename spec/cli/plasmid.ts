@@ -1,8 +1,8 @@
 import { afterAll, beforeAll } from "bun:test";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
-import { writeTo } from "../../scripts/child-input.ts";
 import { root } from "../../scripts/paths.ts";
+import { writeTo } from "../../scripts/support/child-input.ts";
 import { libraryPaths } from "../../src/native/library.ts";
 import { directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";

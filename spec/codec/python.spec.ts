@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { findPython } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/tools/python.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";

@@ -15,7 +15,7 @@ describe("the current samples", () => {
   const known = new Set(keptVectors().map(({ name }) => name.replace(/ \(\d+\)$/, "")));
 
   for (const { name } of freshVectors()) {
-    test(`${name} is among the stored messages (bun scripts/vectors.ts adds it)`, () =>
+    test(`${name} is among the stored messages (bun scripts/test/vectors.ts adds it)`, () =>
       expect(known.has(name)).toBe(true));
   }
 });

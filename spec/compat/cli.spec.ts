@@ -1,8 +1,8 @@
 import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { SharedFolder } from "../../scripts/leftovers.ts";
 import { root } from "../../scripts/paths.ts";
+import { SharedFolder } from "../../scripts/support/leftovers.ts";
 import { encode } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";

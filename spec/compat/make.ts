@@ -2,7 +2,7 @@
 // checkout of COMMIT. The fixtures are promises: they are written once for each release, and never change afterwards.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { SharedFolder } from "../../scripts/leftovers.ts";
+import { SharedFolder } from "../../scripts/support/leftovers.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { FIRST_RELEASE, fixtureOf, RELEASES, releaseOf } from "./releases.ts";
 

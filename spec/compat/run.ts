@@ -1,7 +1,7 @@
 import { copyFileSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { findPython } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/tools/python.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
 import { type Companion, type Ended, runProgram, temporaryFolder } from "../support/program.ts";
 import type { Release } from "./releases.ts";

@@ -14,7 +14,7 @@
 
 #include "plasmid.h"
 
-/* The folder of these tests' stores. `verify` gives its run a folder of its own: see scripts/leftovers.ts. */
+/* The folder of these tests' stores. `verify` gives its run a folder of its own: see scripts/support/leftovers.ts. */
 static char test_directory[96];
 #define DIRECTORY ((const char *)test_directory)
 

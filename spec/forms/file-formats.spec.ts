@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { findPython } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/tools/python.ts";
 import { fromArrow, loadArrow } from "../../src/forms/arrow.ts";
 import { explainFormat, type OwnFormat } from "../../src/forms/file-formats.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { findArrowPython, findPython } from "../../scripts/python.ts";
+import { findArrowPython, findPython } from "../../scripts/tools/python.ts";
 import { directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
 import { scaled } from "../support/long.ts";

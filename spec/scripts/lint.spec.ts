@@ -2,9 +2,9 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
+import { checkPythonTypes } from "../../scripts/lint/pyright.ts";
+import { slowRegexesIn } from "../../scripts/lint/slow-regexes.ts";
 import { root } from "../../scripts/paths.ts";
-import { checkPythonTypes } from "../../scripts/pyright.ts";
-import { slowRegexesIn } from "../../scripts/slow-regexes.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryTree } from "./tree.ts";
 

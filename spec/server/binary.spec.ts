@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { compileBinary } from "../../scripts/binary.ts";
 import { root } from "../../scripts/paths.ts";
-import type { TargetName } from "../../scripts/prebuild.ts";
+import { compileBinary } from "../../scripts/release/binary.ts";
+import type { TargetName } from "../../scripts/release/prebuild.ts";
 import { Store } from "../../src/index.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
 import { copyPackage } from "../support/package.ts";

@@ -10,7 +10,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { updateMemoryCore } from "../../scripts/memory-core.ts";
+import { updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { finishInTurns } from "../../src/server/turns.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
 import { ROUTES } from "../../src/server/server.ts";
 import type { CommandLine } from "../../src/server/settings/resolve.ts";
 import { TestServer } from "./client.ts";

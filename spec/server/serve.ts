@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
-import { ownBytes } from "../../scripts/own-bytes.ts";
 import { root } from "../../scripts/paths.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
+import { ownBytes } from "../../scripts/support/own-bytes.ts";
 
 /** A folder for the stores of a test, which is removed with all that is in it. */
 export class TestFolder implements Disposable {

@@ -11,8 +11,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
 import { root } from "../../scripts/paths.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
 import { BadSegmentError, Store } from "../../src/index.ts";
 import { canChown, canMount } from "./privileges.ts";
 

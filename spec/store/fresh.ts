@@ -1,7 +1,7 @@
 import { afterAll, afterEach } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
 import { type OpenOptions, Store } from "../../src/index.ts";
 import { Segment } from "../../src/native/segment.ts";
 import { endProcesses } from "./process.ts";

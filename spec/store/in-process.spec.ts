@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { linuxOnlyLines } from "../../scripts/linux-only.ts";
-import { updateMemoryCore } from "../../scripts/memory-core.ts";
+import { updateMemoryCore } from "../../scripts/build/memory-core.ts";
+import { linuxOnlyLines } from "../../scripts/lint/linux-only.ts";
 import { decide } from "../../src/native/backend.ts";
 import { runText, well } from "../support/program.ts";
 

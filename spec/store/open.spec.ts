@@ -17,7 +17,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
 import {
   AbortedError,
   BadNameError,

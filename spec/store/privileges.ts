@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/leftovers.ts";
+import { testRoot } from "../../scripts/support/leftovers.ts";
 
 function succeeds(probe: (directory: string) => void): boolean {
   if (process.geteuid?.() !== 0) return false;

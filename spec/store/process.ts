@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { writeTo } from "../../scripts/child-input.ts";
+import { writeTo } from "../../scripts/support/child-input.ts";
 
 const INDEX = join(import.meta.dir, "..", "..", "src", "index.ts");
 const SEGMENT = join(import.meta.dir, "..", "..", "src", "native", "segment.ts");

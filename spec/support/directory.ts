@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RedisClient } from "bun";
-import { directoryProgram } from "../../scripts/directory-program.ts";
+import { directoryProgram } from "../../scripts/tools/redis.ts";
 
 /** Skips tests where no server can run. */
 export const withoutDirectory = directoryProgram() === null;

@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { SharedFolder } from "../../scripts/leftovers.ts";
 import { root } from "../../scripts/paths.ts";
+import { SharedFolder } from "../../scripts/support/leftovers.ts";
 
 export interface Ended {
   code: number | null;

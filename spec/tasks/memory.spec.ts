@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ownBytes } from "../../scripts/own-bytes.ts";
+import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";

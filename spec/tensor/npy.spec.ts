@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { findPython } from "../../scripts/python.ts";
+import { findPython } from "../../scripts/tools/python.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { fromNpy, Tensor, type TensorData, toNpy } from "../../src/tensor/index.ts";
 

@@ -6,7 +6,7 @@ import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 
-/** The path of the thread's file in the program that scripts/binary.ts makes. */
+/** The path of the thread's file in the program that scripts/release/binary.ts makes. */
 const COMPILED = "/$bunfs/root/server/housekeeping-worker.js";
 
 const SWEEP_MS = 60_000;

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
 import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
-import { testRoot } from "../../../scripts/leftovers.ts";
 import { root } from "../../../scripts/paths.ts";
+import { testRoot } from "../../../scripts/support/leftovers.ts";
 import { isLong } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
 

@@ -1,4 +1,4 @@
-/* The linker takes it for the dynamic loader of glibc: see scripts/prebuild.ts. */
+/* The linker takes it for the dynamic loader of glibc: see scripts/release/prebuild.ts. */
 __attribute__((visibility("default"))) void *__tls_get_addr(void *index) {
 	return index;
 }

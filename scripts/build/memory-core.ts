@@ -1,11 +1,11 @@
 /** The core for stores within one process: the same sources as WebAssembly, with csrc/platform/wasm in place of the system. */
 import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { coreSources } from "../src/native/compile.ts";
-import { run, tail } from "./command.ts";
-import { root } from "./paths.ts";
+import { coreSources } from "../../src/native/compile.ts";
+import { run, tail } from "../command.ts";
+import { root } from "../paths.ts";
+import { findZig } from "../tools/zig.ts";
 import { compileWithWasmClang } from "./wasm-clang.ts";
-import { findZig } from "./zig.ts";
 
 /** In a checkout and in the package. */
 export const MEMORY_CORE = join(root, "prebuilds", "memory", "plasmid.wasm");

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import type { CommandResult } from "./command.ts";
-import { root } from "./paths.ts";
+import type { CommandResult } from "../command.ts";
+import { root } from "../paths.ts";
 
 /** Files and functions that only Linux has. */
 const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|groups)!|\bdlopen\(/;

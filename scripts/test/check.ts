@@ -1,11 +1,11 @@
 /** `bun run check`: lint, types, and the tests near the change, in about half a minute. */
-import { changedFiles, nearestCoreTests, nearestSpecs } from "./test/changed.ts";
-import { buildTargets, coreTests, runCoreFiles } from "./test/core.ts";
-import { quick } from "./test/environment.ts";
-import { runSpecs } from "./test/specs.ts";
-import { lintSteps, runCommand } from "./test/steps.ts";
-import { tierOf } from "./test/tiers.ts";
-import { choose } from "./test/times.ts";
+import { changedFiles, nearestCoreTests, nearestSpecs } from "./changed.ts";
+import { buildTargets, coreTests, runCoreFiles } from "./core.ts";
+import { quick } from "./environment.ts";
+import { runSpecs } from "./specs.ts";
+import { lintSteps, runCommand } from "./steps.ts";
+import { tierOf } from "./tiers.ts";
+import { choose } from "./times.ts";
 
 /** Budgets in seconds of processor time, as recorded in spec/times.json. */
 const CORE_LIMIT_S = 15;

@@ -3,11 +3,11 @@
  * channels, locks, tasks and a cluster, and damaged files. It also measures the memory of a million tasks, kills a server 200 times, and opens
  * 10,000 connections to one.
  */
-import { runCoreFiles, runCoreGroups } from "./test/core.ts";
-import { long } from "./test/environment.ts";
-import { runSpec } from "./test/specs.ts";
-import { runCommand } from "./test/steps.ts";
-import { specsOf } from "./test/tiers.ts";
+import { runCoreFiles, runCoreGroups } from "./core.ts";
+import { long } from "./environment.ts";
+import { runSpec } from "./specs.ts";
+import { runCommand } from "./steps.ts";
+import { specsOf } from "./tiers.ts";
 
 const seconds = process.argv[2] ?? "300";
 if (!/^[1-9]\d*$/.test(seconds)) {

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { MEMORY_CORE } from "./memory-core.ts";
+import { MEMORY_CORE } from "../build/memory-core.ts";
 import { CORES, type CoreName, prebuiltLibrary } from "./prebuild.ts";
 
 const missing = (Object.keys(CORES) as CoreName[]).filter(core => !existsSync(prebuiltLibrary(core)));

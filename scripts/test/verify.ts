@@ -1,10 +1,10 @@
 /** `bun run verify`: lint, types, the C tests, and the specs of every feature. `verify:full` has all other tests. */
-import { runCoreGroups } from "./test/core.ts";
-import { quick } from "./test/environment.ts";
-import { FEATURE_PROGRAMS } from "./test/programs.ts";
-import { runSpecs } from "./test/specs.ts";
-import { lintSteps, runCommand } from "./test/steps.ts";
-import { specsOf } from "./test/tiers.ts";
+import { runCoreGroups } from "./core.ts";
+import { quick } from "./environment.ts";
+import { FEATURE_PROGRAMS } from "./programs.ts";
+import { runSpecs } from "./specs.ts";
+import { lintSteps, runCommand } from "./steps.ts";
+import { specsOf } from "./tiers.ts";
 
 await runCommand("verify", FEATURE_PROGRAMS, report =>
   Promise.all([

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "./command.ts";
+import { run } from "../command.ts";
+import { root } from "../paths.ts";
 import { installFromConda } from "./conda.ts";
-import { root } from "./paths.ts";
 
 /** Its C compiler decides about the bytes of the libraries, so the version is fixed. */
 export const ZIG_VERSION = "0.15.2";

@@ -1,10 +1,10 @@
 import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { coreSources, FLAGS, LINK_FLAGS } from "../src/native/compile.ts";
-import { run, tail } from "./command.ts";
-import { buildMemoryCore, MEMORY_CORE } from "./memory-core.ts";
-import { root } from "./paths.ts";
-import { findZig } from "./zig.ts";
+import { coreSources, FLAGS, LINK_FLAGS } from "../../src/native/compile.ts";
+import { buildMemoryCore, MEMORY_CORE } from "../build/memory-core.ts";
+import { run, tail } from "../command.ts";
+import { root } from "../paths.ts";
+import { findZig } from "../tools/zig.ts";
 
 /** The platforms of the package, as zig names them. glibc 2.17 is the oldest that Bun runs on. */
 export const TARGETS = {
@@ -46,7 +46,7 @@ export async function prebuild(zig: string, core: CoreName, library: string = pr
   try {
     // On x64, a thread-local variable needs a function of the loader. The core would name glibc's loader for it, which musl does not have. So
     // it names libm, which both have. Both then find the function without the name of its library.
-    await link("-nostdlib", "-fno-stack-protector", "-Wl,-soname,libm.so.6", "-o", loader, "scripts/platforms/tls.c");
+    await link("-nostdlib", "-fno-stack-protector", "-Wl,-soname,libm.so.6", "-o", loader, "scripts/release/tls.c");
     await link(
       ...["-Wl,--build-id=none", ...LINK_FLAGS, "-Icsrc", "-Icsrc/include", "-o", draft],
       ...sources.map(path => relative(root, path)),

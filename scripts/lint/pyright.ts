@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type CommandResult, run } from "./command.ts";
-import { root } from "./paths.ts";
-import { findPython } from "./python.ts";
+import { type CommandResult, run } from "../command.ts";
+import { root } from "../paths.ts";
+import { findPython } from "../tools/python.ts";
 
 /** Type-checks every Python source except those that pyrightconfig.json excludes: tests, and files that are older than this check. */
 export async function checkPythonTypes(tree = root): Promise<CommandResult> {

@@ -1,6 +1,6 @@
 /** `bun run verify:full [stage…]`: the tests that are too slow for `verify`. Without arguments, all stages run. */
-import { STAGES } from "./test/stages.ts";
-import { runCommand } from "./test/steps.ts";
+import { STAGES } from "./stages.ts";
+import { runCommand } from "./steps.ts";
 
 const asked = process.argv.slice(2);
 const unknown = asked.filter(name => !STAGES.some(stage => stage.name === name));

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { root } from "../paths.ts";
 import { installFromConda } from "./conda.ts";
-import { root } from "./paths.ts";
 
 /** pyarrow-core lacks the query engine and Parquet, which the tests don't need. */
 const ARROW_PACKAGES = [

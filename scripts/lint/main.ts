@@ -1,13 +1,13 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { type CommandResult, run } from "./command.ts";
+import { lintTypes } from "../api/main.ts";
+import { installPackages } from "../build/setup.ts";
+import { type CommandResult, run } from "../command.ts";
+import { root } from "../paths.ts";
 import { lintSystems } from "./linux-only.ts";
-import { root } from "./paths.ts";
 import { checkPythonTypes } from "./pyright.ts";
 import { lintPython } from "./ruff.ts";
-import { installPackages } from "./setup.ts";
 import { lintRegexes } from "./slow-regexes.ts";
-import { lintTypes } from "./types.ts";
 
 /** One check of the sources. */
 export interface Linter {

@@ -1,13 +1,13 @@
 import { copyFileSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { sizeText } from "../src/base/size-text.ts";
-import { hostTarget, targetName } from "../src/native/platform.ts";
-import { run, tail } from "./command.ts";
-import { builtLibrary, root } from "./paths.ts";
+import { sizeText } from "../../src/base/size-text.ts";
+import { hostTarget, targetName } from "../../src/native/platform.ts";
+import { setUpOrExit } from "../build/setup.ts";
+import { run, tail } from "../command.ts";
+import { builtLibrary, root } from "../paths.ts";
+import { findZig } from "../tools/zig.ts";
 import { coreFor, prebuild, prebuiltLibrary, TARGETS, type TargetName } from "./prebuild.ts";
-import { setUpOrExit } from "./setup.ts";
-import { findZig } from "./zig.ts";
 
 /** Names of the runtimes, which Bun gets from the npm registry. */
 const RUNTIMES: Record<TargetName, string> = {

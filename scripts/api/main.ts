@@ -1,12 +1,12 @@
 /** `bun run types`: writes the declarations of the public API to types/, its reference to docs/api/, and that of the commands to docs/cli.md. */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { commandLinePage } from "./api/command-line.ts";
-import { declarationsOf, loaderOf, substituteOf } from "./api/declarations.ts";
-import { readApi } from "./api/model.ts";
-import { referenceOf } from "./api/reference.ts";
-import type { CommandResult } from "./command.ts";
-import { root } from "./paths.ts";
+import type { CommandResult } from "../command.ts";
+import { root } from "../paths.ts";
+import { commandLinePage } from "./command-line.ts";
+import { declarationsOf, loaderOf, substituteOf } from "./declarations.ts";
+import { readApi } from "./model.ts";
+import { referenceOf } from "./reference.ts";
 
 /** The generated files. */
 const GENERATED = ["types/*", "docs/api/*", "docs/cli.md"];

@@ -1,8 +1,8 @@
 /** Clang from npm, itself compiled to WebAssembly. It is several times slower than zig, but needs nothing installed, on any system. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run, tail } from "./command.ts";
-import { root } from "./paths.ts";
+import { run, tail } from "../command.ts";
+import { root } from "../paths.ts";
 
 /** Not a dependency of the checkout, because it has 100 MB and few machines need it. */
 const PACKAGE = { name: "@yowasp/clang", version: "21.1.4-3" };

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Diagnostic } from "@astral-sh/ruff-wasm-nodejs";
-import type { CommandResult } from "./command.ts";
-import { root } from "./paths.ts";
+import type { CommandResult } from "../command.ts";
+import { root } from "../paths.ts";
 
 /** Checks and formats the Python files, by the settings in python/pyproject.toml. */
 export async function lintPython(write: boolean): Promise<CommandResult> {

@@ -2,11 +2,11 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { isInProcess } from "../src/native/backend.ts";
-import { run, tail } from "./command.ts";
+import { isInProcess } from "../../src/native/backend.ts";
+import { run, tail } from "../command.ts";
+import { builtLibrary, type Preset, root } from "../paths.ts";
+import { missingTools } from "../tools/toolchain.ts";
 import { MEMORY_CORE, updateMemoryCore } from "./memory-core.ts";
-import { builtLibrary, type Preset, root } from "./paths.ts";
-import { missingTools } from "./toolchain.ts";
 
 /** A step of the set-up failed. The message is enough for the user. */
 export class SetupError extends Error {}

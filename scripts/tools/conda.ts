@@ -1,4 +1,4 @@
-import { run, tail } from "./command.ts";
+import { run, tail } from "../command.ts";
 
 /** Installs packages of conda-forge into a folder of their own. Returns the reason if that is impossible, and otherwise nothing. */
 export async function installFromConda(specs: string | readonly string[], folder: string): Promise<string | undefined> {

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { analyse } from "scslre";
 import ts from "typescript-5.9";
-import type { CommandResult } from "./command.ts";
-import { root } from "./paths.ts";
+import type { CommandResult } from "../command.ts";
+import { root } from "../paths.ts";
 
 /** Returns a finding for each regular expression literal in a module that takes more than linear time on some input. */
 export function slowRegexesIn(file: string, text: string): string[] {

@@ -1,14 +1,14 @@
-/** `bun scripts/record-times.ts [part of a path…]`: measures specs and C tests one at a time, and writes spec/times.json. */
+/** `bun scripts/test/record-times.ts [part of a path…]`: measures specs and C tests one at a time, and writes spec/times.json. */
 import { join } from "node:path";
-import { run } from "./command.ts";
-import { root } from "./paths.ts";
-import { buildCore } from "./setup.ts";
-import { coreTests, coreTestTarget } from "./test/core.ts";
-import { quick } from "./test/environment.ts";
-import { done, failed, type Outcome, sumOf } from "./test/report.ts";
-import { specCommand, specsBelow } from "./test/specs.ts";
-import { runCommand } from "./test/steps.ts";
-import { readTimes, type Times, writeTimes } from "./test/times.ts";
+import { buildCore } from "../build/setup.ts";
+import { run } from "../command.ts";
+import { root } from "../paths.ts";
+import { coreTests, coreTestTarget } from "./core.ts";
+import { quick } from "./environment.ts";
+import { done, failed, type Outcome, sumOf } from "./report.ts";
+import { specCommand, specsBelow } from "./specs.ts";
+import { runCommand } from "./steps.ts";
+import { readTimes, type Times, writeTimes } from "./times.ts";
 
 /** A test that takes longer is stopped, and recorded with this time. */
 const MAX_S = 120;

@@ -1,4 +1,4 @@
-import { run } from "./command.ts";
+import { run } from "../command.ts";
 
 /** apt cannot run twice at once. */
 let previous: Promise<unknown> = Promise.resolve();

@@ -2,11 +2,12 @@
  * `bun run verify:platforms`: tests the core on musl and arm64, with stores in one process, and with the newest Bun, because the package relies
  * on details of its FFI. `verify:full platforms` runs a sample of these tests. All tools and builds are in build/.
  */
-import { newestBun, runSpecsOnBun } from "./platforms/bun.ts";
-import { inProcessSteps } from "./platforms/in-process.ts";
-import { platformSteps } from "./platforms/steps.ts";
-import { platformSpecs } from "./platforms/suite.ts";
-import { runCommand } from "./test/steps.ts";
+
+import { runCommand } from "../test/steps.ts";
+import { newestBun, runSpecsOnBun } from "./bun.ts";
+import { inProcessSteps } from "./in-process.ts";
+import { platformSteps } from "./steps.ts";
+import { platformSpecs } from "./suite.ts";
 
 await runCommand("platforms", ["zig"], async report => {
   await report.step("specs, newest Bun", async () => {

@@ -1,4 +1,0 @@
-import { keepVectors } from "../spec/codec/vectors.ts";
-
-// `bun scripts/vectors.ts` saves what the codec writes today, because later versions must decode it. Saved vectors never change.
-console.log(`${keepVectors()} vectors added`);
