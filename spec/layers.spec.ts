@@ -22,11 +22,12 @@ function plant(files: Record<string, string>): string {
 }
 
 /** Trees in which type imports count towards cycles. */
-const treesWithoutTypeCycles = new Set(["src/tasks", "src/cluster", "src/server"]);
+const treesWithoutTypeCycles = new Set(["src/codec", "src/tasks", "src/cluster", "src/server"]);
 
 describe("this repository", () => {
   for (const [tree, sources] of [
     ["src", typeScriptSources],
+    ["src/codec", typeScriptSources],
     ["src/store", typeScriptSources],
     ["src/tasks", typeScriptSources],
     ["src/cluster", typeScriptSources],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { setTimeout } from "node:timers/promises";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
-import { leaves, composites as types } from "../../src/codec/registry/by-prototype.ts";
+import { objectTypes } from "../../src/codec/registry/by-prototype.ts";
 import { isOrdinaryObject } from "../../src/codec/types/builtin-objects.ts";
 import { misplacedReason } from "../../src/codec/types/misplaced.ts";
 import { encodeError } from "./refused.ts";
@@ -88,7 +88,7 @@ const owned: Readonly<Record<string, object>> = {
 const encodeAll = (value: unknown) => encode(value, { shared: [] });
 
 test("these tests cover exactly the built-in classes that the codec supports", () => {
-  const names = [...leaves, ...types].flatMap(({ isInstance, prototypes }) =>
+  const names = objectTypes.flatMap(({ isInstance, prototypes }) =>
     isInstance === undefined ? [] : prototypes.map(prototype => prototype.constructor.name),
   );
   expect(names.toSorted()).toEqual(Object.keys(builtins).toSorted());

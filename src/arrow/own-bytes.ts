@@ -1,4 +1,4 @@
-import { LoneView } from "../codec/buffers/lone-view.ts";
+import { LoneView } from "../codec/types/views.ts";
 import type { Elements, StoredArray, StoredBatch } from "./stored.ts";
 
 /** So many bytes between the arrays of a buffer, and this part of all their bytes, are no more than padding. */

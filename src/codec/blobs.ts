@@ -1,6 +1,6 @@
 import { UnsupportedValue } from "./classes/unsupported-reasons.ts";
 import { type CloneOptions, Cloner } from "./cloner.ts";
-import { bytesOfBlob } from "./types/blob.ts";
+import { BlobSource, bytesOfBlob } from "./types/blob.ts";
 
 interface Outcome {
   readonly bytes: Uint8Array<ArrayBuffer> | null;
@@ -18,14 +18,14 @@ export interface BlobOptions extends CloneOptions {
  * The bytes of the Blobs in one value. Reading them is asynchronous, and the program may change the value meanwhile. So the value is cloned
  * first, with a placeholder for the bytes of each Blob, and the clone is encoded after the reads.
  */
-export class Blobs {
+export class Blobs extends BlobSource {
   /** The Blobs of the value. A placeholder is an index into this list. */
   private originals: Blob[] = [];
   /** The original of each Blob in the clone. */
   private readonly links = new Map<Blob, Blob>();
   private readonly outcomes = new Map<Blob, Outcome>();
 
-  /** The bytes of a Blob, or a placeholder if they have not been read. Refuses a Blob that could not be read. */
+  /** @throws UnsupportedValue if the Blob could not be read. */
   bytesOf(blob: Blob): Uint8Array<ArrayBuffer> {
     const outcome = this.outcomes.get(blob);
     if (outcome === undefined) return new Uint8Array(Uint32Array.of(this.originals.push(blob) - 1).buffer);
@@ -33,7 +33,6 @@ export class Blobs {
     throw new UnsupportedValue(`it can't be read: ${outcome.error}; leave it out`, { cause: outcome.error });
   }
 
-  /** Records that a Blob of the clone stands for the one that got this placeholder. */
   link(clone: Blob, placeholder: Uint8Array): void {
     this.links.set(clone, this.originals[new DataView(placeholder.buffer, placeholder.byteOffset).getUint32(0, true)]!);
   }

@@ -1,9 +1,9 @@
-import type { Blobs } from "./blobs.ts";
-import type { Name } from "./classes/names.ts";
+import type { Name } from "./classes/callable.ts";
 import { OpaqueName } from "./classes/opaque.ts";
 import { Decoder } from "./decoder.ts";
 import { Encoder, type EncoderOptions } from "./encoder.ts";
 import type { Composite } from "./extension.ts";
+import type { BlobSource } from "./types/blob.ts";
 import * as c from "./wire/constants.ts";
 
 /** Smaller buffers go through the message, which copies them twice but needs no bookkeeping. */
@@ -36,9 +36,9 @@ export class Cloner {
    *
    * @throws EncodeError
    */
-  clone(value: unknown, copy: (bytes: Uint8Array) => Uint8Array, blobs: Blobs | null = null): unknown {
+  clone(value: unknown, copy: (bytes: Uint8Array) => Uint8Array, blobs: BlobSource | null = null): unknown {
     const encoder = this.#encoder;
-    encoder.blobs = this.#decoder.blobs = blobs;
+    encoder.attachment = this.#decoder.blobs = blobs;
     const encoded = encoder.encodeIntoOwn(value, this.#scratch);
     const [source, end] = typeof encoded === "number" ? [this.#scratch, encoded] : [encoded, encoded.length];
     // `splice` empties the encoder's lists, which would otherwise keep the value's buffers and refs alive.
@@ -50,7 +50,7 @@ export class Cloner {
 
 /** Decodes a message of this thread into a clone. */
 export class CloneDecoder extends Decoder {
-  blobs: Blobs | null = null;
+  blobs: BlobSource | null = null;
 
   constructor({ code }: CloneOptions, shared?: SharedArrayBuffer[]) {
     super({ code, shared, maxWorkMs: Number.POSITIVE_INFINITY, maxResizable: Number.POSITIVE_INFINITY });

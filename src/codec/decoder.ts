@@ -1,7 +1,7 @@
 import { shown, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { BufferPart } from "./buffers/buffer-part.ts";
-import { type Callable, type Name, showName } from "./classes/names.ts";
+import type { Callable, Name } from "./classes/callable.ts";
+import { showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";
 import { type ResolveOptions, resolveName } from "./classes/resolver.ts";
 import type { Composite } from "./extension.ts";
@@ -11,13 +11,14 @@ import { signatureOf } from "./jit/shape-profile.ts";
 import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
 import { compositeByCode, readerByCode } from "./registry/by-code.ts";
-import { BackReferenceReader } from "./tables/back-reference-reader.ts";
+import { BackReferenceReader, BufferPart } from "./tables/back-reference-reader.ts";
 import { allowSlots, isOddKey, learnOfFreeze, setProperty } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
 import { failPart, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
+import { isStoredError } from "./wire/errors.ts";
 import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
-import { isStoredError } from "./wire/stored-error.ts";
+import type { StepTable } from "./wire/locate.ts";
 
 /**
  * The options of a `Decoder`. The limits are for untrusted messages. Without them, memory is still in proportion to the message.
@@ -143,6 +144,10 @@ export class Decoder extends BackReferenceReader {
       this.references = null;
     }
     return this.decodeFrom(source, start, end, buffers, references);
+  }
+
+  protected stepTable(): StepTable {
+    return compositeByCode;
   }
 
   /** If the message is a graph, moves into it. */

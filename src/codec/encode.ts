@@ -98,11 +98,11 @@ export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[
   const toPieces = (value: unknown) => {
     const encoder = spare ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     spare = null;
-    encoder.blobs = blobs;
+    encoder.attachment = blobs;
     try {
       return encoder.encodePieces(value);
     } finally {
-      encoder.blobs = null;
+      encoder.attachment = null;
       spare = encoder;
     }
   };
@@ -139,7 +139,7 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
     return encodeApart(value, buffers, bufferThreshold);
   }
   const encoder = new Encoder({ bufferThreshold, bufferFilter, references, code, errorStacks, plainErrors, shared });
-  encoder.blobs = blobs;
+  encoder.attachment = blobs;
   const known = buffers?.length ?? 0;
   if (buffers !== undefined && known > 0) encoder.before = BufferList.of(buffers);
   const message = encoder.encode(value);

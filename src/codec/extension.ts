@@ -1,18 +1,11 @@
-import type { Decoder } from "./decoder.ts";
-import type { Encoder } from "./encoder.ts";
+import type { DecodeContext, EncodeContext } from "./context.ts";
 import type { Step } from "./wire/path.ts";
 
 /**
  * Reads the payload of `size` bytes at `decoder.p` and moves `decoder.p` behind it. A reader whose code is numbered calls
  * `decoder.admit` for each object it makes, in the order in which the encoder numbered them.
  */
-export type PayloadReader = (decoder: Decoder, size: number) => unknown;
-
-/** The options of an encoder that decide about the type of an object. */
-export interface Allowed {
-  readonly code: boolean;
-  readonly plainErrors: boolean;
-}
+export type PayloadReader = (decoder: DecodeContext, size: number) => unknown;
 
 /** The common part of leaves and composites. */
 interface ObjectType {
@@ -26,6 +19,11 @@ interface ObjectType {
   underneath?(value: object): object;
   /** Whether the type writes this own property itself. Those that it does not are written around it. None by default. */
   owns?(value: object, key: string | symbol): boolean;
+  /**
+   * Called when the encoder has chosen this type for an object, possibly more than once. May record the object in
+   * `encoder.stateOf()`, and may return another type to write it with.
+   */
+  refine?(value: object, encoder: EncodeContext): Composite | undefined;
 }
 
 /** How objects are written that hold no other values: a Date, a typed array. */
@@ -34,9 +32,9 @@ export interface Leaf<T extends object = object> extends ObjectType {
   /** The extension types it reads. */
   readonly readers: ReadonlyMap<number, PayloadReader>;
   /** Why this one can't be written, with the remedy; null if it can. Throws a TypeError, as `write`, if it only has the prototype. */
-  unsupportedReason(value: T, encoder: Encoder): string | null;
+  unsupportedReason(value: T, encoder: EncodeContext): string | null;
   /** Writes it whole, header and all. */
-  write(encoder: Encoder, value: T, p: number): number;
+  write(encoder: EncodeContext, value: T, p: number): number;
 }
 
 /**
@@ -57,11 +55,11 @@ export interface Composite<T extends object = object> extends ObjectType {
   /** Whether the first part is the value itself, to be written as what it is underneath. */
   readonly wraps?: boolean;
   /** The parts. May throw a UnsupportedValue; a TypeError, if it has prototypes, means that the value only has one of them. */
-  parts(value: T, encoder: Encoder): readonly unknown[];
+  parts(value: T, encoder: EncodeContext): readonly unknown[];
   /** Looks at what comes next, the first part, and may fail. */
-  guard?(decoder: Decoder): void;
+  guard?(decoder: DecodeContext): void;
   /** The object, empty as yet. `null` if these parts can't be right; what it throws becomes the cause of a DecodeError. */
-  create(parts: readonly unknown[], decoder: Decoder): T | null;
+  create(parts: readonly unknown[], decoder: DecodeContext): T | null;
   /** The rest: all parts, also those that `create` saw. False if they can't be right; it may throw as well. */
-  fill(object: T, parts: readonly unknown[], decoder: Decoder): boolean;
+  fill(object: T, parts: readonly unknown[], decoder: DecodeContext): boolean;
 }

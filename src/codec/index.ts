@@ -1,7 +1,9 @@
 /** The codec: MessagePack, with extensions for values that are not plain data. */
 import "./classes/builtin-errors.ts";
+import { Encoder } from "./encoder.ts";
 
-export { type Callable, type Name, register, registerModule, unregister, unregisterModule } from "./classes/names.ts";
+export type { Callable, Name } from "./classes/callable.ts";
+export { register, registerModule, unregister, unregisterModule } from "./classes/names.ts";
 export { OpaqueName, OpaqueValue } from "./classes/opaque.ts";
 export type { ResolveOptions } from "./classes/resolver.ts";
 export { type Class, deregisterSerializer, registerSerializer, type Serializer } from "./classes/serializers.ts";
@@ -15,3 +17,7 @@ export { FailTuple } from "./inspect/failure.ts";
 export { type InspectOptions, inspectSerializability, type Serializability } from "./inspect/serializability.ts";
 export type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 export { DecodeError, EncodeError } from "./wire/errors.ts";
+
+const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
+if (debug > 0)
+  (require("./inspect/narrate.ts") as typeof import("./inspect/narrate.ts")).narrate(Encoder.prototype, debug);

@@ -1,4 +1,5 @@
 import { isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
+import { hasTextsBeyond } from "./graph/text-bytes.ts";
 import { isArrayPrototype } from "./registry/with-extras.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
 import { misplacedReason } from "./types/misplaced.ts";
@@ -25,7 +26,7 @@ interface Frame {
  * with its path. A repeated object is written again.
  */
 export class StandardWriter {
-  private readonly output = new Output(INITIAL_BYTES);
+  private readonly output = new Output(INITIAL_BYTES, hasTextsBeyond);
   private readonly stack: Frame[] = [];
   /** The containers around the one that is being written: one met again among them would have no end. */
   private readonly around = new Set<object>();

@@ -1,26 +1,29 @@
-/** Where a call comes from: the code of a module itself that runs as the module is evaluated. */
+// No API reports which module is being evaluated, so this parses Bun's stack traces. `register` needs it to tell a
+// reloaded module from a name conflict.
+
+/** A position in the top-level code of a module. */
 export interface CallSite {
   /** The module's path, without the query that it was imported with. */
   readonly module: string;
   /** Line and column. */
   readonly position: string;
-  /** Evaluations that go on at the same time have the same number. */
+  /** Equal for calls that no microtask checkpoint separates. */
   readonly turn: number;
 }
 
-// A frame of a module's own code has no function's name; one of a module that was required has a frame of the engine's behind it.
+// The top-level frame of an imported module has no function name. That of a required module is followed by a native frame.
 const IMPORTED = /^\s*at (\/[^()]*?):(\d+:\d+)$/;
 const REQUIRED = /^\s*at <anonymous> \((\/[^()]*?):(\d+:\d+)\)$/;
 const WRAPPER = /^\s*at anonymous \(unknown\)$/;
 
-// Bun's transpiler drops `new` before `Error`, which a class in the place of the global refuses.
+// Bun's transpiler drops `new` before `Error`, which fails if the global was replaced by a class.
 const GlobalError = Error;
 const { then } = Promise.prototype;
 const settled = Promise.resolve();
 let turn = 0;
-let ending = false;
+let isTurnScheduled = false;
 
-/** The module whose evaluation makes this call, through functions or not; null if none does. */
+/** Returns the top-level statement that led to this call, directly or not; null if no module is being evaluated. */
 export function callSite(): CallSite | null {
   const lines = (new GlobalError().stack ?? "").split("\n");
   const at = lines.findIndex(
@@ -28,10 +31,10 @@ export function callSite(): CallSite | null {
   );
   const [, module, position] = IMPORTED.exec(lines[at] ?? "") ?? REQUIRED.exec(lines[at] ?? "") ?? [];
   if (module === undefined || position === undefined) return null;
-  if (!ending) {
-    ending = true;
+  if (!isTurnScheduled) {
+    isTurnScheduled = true;
     then.call(settled, () => {
-      ending = false;
+      isTurnScheduled = false;
       turn++;
     });
   }

@@ -1,6 +1,9 @@
+// JavaScript has no general way to ask for an object's internal slots. The codec needs one, so that it does not encode
+// a built-in that lost its prototype as a plain object and drop its contents.
+
 import { jscDescribe } from "bun:jsc";
 
-/** Classes of the engine's whose objects hold nothing but their properties. */
+/** JavaScriptCore classes whose instances have no state besides their properties. */
 const PLAIN = new Set([
   "Object",
   "Arguments",
@@ -11,29 +14,40 @@ const PLAIN = new Set([
   "ProxyObject",
 ]);
 
-/** The class and the number of properties that fit inside follow the address and the number of the object's structure. */
+/** Extracts the class name and the inline property capacity from the debug output of `jscDescribe`. */
 const STRUCTURE = /^Object: \S+ with butterfly \S+ \(Structure \w+:\[[^,]*, ([^,]+), \(\d+\/(\d+),/;
 
-/** The class of an object; "Intl" for those that the engine calls objects, although no properties fit inside as in JavaScript's own. */
+/** Intl objects report the class "Object", but unlike plain objects they have no inline capacity. */
 function classOf(object: object): string | undefined {
-  const [, name, inside] = STRUCTURE.exec(jscDescribe(object)) ?? [];
-  return name === "Object" && inside === "0" ? "Intl" : name;
+  const [, name, inlineCapacity] = STRUCTURE.exec(jscDescribe(object)) ?? [];
+  return name === "Object" && inlineCapacity === "0" ? "Intl" : name;
 }
 
-let known: boolean | undefined;
+let isFormatKnown: boolean | undefined;
 
-/** Whether the engine describes objects in this form. Otherwise no class is known. */
-function isKnown(): boolean {
-  known ??=
+/**
+ * Returns the native class of an object that has state besides its properties. Returns null for other objects, and for
+ * all objects if the format of `jscDescribe` has changed. Takes 10 µs, or more for an object with many properties.
+ */
+export function nativeClassOf(object: object): string | null {
+  isFormatKnown ??=
     classOf({ a: 1 }) === "Object" && classOf(new WeakMap()) === "WeakMap" && classOf(new Intl.Collator()) === "Intl";
-  return known;
+  const name = isFormatKnown ? classOf(object) : undefined;
+  return name === undefined || PLAIN.has(name) ? null : name;
 }
 
 /**
- * The class of an object by its internal slots, if it holds more than its properties; null otherwise. This takes 10 µs, and more for an object
- * with many properties.
+ * Builds a cheap test for "certainly not an instance of this method's class". Some of Bun's methods return the receiver
+ * or undefined when it has the wrong class, which is 30 times faster than catching a getter's TypeError. If `method`
+ * does not behave that way, the test always returns false.
  */
-export function nativeClassOf(object: object): string | null {
-  const name = isKnown() ? classOf(object) : undefined;
-  return name === undefined || PLAIN.has(name) ? null : name;
+export function wrongReceiverTest(method: unknown): (value: object) => boolean {
+  const isWrong = (value: object) => {
+    const result = (method as (this: object) => unknown).call(value);
+    return result === value || result === undefined;
+  };
+  try {
+    if (isWrong({})) return isWrong;
+  } catch {}
+  return () => false;
 }

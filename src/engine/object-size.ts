@@ -1,47 +1,36 @@
+// The codec checks every object for extra properties, so the check must be cheap. Listing the keys of a plain object
+// takes 10 ns, because JavaScriptCore caches them per structure, but for an array it takes 70 ns plus 40 ns per element.
+// The engine's size estimate takes 8 ns, and for arrays it depends only on the number of named properties.
+
 import { estimateShallowMemoryUsageOf } from "bun:jsc";
 
-// Whether an object is no more than its type: no properties that the type does not write, and extensible. Every object is asked, so it
-// must cost little. The keys of most are listed in 10 ns, for the engine keeps them with the object's structure; not those of arrays:
-// 70 ns, and 40 more for each element. There the engine's estimate of what an object takes by itself helps: of an array it counts the
-// properties that are no elements, in 8 ns.
+/** Returns JavaScriptCore's estimate of an object's own size in bytes. */
+export const shallowSizeOf = estimateShallowMemoryUsageOf as (value: object) => number;
 
-/** Returns the engine's estimate of an object's own size in bytes. */
-export const bytesOf = estimateShallowMemoryUsageOf as (value: object) => number;
-
-/** Returns the size of an array or view that has only elements; 0 if the engine's estimate does not include properties. */
-function bytesOfBare(make: () => object): number {
-  const bare = make();
+/** Returns the size of an array or view without named properties, or 0 if the estimate ignores such properties. */
+function bareSizeOf(create: () => object): number {
+  const bare = create();
   if (ArrayBuffer.isView(bare)) void bare.buffer;
-  const before = bytesOf(bare);
+  const before = shallowSizeOf(bare);
   Object.defineProperty(bare, "named", { value: 1 });
-  return bytesOf(bare) > before ? before : 0;
+  return shallowSizeOf(bare) > before ? before : 0;
 }
 
-const ARRAY_BYTES = bytesOfBare(() => [1, 2, 3]);
-const TYPED_ARRAY_BYTES = bytesOfBare(() => new Uint8Array(1));
+const ARRAY_BYTES = bareSizeOf(() => [1, 2, 3]);
+const TYPED_ARRAY_BYTES = bareSizeOf(() => new Uint8Array(1));
 
-/** Whether an array has neither named properties nor a lock on it. False may also mean that it can't be told cheaply. */
+/** Whether an array is certainly extensible and has no named properties. False means that a full check is needed. */
 export function isOrdinaryArray(array: readonly unknown[]): boolean {
-  return bytesOf(array) === ARRAY_BYTES && Object.isExtensible(array);
+  return shallowSizeOf(array) === ARRAY_BYTES && Object.isExtensible(array);
 }
 
-/** Like `isOrdinaryArray`, for a typed array. After an access to its buffer, its size no longer depends on its length. */
+/** Like `isOrdinaryArray`, for a typed array. Once its `buffer` has been read, its size is independent of its length. */
 export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
   void array.buffer;
-  return isOrdinaryOnceAsked(array);
+  return isOrdinaryAfterBufferRead(array);
 }
 
-/** Like `isOrdinaryTypedArray`, if the caller has just read the array's `buffer`. */
-export function isOrdinaryOnceAsked(array: ArrayBufferView): boolean {
-  return bytesOf(array) === TYPED_ARRAY_BYTES && Object.isExtensible(array);
-}
-
-/** Whether an object with this many enumerable properties named by text has no others, nor a lock on it. */
-export function hasMembersAlone(object: object, count: number): boolean {
-  return Reflect.ownKeys(object).length === count && Object.isExtensible(object);
-}
-
-/** Whether an object has no properties at all, nor a lock on it. */
-export function hasNothingOfItsOwn(object: object): boolean {
-  return Reflect.ownKeys(object).length === 0 && Object.isExtensible(object);
+/** Like `isOrdinaryTypedArray`, for a caller that has already read the array's `buffer`. */
+export function isOrdinaryAfterBufferRead(array: ArrayBufferView): boolean {
+  return shallowSizeOf(array) === TYPED_ARRAY_BYTES && Object.isExtensible(array);
 }

@@ -1,29 +1,31 @@
+// No API reports the file in which a class is defined, so this reads it from a stack trace.
+
 /**
- * Whether a class comes from an installed package, which may not export it. Only an engine's error says where a class is written: its
- * constructor is called, and stopped where it asks what the new object inherits from, before its first statement.
+ * Whether a class is defined under node_modules. Calls the constructor, and aborts it when it looks up
+ * `new.target.prototype`: JavaScriptCore does that inside the constructor's frame, before its first statement.
  */
-export function isFromPackage(type: Function): boolean {
-  const stop = new Error();
+export function isFromPackage(type: object): boolean {
+  const abort = new Error();
   let stack = "";
   const target = new Proxy(class {}, {
     get() {
       stack = new Error().stack ?? "";
-      throw stop;
+      throw abort;
     },
   });
   try {
-    Reflect.construct(rootOf(type), [], target);
+    Reflect.construct(baseClassOf(type) as new () => unknown, [], target);
   } catch {
-    // It always ends here.
+    // The trap always throws.
   }
   return /^.*\n.*\n.*[\\/]node_modules[\\/]/.test(stack);
 }
 
-/** The class at the root: one that extends another runs its own code first. */
-function rootOf(type: Function): Function {
-  let root = type;
+/** Returns the topmost base class. A derived constructor would run its own code before the lookup. */
+function baseClassOf(type: object): object {
+  let base = type;
   for (let at: unknown = type; typeof at === "function" && at !== Function.prototype; at = Object.getPrototypeOf(at)) {
-    root = at as Function;
+    base = at;
   }
-  return root;
+  return base;
 }

@@ -184,13 +184,13 @@ export class ObjectCodec {
   ): EncodedObject {
     const encoder = this.#encoder;
     this.busy = true;
-    encoder.blobs = blobs;
+    encoder.attachment = blobs;
     try {
       const inband = keep === null ? encoder.encode(value) : this.#encodeAndKeep(value, keep);
       const { buffers, references } = this.#takeOutput(inband);
       return { inband, buffers, references, flags, name };
     } finally {
-      encoder.blobs = null;
+      encoder.attachment = null;
       this.busy = false;
     }
   }

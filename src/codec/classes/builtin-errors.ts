@@ -1,7 +1,8 @@
 import * as errors from "../../base/errors.ts";
 import { callSite } from "../../engine/call-site.ts";
 import { DecodeError, EncodeError } from "../wire/errors.ts";
-import { type Callable, registerAt } from "./names.ts";
+import type { Callable } from "./callable.ts";
+import { registerAt } from "./names.ts";
 
 // The errors of this package always have names, so that a failed task can send its error to a waiting process.
 

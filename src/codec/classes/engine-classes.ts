@@ -1,5 +1,9 @@
-import { searchParamsOf } from "../types/url-links.ts";
-import type { Callable, Name } from "./names.ts";
+import type { Callable, Name } from "./callable.ts";
+
+/** Messages refer to this function by name, so that decoded `searchParams` stay linked to their URL. */
+export function searchParamsOf(url: URL): URLSearchParams {
+  return url.searchParams;
+}
 
 type Find = () => unknown;
 

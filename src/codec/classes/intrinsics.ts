@@ -70,21 +70,6 @@ export function accepts(read: (this: never) => unknown, value: object): boolean 
   });
 }
 
-/**
- * Makes a test for objects that a method of the engine's is not for. Some methods return such an object itself, or nothing. An exception would
- * take thirty times as long. The test says false if the method may be for the object, or if it throws in this engine.
- */
-export function rejecter(method: unknown): (value: object) => boolean {
-  const rejects = (value: object) => {
-    const answer = (method as (this: object) => unknown).call(value);
-    return answer === value || answer === undefined;
-  };
-  try {
-    if (rejects({})) return rejects;
-  } catch {}
-  return () => false;
-}
-
 interface NamedClass {
   readonly name: string;
   readonly prototype: object;

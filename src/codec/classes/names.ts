@@ -1,25 +1,8 @@
 import { shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { type CallSite, callSite } from "../../engine/call-site.ts";
+import type { Callable, Name } from "./callable.ts";
 import { engineClassName } from "./engine-classes.ts";
-
-/**
- * A class or a function.
- *
- * @example `const callable: Callable = Date;`
- */
-export type Callable = ((...args: never[]) => unknown) | (abstract new (...args: never[]) => unknown);
-
-/**
- * The name of a class or function in messages: its registered name, or its name among the exports of a module.
- *
- * @example `const resolve = ({ name }: Name) => (name === "Point" ? class Point {} : undefined);`
- */
-export interface Name {
-  readonly name: string;
-  /** The registered specifier of the module; null for a name from `register`. */
-  readonly module: string | null;
-}
 
 /** The names from `register` have the module `null`. */
 const valuesByModule = new Map<string | null, Map<string, Callable>>([[null, new Map()]]);

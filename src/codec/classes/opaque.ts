@@ -1,4 +1,4 @@
-import type { Name } from "./names.ts";
+import type { Name } from "./callable.ts";
 
 /**
  * The name of a class or function that is not registered here. Encoding it gives the same name again.

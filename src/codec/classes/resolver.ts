@@ -1,6 +1,7 @@
+import type { Callable, Name } from "./callable.ts";
 import { engineClassNamed } from "./engine-classes.ts";
 import { isOwnName, requireModule } from "./module-name.ts";
-import { type Callable, findNamed, type Name, registerModule } from "./names.ts";
+import { findNamed, registerModule } from "./names.ts";
 
 /**
  * The sources of the classes and functions that a message names.

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { type Callable, findNamed, mayNameAgain, register, registeredName, unregister } from "./names.ts";
+import type { Callable } from "./callable.ts";
+import { findNamed, mayNameAgain, register, registeredName, unregister } from "./names.ts";
 
 /**
  * A class, abstract or not.

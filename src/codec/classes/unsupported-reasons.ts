@@ -1,7 +1,8 @@
 import { isNative } from "../../base/is-native.ts";
 import { isFromPackage } from "../../engine/package-class.ts";
+import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
-import { type Callable, hasNamesake, nameOf, registeredClass } from "./names.ts";
+import { hasNamesake, nameOf, registeredClass } from "./names.ts";
 
 /** The reason why a value can't be encoded. The encoder adds the path, and throws an EncodeError. */
 export class UnsupportedValue extends Error {}

@@ -2,8 +2,8 @@ import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builtin.ts";
 import { isObject } from "./environment.ts";
-import { refuseCode } from "./permission.ts";
 import { Imported } from "./runtime.ts";
+import { refuseCode } from "./unsupported-code.ts";
 
 /** A value of the engine, of Bun or of a package, by name: the module or nil, and the name. */
 export const builtinType: Composite = {

@@ -5,8 +5,8 @@ import { BuiltinValue, builtinName } from "./builtin.ts";
 import { adopt, environmentOf, isScope } from "./capture.ts";
 import { Bindings, BuiltEnvironment, Environment, isObject } from "./environment.ts";
 import { isVariableName } from "./factory.ts";
-import { refuseCode } from "./permission.ts";
 import { Imported } from "./runtime.ts";
+import { refuseCode } from "./unsupported-code.ts";
 
 /** The names of variables, and the environment around them: enough to make functions in. */
 export const environmentType: Composite<Environment> = {

@@ -1,15 +1,15 @@
-import type { Decoder } from "../decoder.ts";
+import type { DecodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep } from "../wire/path.ts";
+import { builtinType } from "./builtin-type.ts";
 import { capture, captured } from "./capture.ts";
 import { classId, knownClass, rememberClass } from "./class-ids.ts";
 import { BuiltEnvironment } from "./environment.ts";
 import { buildAlone } from "./factory.ts";
 import { membersOf, parentOf, setMember } from "./members.ts";
-import { refuseCode } from "./permission.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
-import { unsupportedCode } from "./unsupported-code.ts";
+import { goesByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
 /** The bits of the number after the text. Its lowest two bits are the kind. The values belong to the format. */
 const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
@@ -93,7 +93,12 @@ function traitsOf(fn: Function): number {
   return traits;
 }
 
-function build(text: string, traits: number, environment: BuiltEnvironment | null, decoder: Decoder): Function | null {
+function build(
+  text: string,
+  traits: number,
+  environment: BuiltEnvironment | null,
+  decoder: DecodeContext,
+): Function | null {
   const kind = traits & 3;
   const strict = (traits & TRAIT.strict) !== 0;
   const expression = kind === KIND.expression ? text : `{${text}}`;
@@ -126,4 +131,9 @@ function inherit(fn: Function, parent: unknown, traits: number): boolean {
 /** Closes an object as it was: what is set on it says itself whether it can change. */
 function close(object: object): void {
   Object.preventExtensions(object);
+}
+
+/** How a function is written, where code is allowed. */
+export function codeType(fn: Function): Composite {
+  return (goesByName(fn) ? builtinType : functionType) as unknown as Composite;
 }

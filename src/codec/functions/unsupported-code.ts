@@ -1,6 +1,7 @@
 import { isNative } from "../../base/is-native.ts";
 import { isFromPackage } from "../../engine/package-class.ts";
-import type { Callable } from "../classes/names.ts";
+import type { Callable } from "../classes/callable.ts";
+import type { DecodeContext } from "../context.ts";
 import { builtinName } from "./builtin.ts";
 import { captured } from "./capture.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
@@ -87,4 +88,12 @@ function missingReason(fn: Function, missing: readonly string[]): string {
   const plural = missing.length > 1 ? "are" : "is";
   const name = fn.name === "" || !isVariableName(fn.name) ? "fn" : fn.name;
   return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules${sourceOf(fn).isClass ? PACKAGE_CLASS : ""}`;
+}
+
+/** Text is evaluated only for callers that ask for it. */
+export function refuseCode(decoder: DecodeContext): void {
+  if (decoder.code) return;
+  decoder.fail(
+    "the message holds code, which is not evaluated unless you allow it: decode(bytes, { code: true }), Store.open(name, { code: true }), if you trust its sender",
+  );
 }

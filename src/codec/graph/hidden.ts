@@ -1,8 +1,5 @@
-import type { Encoder } from "../encoder.ts";
+import type { EncodeContext, HiddenProperties } from "../context.ts";
 import { contentsOf, isReference, unsupportedReason } from "./unsupported-value.ts";
-
-/** Names of properties, by the object that has them. */
-export type HiddenProperties = ReadonlyMap<object, ReadonlySet<unknown>>;
 
 /** A value that a hidden property holds. */
 interface Hidden {
@@ -15,7 +12,7 @@ interface Hidden {
  * The hidden properties in a value that can't be encoded, because of what they hold or of what that leads to. Null if there are none, or if
  * a getter throws. Everything in the value is looked at once.
  */
-export function findHidden(encoder: Encoder, root: unknown): HiddenProperties | null {
+export function findHidden(encoder: EncodeContext, root: unknown): HiddenProperties | null {
   try {
     const search = new Search(encoder);
     search.run(root);
@@ -33,7 +30,7 @@ class Search {
   private readonly seen = new Set<unknown>();
   private readonly open: object[] = [];
 
-  constructor(private readonly encoder: Encoder) {}
+  constructor(private readonly encoder: EncodeContext) {}
 
   run(root: unknown): void {
     this.meet(root);

@@ -1,17 +1,27 @@
-import type { Decoder } from "../decoder.ts";
+import type { ValueDecoder } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { packedReaders } from "../packed/containers.ts";
 import { compositeByCode } from "../registry/by-code.ts";
 import { setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 
+/** The steps of `Decoder` that do not recurse. */
+interface IterativeDecoder extends ValueDecoder {
+  readonly maxDepth: number;
+  skipHole(): boolean;
+  reserveFor(type: Composite): number;
+  readPartCount(type: Composite): number;
+  create(type: Composite, parts: readonly unknown[], slot: number, at: number): object;
+  fill(type: Composite, object: object, parts: readonly unknown[], at: number): void;
+}
+
 /** A container that is being read. */
 interface Frame {
   /** Its next child belongs to a value that is not yet read; false if it has them all. Reads keys and holes, which nest nothing. */
-  advance(decoder: Decoder): boolean;
+  advance(decoder: IterativeDecoder): boolean;
   put(child: unknown): void;
   /** The finished object. */
-  close(decoder: Decoder): unknown;
+  close(decoder: IterativeDecoder): unknown;
 }
 
 class ArrayFrame implements Frame {
@@ -22,7 +32,7 @@ class ArrayFrame implements Frame {
     private readonly count: number,
   ) {}
 
-  advance(decoder: Decoder): boolean {
+  advance(decoder: IterativeDecoder): boolean {
     while (this.next < this.count && decoder.skipHole()) this.next++;
     return this.next < this.count;
   }
@@ -46,7 +56,7 @@ class ObjectFrame implements Frame {
     private left: number,
   ) {}
 
-  advance(decoder: Decoder): boolean {
+  advance(decoder: IterativeDecoder): boolean {
     if (this.awaitsKey) {
       // The key of a foreign map was itself read as a child.
       this.awaitsKey = false;
@@ -86,7 +96,7 @@ class CompositeFrame implements Frame {
     private readonly end: number,
   ) {}
 
-  advance(decoder: Decoder): boolean {
+  advance(decoder: IterativeDecoder): boolean {
     const { type, parts } = this;
     if (parts.length === type.partsToCreate && this.object === null) {
       this.object = decoder.create(type, parts, this.slot, this.start);
@@ -98,7 +108,7 @@ class CompositeFrame implements Frame {
     this.parts.push(child);
   }
 
-  close(decoder: Decoder): unknown {
+  close(decoder: IterativeDecoder): unknown {
     const { type, parts, start, end } = this;
     const object = this.object ?? decoder.create(type, parts, this.slot, start);
     decoder.fill(type, object, parts, start);
@@ -109,17 +119,17 @@ class CompositeFrame implements Frame {
 
 /** Frames for containers of which the header was read. */
 export const openFrame = {
-  array(decoder: Decoder, count: number): Frame {
+  array(decoder: IterativeDecoder, count: number): Frame {
     decoder.claim(count);
     return new ArrayFrame(decoder.admit(new Array<unknown>(count)), count);
   },
 
-  object(decoder: Decoder, count: number): Frame {
+  object(decoder: IterativeDecoder, count: number): Frame {
     decoder.claim(count * 2);
     return new ObjectFrame(decoder.admit({}), count);
   },
 
-  composite(decoder: Decoder, type: Composite, end: number): Frame {
+  composite(decoder: IterativeDecoder, type: Composite, end: number): Frame {
     const start = decoder.p;
     const slot = decoder.reserveFor(type);
     return new CompositeFrame(type, decoder.readPartCount(type), slot, start, end);
@@ -129,7 +139,7 @@ export const openFrame = {
 /**
  * Reads the container that `first` stands for, and all below it, on a stack of its own. `depth` is how many containers are around it.
  */
-export function readIteratively(decoder: Decoder, first: Frame, depth: number): unknown {
+export function readIteratively(decoder: IterativeDecoder, first: Frame, depth: number): unknown {
   const stack: Frame[] = [];
   let frame = first;
   checkDepth(decoder, depth);
@@ -153,12 +163,12 @@ export function readIteratively(decoder: Decoder, first: Frame, depth: number): 
   }
 }
 
-function checkDepth(decoder: Decoder, depth: number): void {
+function checkDepth(decoder: IterativeDecoder, depth: number): void {
   if (depth >= decoder.maxDepth) decoder.fail(`nested deeper than the limit of ${decoder.maxDepth}`);
 }
 
 /** If what comes next is a container, reads its header. */
-function openNext(decoder: Decoder): Frame | null {
+function openNext(decoder: IterativeDecoder): Frame | null {
   const start = decoder.p;
   const lead = decoder.readByte();
   if (lead >= c.FIXMAP && lead < c.FIXARRAY) return openFrame.object(decoder, lead & 0x0f);

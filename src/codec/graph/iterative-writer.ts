@@ -1,8 +1,19 @@
-import type { Encoder } from "../encoder.ts";
-import type { Composite } from "../extension.ts";
+import type { EncodeContext } from "../context.ts";
+import type { Composite, Leaf } from "../extension.ts";
 import { baseTypeOf } from "../registry/base.ts";
 import { membersOf } from "../types/collections.ts";
 import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
+
+/** The steps of `ValueWriter` that do not recurse. */
+interface IterativeEncoder extends EncodeContext {
+  typeIn(value: object): Leaf | Composite | null;
+  partsOf(type: Composite, value: object): readonly unknown[];
+  writeShallow(value: unknown, p: number): number;
+  writeLeaf(type: Leaf, value: object, p: number): number;
+  writePartsHeader(type: Composite, count: number, p: number): number;
+  beginMaking(object: object): void;
+  endMaking(): void;
+}
 
 /** A container that is being written: its children in order, keys among them. */
 interface Frame {
@@ -22,7 +33,7 @@ interface Frame {
  * Writes a numbered object and all its parts with an explicit stack, because the engine's stack ends near 10,000 levels. `type` is null for
  * a plain array or object. The bytes are the same as those of the recursion. It is slower, because it lists the children of each object first.
  */
-export function writeIteratively(encoder: Encoder, root: object, type: Composite | null, p: number): number {
+export function writeIteratively(encoder: IterativeEncoder, root: object, type: Composite | null, p: number): number {
   const stack: Frame[] = [];
   let frame: Frame | undefined = open(root, type);
   while (frame !== undefined) {

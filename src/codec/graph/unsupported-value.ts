@@ -1,4 +1,5 @@
-import { type Callable, nameOf } from "../classes/names.ts";
+import type { Callable } from "../classes/callable.ts";
+import { nameOf } from "../classes/names.ts";
 import {
   functionReason,
   isRevoked,
@@ -6,9 +7,9 @@ import {
   REVOKED,
   UnsupportedValue,
 } from "../classes/unsupported-reasons.ts";
-import type { Encoder } from "../encoder.ts";
+import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { codeType } from "../functions/code-type.ts";
+import { codeType } from "../functions/function-type.ts";
 import { unsupportedCode } from "../functions/unsupported-code.ts";
 import { baseTypeOf } from "../registry/base.ts";
 import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
@@ -25,7 +26,12 @@ import { elementStep, formatPath, memberStep, type Step } from "../wire/path.ts"
  * Returns the error for a value that the encoder refused. The encoder does not record its path, because that would slow down every value. So
  * this function searches the root for the first refused value, in the order of the encoder.
  */
-export function explainUnsupported(encoder: Encoder, root: unknown, refused: unknown, cause?: unknown): EncodeError {
+export function explainUnsupported(
+  encoder: EncodeContext,
+  root: unknown,
+  refused: unknown,
+  cause?: unknown,
+): EncodeError {
   const found = findUnsupported(encoder, root);
   const value = found === null ? refused : found.value;
   const path = found === null ? "$" : formatPath(found.steps);
@@ -53,13 +59,13 @@ export function isAboutRemoved(error: EncodeError): boolean {
 }
 
 /** The error for a value that the engine itself refused to look at, being a revoked Proxy; null if that was not why. */
-export function explainRevoked(encoder: Encoder, root: unknown, cause: TypeError): EncodeError | null {
+export function explainRevoked(encoder: EncodeContext, root: unknown, cause: TypeError): EncodeError | null {
   const found = findUnsupported(encoder, root);
   return found !== null && isRevoked(found.value) ? explainUnsupported(encoder, root, found.value, cause) : null;
 }
 
 /** Why a value can't be encoded, what it holds left aside; null if it can. */
-export function unsupportedReason(value: unknown, encoder: Encoder): string | null {
+export function unsupportedReason(value: unknown, encoder: EncodeContext): string | null {
   if (isRevoked(value)) return REVOKED;
   if (typeof value === "function") return functionRefusal(value as Callable, encoder);
   if (typeof value === "symbol") return symbolReason(value);
@@ -87,7 +93,7 @@ export function unsupportedReason(value: unknown, encoder: Encoder): string | nu
   }
 }
 
-function functionRefusal(fn: Callable, encoder: Encoder): string | null {
+function functionRefusal(fn: Callable, encoder: EncodeContext): string | null {
   if (nameOf(fn) !== undefined) return null;
   if (!encoder.code) return functionReason(fn);
   const reason = unsupportedCode(fn);
@@ -114,7 +120,7 @@ export interface Contents {
  * Returns the contents of a value; none if it has no parts. A value with extras (a class, a lock, more properties) has several contents, the
  * innermost first.
  */
-export function contentsOf(value: object, encoder: Encoder): Contents[] {
+export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
   const type = typeIn(value, encoder);
   if (type?.kind !== "composite" || type.wraps !== true) return partsOf(type, value, encoder);
   const around = type.parts(value, encoder);
@@ -129,7 +135,7 @@ export function contentsOf(value: object, encoder: Encoder): Contents[] {
   ];
 }
 
-function partsOf(type: Leaf | Composite | null, value: object, encoder: Encoder): Contents[] {
+function partsOf(type: Leaf | Composite | null, value: object, encoder: EncodeContext): Contents[] {
   if (type?.kind === "leaf") return [];
   if (type !== null) return [{ step: type.step, needed: type.partsToCreate, children: type.parts(value, encoder) }];
   if (!Array.isArray(value))
@@ -138,7 +144,7 @@ function partsOf(type: Leaf | Composite | null, value: object, encoder: Encoder)
   return [{ step: sparseArray.step, needed: 0, children: sparseArray.parts(value, encoder) }];
 }
 
-function typeIn(value: object, encoder: Encoder): Leaf | Composite | null {
+function typeIn(value: object, encoder: EncodeContext): Leaf | Composite | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (Array.isArray(value) ? isPlainArray(value) : prototype === Object.prototype && isPlainObject(value)) return null;
   return typeOf(value, prototype, encoder);
@@ -176,7 +182,7 @@ interface Found {
 const CYCLE = "its own arguments contain it; return them as the state of the reduce method: [build, args, state]";
 
 /** Null if a getter, asked once more, gives another answer or none. */
-function findUnsupported(encoder: Encoder, root: unknown): Found | null {
+function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   try {
     return walk(encoder, root);
   } catch {
@@ -187,7 +193,7 @@ function findUnsupported(encoder: Encoder, root: unknown): Found | null {
 const LATE_BUFFER =
   "an earlier view has written its bytes without its class, lock or properties; put it before its views";
 
-function walk(encoder: Encoder, root: unknown): Found | null {
+function walk(encoder: EncodeContext, root: unknown): Found | null {
   const seen = new Set<unknown>();
   const viewed = new Set<unknown>();
   const stack: Visit[][] = [[{ object: null, step: () => "", needed: 0, children: [root], next: 0 }]];

@@ -1,5 +1,5 @@
 import { ELEMENT_BYTES, viewName } from "../buffers/typed-array.ts";
-import { compositeByCode } from "../registry/by-code.ts";
+import { classNameOf, compositeByCode } from "../registry/by-code.ts";
 import { bigIntFromBytes } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import { elementStep, memberStep, type Step } from "../wire/path.ts";
@@ -91,7 +91,7 @@ function readExtension(bytes: Bytes, size: number, code: number): Item {
   const end = start + size;
   if (end > bytes.bytes.length) bytes.fail("the message is cut off");
   const [name, how = "copied"] = EXTENSIONS.get(code) ?? [
-    `unknown extension type ${code < 0x80 ? code : code - 0x100}`,
+    classNameOf(code) ?? `unknown extension type ${code < 0x80 ? code : code - 0x100}`,
   ];
   const item = readPayload(bytes, size, code, name, how);
   if (item.count === 0 && item.end < 0) bytes.p = end;

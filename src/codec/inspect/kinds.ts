@@ -3,7 +3,7 @@ import * as c from "../wire/constants.ts";
 /** The encoding of a part of a value. */
 export type How = "copied" | "shared" | "reducer" | "code" | "reference" | "again";
 
-/** The names and encodings of the extension types. A type that is not listed belongs to an unknown version. */
+/** Labels and encodings of extension types. A registered type that is not listed is labelled with its class name. */
 export const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]> = new Map([
   [c.EXT_CONSTANT, ["constant"]],
   [c.EXT_BIGINT, ["bigint"]],
@@ -23,8 +23,6 @@ export const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]>
   [c.EXT_OUT_OF_BAND, ["buffer", "shared"]],
   [c.EXT_VIEW, ["view"]],
   [c.EXT_INLINE_VIEW, ["view"]],
-  [c.EXT_MAP, ["Map"]],
-  [c.EXT_SET, ["Set"]],
   [c.EXT_NULL_OBJECT, ["object without prototype"]],
   [c.EXT_SPARSE_ARRAY, ["sparse array"]],
   [c.EXT_PACKED_ARRAY, ["array"]],
@@ -33,7 +31,6 @@ export const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]>
   [c.EXT_NAMED, ["name of a class or function", "reference"]],
   [c.EXT_INSTANCE, ["instance"]],
   [c.EXT_ERROR, ["Error"]],
-  [c.EXT_REGEXP, ["RegExp"]],
   [c.EXT_BOXED, ["boxed value"]],
   [c.EXT_RESIZABLE, ["resizable ArrayBuffer"]],
   [c.EXT_TRACKING_VIEW, ["view that tracks its length"]],

@@ -1,3 +1,5 @@
+import { FIXSTR } from "../wire/constants.ts";
+
 /** Code for more keys, or longer ones, would be long and save little. */
 export const MAX_KEYS = 64;
 const MAX_KEY_LENGTH = 100;
@@ -23,4 +25,11 @@ export function makeCode<T>(known: Readonly<Record<string, unknown>>, body: stri
     mayMake = false;
     return null;
   }
+}
+
+/** The bytes of a text that is ASCII, with its header of one byte; null if it is none, or too long for that. */
+export function shortText(text: string): number[] | null {
+  if (text.length > 31) return null;
+  const bytes = Buffer.from(text, "utf8");
+  return bytes.length === text.length ? [FIXSTR | text.length, ...bytes] : null;
 }

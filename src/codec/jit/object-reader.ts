@@ -1,12 +1,11 @@
-import type { Decoder } from "../decoder.ts";
+import type { ValueDecoder } from "../context.ts";
 import { areSparse } from "../types/property.ts";
-import { makeCode, quoteKeys } from "./code.ts";
+import { makeCode, quoteKeys, shortText } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
-import { shortText } from "./short-text.ts";
 
 /** Reads an object of one shape; where it has another key it leaves the rest to the decoder. */
-export type ObjectReader = (decoder: Decoder, depth: number) => object;
+export type ObjectReader = (decoder: ValueDecoder, depth: number) => object;
 
 /** How objects are read that are no records of a list. */
 export const objectReaders = new ShapeProfiles<ObjectReader>({

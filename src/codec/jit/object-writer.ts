@@ -1,15 +1,14 @@
-import type { Encoder } from "../encoder.ts";
+import type { ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
-import { makeCode, quoteKeys } from "./code.ts";
+import { makeCode, quoteKeys, shortText } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
-import { shortText } from "./short-text.ts";
 
 export const NOT_WRITTEN = -1;
 
 /** Writes a plain object with these keys at `p`; `NOT_WRITTEN` if they are other ones than it was made for. */
 export type ObjectWriter = (
-  encoder: Encoder,
+  encoder: ValueEncoder,
   object: object,
   keys: readonly string[],
   p: number,

@@ -1,6 +1,6 @@
-import { bytesOf, hasMembersAlone } from "../../engine/object-size.ts";
+import { shallowSizeOf } from "../../engine/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
-import { areSparse, setProperty } from "../types/property.ts";
+import { areSparse, hasMembersAlone, setProperty } from "../types/property.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 
@@ -74,7 +74,7 @@ function gather(keys: readonly string[], objects: readonly unknown[], count: num
     if (!isPlain(object)) return null;
     const own = Object.keys(object);
     if (own.length !== keys.length || !hasMembersAlone(object, own.length)) return null;
-    if (bytesOf(object) !== size) size = ordinarySize(object, own);
+    if (shallowSizeOf(object) !== size) size = ordinarySize(object, own);
     if (size === BUILTIN) return null;
     for (let k = 0; k < own.length; k++) if (own[k] !== keys[k]) return null;
     for (let k = 0; k < own.length; k++) columns[k]![i] = object[own[k]!];
@@ -117,7 +117,7 @@ function compile(keys: readonly string[]): Shape["code"] {
         const keys = Object.keys(o);
         if (keys.length !== ${keys.length} || ${each((key, k) => `keys[${k}] !== ${key}`, " || ")}) return null;
         if (!hasMembersAlone(o, ${keys.length})) return null;
-        if (bytesOf(o) !== size) {
+        if (shallowSizeOf(o) !== size) {
           size = ordinarySize(o, keys);
           if (size === BUILTIN) return null;
         }
@@ -144,5 +144,5 @@ function compile(keys: readonly string[]): Shape["code"] {
       }
     },
   };`;
-  return makeCode({ isPlain, hasMembersAlone, bytesOf, ordinarySize, BUILTIN }, body);
+  return makeCode({ isPlain, hasMembersAlone, shallowSizeOf, ordinarySize, BUILTIN }, body);
 }

@@ -1,7 +1,6 @@
 import { isOrdinaryArray } from "../../engine/object-size.ts";
 import { KIND_UINT8 } from "../buffers/typed-array.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { emptiness } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
 import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
@@ -16,7 +15,7 @@ const MAX_MEAN_LENGTH = c.PACKED_MIN;
  * All elements are looked at, once, before the first of them is written.
  */
 export function writeArrays(
-  encoder: Encoder,
+  encoder: ValueEncoder,
   values: readonly unknown[],
   count: number,
   p: number,
@@ -62,7 +61,7 @@ function gather(values: readonly unknown[], count: number, arrays: object[], len
   return elements;
 }
 
-function writeLengths(encoder: Encoder, lengths: readonly number[], kindAt: number, p: number): number {
+function writeLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt: number, p: number): number {
   const count = lengths.length;
   encoder.need(p, count);
   const { bytes } = encoder;
@@ -77,7 +76,7 @@ function writeLengths(encoder: Encoder, lengths: readonly number[], kindAt: numb
 /**
  * Arrays and nulls from the payload that ends at `end`. `depth` is where they are, `slot` the number kept for the array that they are in.
  */
-export function readArrays(decoder: Decoder, end: number, depth: number, slot: number): (unknown[] | null)[] {
+export function readArrays(decoder: ValueDecoder, end: number, depth: number, slot: number): (unknown[] | null)[] {
   const start = decoder.p;
   if (depth >= decoder.recursion) decoder.failDepth();
   const lengths = readLengths(decoder);

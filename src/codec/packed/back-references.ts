@@ -1,8 +1,7 @@
 import { isArrayBuffer } from "../buffers/buffer-fields.ts";
-import { BufferPart } from "../buffers/buffer-part.ts";
 import { ELEMENT_BYTES, KIND_UINT8, KIND_UINT16, KIND_UINT32 } from "../buffers/typed-array.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
+import { BufferPart } from "../tables/back-reference-reader.ts";
 import { failPart } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
 
@@ -14,7 +13,12 @@ const NULLS: Readonly<Record<number, number>> = {
 };
 
 /** Objects that were all met before, and nulls: their numbers. -1, with nothing written, if something else is among them. */
-export function writeBackReferences(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+export function writeBackReferences(
+  encoder: ValueEncoder,
+  values: readonly unknown[],
+  count: number,
+  p: number,
+): number {
   const { memo } = encoder;
   const kind = memo.count <= 0xff ? KIND_UINT8 : memo.count <= 0xffff ? KIND_UINT16 : KIND_UINT32;
   const width = ELEMENT_BYTES[kind]!;
@@ -40,7 +44,7 @@ export function writeBackReferences(encoder: Encoder, values: readonly unknown[]
 }
 
 /** Objects, and nulls, from the payload of `size` bytes at `decoder.p`. */
-export function readBackReferences(decoder: Decoder, size: number): unknown[] {
+export function readBackReferences(decoder: ValueDecoder, size: number): unknown[] {
   const start = decoder.p;
   const kind = decoder.readByte();
   const none = NULLS[kind];

@@ -1,5 +1,4 @@
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import * as c from "../wire/constants.ts";
 import { readList, readPacked, writeList, writePacked } from "./list.ts";
@@ -7,14 +6,14 @@ import { readList, readPacked, writeList, writePacked } from "./list.ts";
 /** The containers that packed lists stand in. Their objects have their numbers already; -1, with nothing written, if it does not pay. */
 
 /** An array. */
-export function writePackedArray(encoder: Encoder, array: readonly unknown[], p: number, depth: number): number {
+export function writePackedArray(encoder: ValueEncoder, array: readonly unknown[], p: number, depth: number): number {
   const q = writePacked(encoder, array, array.length, encoder.writeOpenExtHeader(c.EXT_PACKED_ARRAY, 0, p), depth);
   if (q >= 0) encoder.closeExt(p, q);
   return q;
 }
 
 /** A Map. */
-export function writePackedMap(encoder: Encoder, map: Map<unknown, unknown>, p: number, depth: number): number {
+export function writePackedMap(encoder: ValueEncoder, map: Map<unknown, unknown>, p: number, depth: number): number {
   const count = sizeOfMap(map);
   const keys: unknown[] = new Array(count);
   const values: unknown[] = new Array(count);
@@ -32,7 +31,7 @@ export function writePackedMap(encoder: Encoder, map: Map<unknown, unknown>, p: 
 }
 
 /** A Set, of its members. */
-export function writePackedSet(encoder: Encoder, members: readonly unknown[], p: number, depth: number): number {
+export function writePackedSet(encoder: ValueEncoder, members: readonly unknown[], p: number, depth: number): number {
   if (!isScalar(members[0])) return -1;
   const q = writePacked(encoder, members, members.length, encoder.writeOpenExtHeader(c.EXT_PACKED_SET, 0, p), depth);
   if (q >= 0) encoder.closeExt(p, q);
@@ -49,23 +48,23 @@ function isScalar(value: unknown): boolean {
 }
 
 /** Readers by extension type; `depth` is where the container is. */
-export const packedReaders: ReadonlyMap<number, (decoder: Decoder, depth: number) => object> = new Map<
+export const packedReaders: ReadonlyMap<number, (decoder: ValueDecoder, depth: number) => object> = new Map<
   number,
-  (decoder: Decoder, depth: number) => object
+  (decoder: ValueDecoder, depth: number) => object
 >([
   [c.EXT_PACKED_ARRAY, readPackedArray],
   [c.EXT_PACKED_MAP, readPackedMap],
   [c.EXT_PACKED_SET, readPackedSet],
 ]);
 
-function readPackedArray(decoder: Decoder, depth: number): unknown[] {
+function readPackedArray(decoder: ValueDecoder, depth: number): unknown[] {
   const slot = decoder.reserve();
   const array = readPacked(decoder, depth + 1, slot);
   if (slot >= 0) decoder.settle(slot, array);
   return array;
 }
 
-function readPackedMap(decoder: Decoder, depth: number): Map<unknown, unknown> {
+function readPackedMap(decoder: ValueDecoder, depth: number): Map<unknown, unknown> {
   const start = decoder.p;
   const map = decoder.admit(new Map<unknown, unknown>());
   const keys = readList(decoder, depth + 1);
@@ -77,7 +76,7 @@ function readPackedMap(decoder: Decoder, depth: number): Map<unknown, unknown> {
   return map;
 }
 
-function readPackedSet(decoder: Decoder, depth: number): Set<unknown> {
+function readPackedSet(decoder: ValueDecoder, depth: number): Set<unknown> {
   const start = decoder.p;
   const set = decoder.admit(new Set<unknown>());
   const members = readList(decoder, depth + 1);

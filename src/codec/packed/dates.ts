@@ -1,6 +1,5 @@
 import { KIND_FLOAT64, KIND_UINT32 } from "../buffers/typed-array.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { EngineDate, isBareDate } from "../types/date.ts";
 import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
@@ -13,7 +12,7 @@ const TWO_32 = 0x100000000;
  * Writes Dates as times since 1970: 32 bits of seconds if all are whole seconds, otherwise doubles of milliseconds, with NaN for an invalid
  * one. Returns -1 without writing or numbering anything if another value is among them, or one of them is repeated.
  */
-export function writeDates(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+export function writeDates(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const dates: Date[] = new Array(count);
   const times: number[] = new Array(count);
   const start = encoder.writeByte(KIND_FLOAT64, encoder.writeOpenExtHeader(c.EXT_DATES, 0, p));
@@ -52,7 +51,7 @@ function timeOf(date: Date): number | undefined {
 }
 
 /** Dates from the payload of `size` bytes at `decoder.p`. */
-export function readDates(decoder: Decoder, size: number): Date[] {
+export function readDates(decoder: ValueDecoder, size: number): Date[] {
   const start = decoder.p;
   const kind = decoder.readByte();
   if (kind !== KIND_FLOAT64 && kind !== KIND_UINT32) decoder.fail(`a list of dates of kind ${kind}`, start);
@@ -65,14 +64,14 @@ export function readDates(decoder: Decoder, size: number): Date[] {
   return dates;
 }
 
-function readSeconds(decoder: Decoder, p: number, count: number): Date[] {
+function readSeconds(decoder: ValueDecoder, p: number, count: number): Date[] {
   const view = decoder.dataView();
   const dates: Date[] = new Array(count);
   for (let i = 0; i < count; i++, p += 4) dates[i] = new EngineDate(view.getUint32(p, true) * 1000);
   return dates;
 }
 
-function readTimes(decoder: Decoder, p: number, count: number): Date[] {
+function readTimes(decoder: ValueDecoder, p: number, count: number): Date[] {
   const view = decoder.dataView();
   const dates: Date[] = new Array(count);
   for (let i = 0; i < count; i++, p += 8) {

@@ -1,6 +1,5 @@
 import { KIND_UINT8, KIND_UINT16 } from "../buffers/typed-array.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 
 /** The lengths of things in a list, and which of them stands for null. */
 export interface Lengths {
@@ -13,7 +12,7 @@ export const NO_BYTE = 0xff;
 export const NO_WORD = 0xffff;
 
 /** Replaces lengths of one byte by lengths of two bytes, and their kind at `kindAt`. -1 represents null. */
-export function writeLongLengths(encoder: Encoder, lengths: readonly number[], kindAt: number, p: number): number {
+export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt: number, p: number): number {
   const count = lengths.length;
   encoder.need(p, count * 2);
   const { view } = encoder;
@@ -24,7 +23,7 @@ export function writeLongLengths(encoder: Encoder, lengths: readonly number[], k
 }
 
 /** The kind, the count, which is claimed, and the lengths. */
-export function readLengths(decoder: Decoder): Lengths {
+export function readLengths(decoder: ValueDecoder): Lengths {
   const start = decoder.p;
   const kind = decoder.readByte();
   if (kind !== KIND_UINT8 && kind !== KIND_UINT16) decoder.fail(`lengths in a list of kind ${kind}`, start);
@@ -33,14 +32,14 @@ export function readLengths(decoder: Decoder): Lengths {
   return kind === KIND_UINT8 ? readBytes(decoder, count) : readWords(decoder, count);
 }
 
-function readBytes(decoder: Decoder, count: number): Lengths {
+function readBytes(decoder: ValueDecoder, count: number): Lengths {
   const { bytes, end, p } = decoder;
   if (end - p < count) decoder.truncated();
   decoder.p = p + count;
   return { of: new Uint8Array(bytes.buffer, bytes.byteOffset + p, count), none: NO_BYTE };
 }
 
-function readWords(decoder: Decoder, count: number): Lengths {
+function readWords(decoder: ValueDecoder, count: number): Lengths {
   const { end, p } = decoder;
   if (end - p < count * 2) decoder.truncated();
   decoder.p = p + count * 2;

@@ -1,6 +1,5 @@
 import { isSerialized } from "../classes/serializers.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { EngineDate } from "../types/date.ts";
 import * as c from "../wire/constants.ts";
 import { readArrays, writeArrays } from "./arrays.ts";
@@ -19,7 +18,7 @@ const NULLS_PASSED = 1000;
  * nothing. It has then written, numbered and shared nothing.
  */
 export function writePacked(
-  encoder: Encoder,
+  encoder: ValueEncoder,
   values: readonly unknown[],
   count: number,
   p: number,
@@ -41,7 +40,7 @@ export function writePacked(
 
 /** Writes values as a list, packed or one by one. */
 export function writeList(
-  encoder: Encoder,
+  encoder: ValueEncoder,
   values: readonly unknown[],
   count: number,
   p: number,
@@ -57,7 +56,7 @@ export function writeList(
 }
 
 /** Reads the list that comes next; `depth` is where its elements are. */
-export function readList(decoder: Decoder, depth: number): unknown[] {
+export function readList(decoder: ValueDecoder, depth: number): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
   decoder.p = start;
@@ -66,7 +65,7 @@ export function readList(decoder: Decoder, depth: number): unknown[] {
 }
 
 /** Reads the packed list that comes next; `slot` is the number kept for the array that it becomes, -1 if it takes none. */
-export function readPacked(decoder: Decoder, depth: number, slot: number): unknown[] {
+export function readPacked(decoder: ValueDecoder, depth: number, slot: number): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
   if (!c.isExt(lead)) decoder.fail("a packed list is expected", start);
@@ -94,7 +93,7 @@ export function readPacked(decoder: Decoder, depth: number, slot: number): unkno
 }
 
 /** Reads single values. Most of them are booleans, null and small integers, which have one byte. */
-function readPlain(decoder: Decoder, depth: number): unknown[] {
+function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
   const count = decoder.readArrayCount();
   const { bytes, end } = decoder;
   const values: unknown[] = new Array(count);

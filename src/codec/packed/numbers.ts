@@ -7,8 +7,7 @@ import {
   KIND_UINT8,
   KIND_UINT16,
 } from "../buffers/typed-array.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
 
 /** Integers on their way from the one look at each to as few bytes as hold them all. */
@@ -22,7 +21,7 @@ const KEPT_INTEGERS = 1 << 16;
  *
  * It reads each element only once, because an accessor may return another value the next time.
  */
-export function writeNumbers(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+export function writeNumbers(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   let kept = integers;
   if (kept === null || kept.length < count) kept = new Int32Array(Math.max(count, LEAST_INTEGERS));
   // Null while it is in use, because an accessor among the elements may encode other numbers.
@@ -44,7 +43,7 @@ export function writeNumbers(encoder: Encoder, values: readonly unknown[], count
 }
 
 function writeIntegers(
-  encoder: Encoder,
+  encoder: ValueEncoder,
   from: Int32Array,
   count: number,
   least: number,
@@ -76,7 +75,7 @@ function narrowest(least: number, most: number): number {
 
 /** Doubles, the first `known` of which are integers that were looked at already. */
 function writeDoubles(
-  encoder: Encoder,
+  encoder: ValueEncoder,
   values: readonly unknown[],
   count: number,
   from: Int32Array,
@@ -97,7 +96,7 @@ function writeDoubles(
   return wide * 2 >= count ? q : -1;
 }
 
-function writeHeader(encoder: Encoder, kind: number, count: number, p: number): number {
+function writeHeader(encoder: ValueEncoder, kind: number, count: number, p: number): number {
   const bytes = count * ELEMENT_BYTES[kind]!;
   const q = encoder.writeByte(kind, encoder.writeExtHeader(c.EXT_NUMBERS, bytes + 1, p));
   encoder.need(q, bytes);
@@ -105,7 +104,7 @@ function writeHeader(encoder: Encoder, kind: number, count: number, p: number): 
 }
 
 /** Numbers from the payload of `size` bytes at `decoder.p`. */
-export function readNumbers(decoder: Decoder, size: number): number[] {
+export function readNumbers(decoder: ValueDecoder, size: number): number[] {
   const start = decoder.p;
   const kind = decoder.readByte();
   const width = ELEMENT_BYTES[kind];

@@ -1,5 +1,4 @@
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { type Column, Shape } from "../jit/shape.ts";
 import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
@@ -13,7 +12,7 @@ const MAX_KEYS = 1000;
  * are. -1, with nothing written or numbered, if something else is among them or one of them was met before.
  */
 export function writeRecords(
-  encoder: Encoder,
+  encoder: ValueEncoder,
   values: readonly unknown[],
   count: number,
   p: number,
@@ -46,7 +45,7 @@ function hasKeys(value: unknown, count: number): boolean {
  * A record takes no byte of its own, only its values do. As it has two of them at least, there can't be more records than bytes,
  * however they are nested.
  */
-export function readRecords(decoder: Decoder, end: number, depth: number, slot: number): object[] {
+export function readRecords(decoder: ValueDecoder, end: number, depth: number, slot: number): object[] {
   const start = decoder.p;
   if (depth >= decoder.recursion) decoder.failDepth();
   const keys = readKeys(decoder);
@@ -74,7 +73,7 @@ export function readRecords(decoder: Decoder, end: number, depth: number, slot: 
   return objects;
 }
 
-function readKeys(decoder: Decoder): string[] {
+function readKeys(decoder: ValueDecoder): string[] {
   const start = decoder.p;
   const count = decoder.readArrayCount();
   if (count < MIN_KEYS) decoder.fail(`records of ${count} keys; they have ${MIN_KEYS} at least`, start);

@@ -1,6 +1,5 @@
 import { KIND_UINT8 } from "../buffers/typed-array.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { readText, utf8Length } from "../wire/text.ts";
 import { type Lengths, NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
@@ -23,7 +22,7 @@ const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number
  * Texts and nulls: the length of each in UTF-16 units, then all of them as one text. -1, with nothing written, if something else is among
  * them.
  */
-export function writeStrings(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+export function writeStrings(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const short = areShort(values, count) ? writeShort(encoder, values, count, p) : -1;
   return short < 0 ? writeJoined(encoder, values, count, p) : short;
 }
@@ -39,7 +38,7 @@ function areShort(values: readonly unknown[], count: number): boolean {
 }
 
 /** In one go, unit by unit, if they are ASCII and of less than 255 units. */
-function writeShort(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+function writeShort(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const lengths = writeHead(encoder, count, p);
   const text = lengths + count;
   encoder.need(text, 5);
@@ -55,7 +54,7 @@ function writeShort(encoder: Encoder, values: readonly unknown[], count: number,
  * Writes the lengths of texts at `lengths`, then, after space for a header, the texts. Returns their end; -1 if a text is too long, or not
  * ASCII. The loop calls only functions that grow the memory, because other calls would require a check of the memory after each.
  */
-function copyAscii(encoder: Encoder, values: readonly unknown[], lengths: number, count: number): number {
+function copyAscii(encoder: ValueEncoder, values: readonly unknown[], lengths: number, count: number): number {
   let { bytes, capacity } = encoder;
   let q = lengths + count + 5;
   for (let i = 0; i < count; i++) {
@@ -96,14 +95,14 @@ function copyAscii(encoder: Encoder, values: readonly unknown[], lengths: number
 }
 
 /** Writes the header, and reserves space for the lengths. */
-function writeHead(encoder: Encoder, count: number, p: number): number {
+function writeHead(encoder: ValueEncoder, count: number, p: number): number {
   const q = encoder.writeUint(count, encoder.writeByte(KIND_UINT8, encoder.writeOpenExtHeader(c.EXT_STRINGS, 0, p)));
   encoder.need(q, count);
   return q;
 }
 
 /** By one native call for all, which costs less than one each. */
-function writeJoined(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const texts: (string | null)[] = new Array(count);
   const lengths = writeHead(encoder, count, p);
   const bytes = encoder.bytes;
@@ -141,7 +140,7 @@ function writeJoined(encoder: Encoder, values: readonly unknown[], count: number
 }
 
 /** Texts and nulls from the payload of `size` bytes at `decoder.p`. */
-export function readStrings(decoder: Decoder, size: number): (string | null)[] {
+export function readStrings(decoder: ValueDecoder, size: number): (string | null)[] {
   const start = decoder.p;
   const end = start + size;
   const lengths = readLengths(decoder);
@@ -158,7 +157,7 @@ export function readStrings(decoder: Decoder, size: number): (string | null)[] {
 }
 
 /** Texts from ASCII at `p`; null if they are not. */
-function cutAscii(decoder: Decoder, lengths: Lengths, p: number): (string | null)[] | null {
+function cutAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
   const count = lengths.of.length;
   const texts: (string | null)[] = new Array(count);
   for (let i = 0; i < count; i += WINDOW) {
@@ -177,7 +176,7 @@ function cutAscii(decoder: Decoder, lengths: Lengths, p: number): (string | null
  * Texts from UTF-8 from `p` to `decoder.p`; null if they are of other lengths. A window ends between two characters, but anywhere in a
  * text, which the next one then begins with.
  */
-function cutWide(decoder: Decoder, lengths: Lengths, p: number): (string | null)[] | null {
+function cutWide(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
   const { bytes, p: end } = decoder;
   const count = lengths.of.length;
   const texts: (string | null)[] = new Array(count);

@@ -1,8 +1,8 @@
-import { isOrdinaryOnceAsked } from "../../engine/object-size.ts";
+import { isOrdinaryAfterBufferRead } from "../../engine/object-size.ts";
 import { isArrayBuffer, isResizable, lengthOfBuffer } from "../buffers/buffer-fields.ts";
 import { isOfKind, kindOfPrototype } from "../buffers/typed-array.ts";
 import { isSerialized } from "../classes/serializers.ts";
-import type { Encoder } from "../encoder.ts";
+import type { ValueEncoder } from "../context.ts";
 import { writeWholeView } from "../types/views.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
@@ -14,7 +14,7 @@ export const MIN_VIEWS = 8;
  * Writes typed arrays of one kind that each cover a whole buffer of their own. The bytes are the same as for single values, but checking and
  * numbering all of them first takes a third of the time. Returns -1 without writing or numbering anything if another value is among them.
  */
-export function writeViews(encoder: Encoder, values: readonly unknown[], count: number, p: number): number {
+export function writeViews(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   // A filter is the caller's code, which may detach buffers that were checked already.
   if (!ArrayBuffer.isView(values[0]) || encoder.bufferFilter !== null) return -1;
   const prototype = Object.getPrototypeOf(values[0]) as object;
@@ -40,7 +40,7 @@ function bufferOf(view: Uint8Array, prototype: object, kind: number): ArrayBuffe
   if (!ArrayBuffer.isView(view) || Object.getPrototypeOf(view) !== prototype) return null;
   try {
     const { buffer, byteLength, length } = view;
-    if (!isOrdinaryOnceAsked(view) || !isOfKind(view, kind)) return null;
+    if (!isOrdinaryAfterBufferRead(view) || !isOfKind(view, kind)) return null;
     if (!isArrayBuffer(buffer) || isResizable(buffer)) return null;
     return length > 0 && byteLength === lengthOfBuffer(buffer) ? buffer : null;
   } catch {

@@ -1,4 +1,4 @@
-import type { Composite, PayloadReader } from "../extension.ts";
+import type { Composite, Leaf, PayloadReader } from "../extension.ts";
 import { functionType } from "../functions/function-type.ts";
 import { reduced, serialized } from "../types/custom.ts";
 import { instance } from "../types/instance.ts";
@@ -6,33 +6,38 @@ import { named } from "../types/named.ts";
 import { scalarReaders } from "../types/scalars.ts";
 import { sparseArray } from "../types/sparse-array.ts";
 import { symbolReaders } from "../types/symbols.ts";
-import { composites, leaves } from "./by-prototype.ts";
+import { objectTypes } from "./by-prototype.ts";
 import { withExtras } from "./with-extras.ts";
 
-// Every extension type joins the codec here.
+/** `objectTypes`, plus the types that are not selected by prototype. */
+const types = [
+  ...objectTypes,
+  named,
+  sparseArray,
+  withExtras,
+  instance,
+  reduced,
+  serialized,
+  functionType,
+] as unknown as readonly (Leaf | Composite)[];
 
-/** Readers by extension type, 0 to 255; the negative types are the upper half. */
+/** Payload readers by extension code, 0 to 255. Negative codes occupy the upper half. */
 export const readerByCode: readonly (PayloadReader | undefined)[] = byCode([
   ...scalarReaders,
   ...symbolReaders,
-  ...named.readers,
-  ...leaves.flatMap(leaf => [...leaf.readers]),
+  ...types.flatMap(type => (type.kind === "leaf" ? [...type.readers] : [])),
 ]);
 
-/** Composites by extension type. */
+/** Composites by extension code. */
 export const compositeByCode: readonly (Composite | undefined)[] = byCode(
-  (
-    [
-      ...composites,
-      sparseArray,
-      withExtras,
-      instance,
-      reduced,
-      serialized,
-      functionType,
-    ] as unknown as readonly Composite[]
-  ).map(composite => [composite.code, composite]),
+  types.filter(type => type.kind === "composite").map(type => [type.code, type]),
 );
+
+/** Returns the name of the class that an extension code stands for, or undefined if no class is registered for it. */
+export function classNameOf(code: number): string | undefined {
+  const type = objectTypes.find(type => (type.kind === "leaf" ? type.readers.has(code) : type.code === code));
+  return type?.prototypes[0]?.constructor.name;
+}
 
 function byCode<T>(entries: readonly (readonly [number, T])[]): (T | undefined)[] {
   const table = new Array<T | undefined>(256).fill(undefined);

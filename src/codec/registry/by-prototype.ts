@@ -14,41 +14,40 @@ import { temporal } from "../types/temporal.ts";
 import { arrayBuffer, loneView, sharedBuffer, view } from "../types/views.ts";
 import { headers, searchParams, url } from "../types/web.ts";
 
-// Every type of object that is known by its prototype joins the codec here.
-
-export const leaves = [date, arrayBuffer, sharedBuffer, view, loneView, opaqueName] as unknown as readonly Leaf[];
-export const composites = [
+/** The types that are selected by an object's prototype. Register a new type here. */
+export const objectTypes = [
+  date,
+  arrayBuffer,
+  sharedBuffer,
+  view,
+  loneView,
+  opaqueName,
   map,
   set,
   nullObject,
-  error,
-  domException,
   regexp,
   boxed,
+  error,
   url,
   searchParams,
   headers,
-  temporal,
   blob,
+  domException,
+  temporal,
   environmentType,
   bindingsType,
   builtinType,
-] as unknown as readonly Composite[];
+] as unknown as readonly (Leaf | Composite)[];
 
 /** How objects with a given prototype are written. */
 export const typeByPrototype: ReadonlyMap<object, Leaf | Composite> = new Map(
-  [...leaves, ...composites].flatMap(type => type.prototypes.map(prototype => [prototype, type] as const)),
+  objectTypes.flatMap(type => type.prototypes.map(prototype => [prototype, type] as const)),
 );
 
-/** Types with internal slots. */
-const builtinTypes: readonly (Leaf | Composite)[] = [
-  ...leaves,
-  ...[map, set, regexp, boxed, error, url, searchParams, headers, blob, domException, temporal],
-].filter(type => type.isInstance !== undefined) as unknown as readonly (Leaf | Composite)[];
-
-/** Types by the names of the engine's classes. */
+/** The types with internal slots, by the names of their built-in classes. */
 const typeByName = new Map<string, Leaf | Composite>();
-for (const type of builtinTypes) {
+for (const type of objectTypes) {
+  if (type.isInstance === undefined) continue;
   for (const prototype of type.prototypes) typeByName.set(ownConstructor(prototype)?.name ?? "", type);
 }
 typeByName.set("File", blob as unknown as Composite);

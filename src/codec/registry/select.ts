@@ -1,6 +1,7 @@
 import { isOrdinaryArray } from "../../engine/object-size.ts";
+import type { Callable } from "../classes/callable.ts";
 import { isDirentClass } from "../classes/engine-classes.ts";
-import { type Callable, nameOf, registeredName } from "../classes/names.ts";
+import { nameOf, registeredName } from "../classes/names.ts";
 import { customOf, isSerialized, REDUCE } from "../classes/serializers.ts";
 import {
   constructorOf,
@@ -11,8 +12,9 @@ import {
   prototypeReason,
   UnsupportedValue,
 } from "../classes/unsupported-reasons.ts";
-import type { Allowed, Composite, Leaf } from "../extension.ts";
-import { codeType } from "../functions/code-type.ts";
+import type { Allowed } from "../context.ts";
+import type { Composite, Leaf } from "../extension.ts";
+import { codeType } from "../functions/function-type.ts";
 import { hidesState } from "../functions/private-state.ts";
 import { unsupportedCode } from "../functions/unsupported-code.ts";
 import { isOrdinaryObject } from "../types/builtin-objects.ts";

@@ -1,11 +1,12 @@
 import * as types from "node:util/types";
 import { isNative } from "../../base/is-native.ts";
+import type { Callable } from "../classes/callable.ts";
 import { isEngineClass } from "../classes/intrinsics.ts";
-import { type Callable, nameOf } from "../classes/names.ts";
+import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, ownConstructor } from "../classes/unsupported-reasons.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Allowed, Composite, Leaf } from "../extension.ts";
+import type { Allowed, DecodeContext } from "../context.ts";
+import type { Composite, Leaf } from "../extension.ts";
 import { isPlainError } from "../types/error.ts";
 import { indexCount, isFarIndex, setProperty } from "../types/property.ts";
 import { symbolReason } from "../types/symbols.ts";
@@ -72,7 +73,7 @@ export const withExtras: Composite = {
     return [value, type, lock, flags, ...members];
   },
 
-  guard(decoder: Decoder) {
+  guard(decoder: DecodeContext) {
     if (!isAdornable(codeAhead(decoder))) decoder.fail("properties are added only to what the message itself holds");
   },
 
@@ -255,7 +256,7 @@ function close(object: object, lock: unknown): boolean {
 }
 
 /** -1 for an array, map or bin of MessagePack's own; the extension type otherwise, or NaN if nothing follows. */
-function codeAhead(decoder: Decoder): number {
+function codeAhead(decoder: DecodeContext): number {
   const { bytes, p, end } = decoder;
   const lead = p < end ? bytes[p]! : Number.NaN;
   if (!c.isExt(lead)) return isContainer(lead) ? -1 : Number.NaN;
@@ -276,5 +277,5 @@ const SHARED_CODES: readonly number[] = [c.EXT_NAMED, c.EXT_OUT_OF_BAND, c.EXT_S
 /** Returns whether values of a type can have extras. References, and objects built by code of this process, cannot, because they are shared. */
 function isAdornable(code: number): boolean {
   if (code === -1 || code === c.EXT_TIMESTAMP) return true;
-  return code >= c.FIRST_NUMBERED && code <= c.EXT_DOM_EXCEPTION && !SHARED_CODES.includes(code);
+  return code >= c.FIRST_NUMBERED && code < c.EXT_FUNCTION && !SHARED_CODES.includes(code);
 }

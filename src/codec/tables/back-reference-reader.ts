@@ -1,4 +1,3 @@
-import { BufferPart } from "../buffers/buffer-part.ts";
 import { placeOf } from "../buffers/typed-array.ts";
 import { Input } from "../wire/input.ts";
 
@@ -8,7 +7,7 @@ const UNMADE = Symbol("not made yet");
 const VIEWED = Symbol("the buffer of the view before");
 
 /** The input of a message with back references, and with buffers and references out of band. */
-export class BackReferenceReader extends Input {
+export abstract class BackReferenceReader extends Input {
   /** Objects by number, in a message that refers back; null in all others. */
   protected objects: unknown[] | null = null;
   protected buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null = null;
@@ -101,5 +100,14 @@ export class BackReferenceReader extends Input {
     if (!ArrayBuffer.isView(given)) return this.admit(given as ArrayBuffer);
     if (given.byteLength === given.buffer.byteLength) return this.admit(given.buffer as ArrayBuffer);
     return this.admit(new BufferPart(given));
+  }
+}
+
+/** A buffer out of band that is part of a larger ArrayBuffer. It can become a view, but not an ArrayBuffer. */
+export class BufferPart {
+  constructor(readonly bytes: Uint8Array) {}
+
+  get byteLength(): number {
+    return this.bytes.byteLength;
   }
 }

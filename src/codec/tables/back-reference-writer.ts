@@ -2,8 +2,7 @@ import { isAnyBuffer, lengthOfEither } from "../buffers/buffer-fields.ts";
 import type { BufferList } from "../buffers/buffer-list.ts";
 import { type Extent, UsedRanges } from "../buffers/used-ranges.ts";
 import * as c from "../wire/constants.ts";
-import type { DeferredChunks } from "../wire/deferred-chunks.ts";
-import { Output } from "../wire/output.ts";
+import { ReusableOutput } from "../wire/reusable-output.ts";
 import { Memo } from "./memo.ts";
 
 /**
@@ -22,7 +21,7 @@ export interface ReferenceEncoder {
 }
 
 /** The output of a message with back references, and with buffers and references out of band. */
-export abstract class BackReferenceWriter extends Output {
+export abstract class BackReferenceWriter extends ReusableOutput {
   /** From how many bytes on a buffer is handed out. */
   bufferThreshold = c.DEFAULT_BUFFER_THRESHOLD;
   /** The buffers out of band of the last message, by their indexes. They are valid until the next call. */
@@ -74,11 +73,11 @@ export abstract class BackReferenceWriter extends Output {
   }
 
   /** Writes the views of the message again, now that all are known. Returns its new end. */
-  protected rewriteViews(deferred: DeferredChunks, end: number): number {
+  protected rewriteViews(end: number): number {
     this.usedRanges.settle(this.bufferThreshold);
     // Later buffers are handed out again, so that the list keeps the order of the message.
     this.ownBuffers.length = this.finalBuffers;
-    return this.rewrites.apply(this, deferred, end);
+    return this.rewrites.apply(this, this.ownChunks, end);
   }
 
   /**
@@ -164,5 +163,24 @@ export abstract class BackReferenceWriter extends Output {
   takesOut(buffer: ArrayBuffer, start: number, end: number): boolean {
     if (end - start < this.bufferThreshold) return false;
     return this.bufferFilter === null || this.bufferFilter(new Uint8Array(buffer, start, end - start));
+  }
+
+  /** Wraps the message in `EXT_GRAPH`, which tells the decoder to number its objects. Returns the new end. */
+  protected wrapGraph(end: number): number {
+    const size = end + 1 + this.ownChunks.since(0);
+    const header = size < 0x100 ? 3 : 6;
+    this.headBytes = header + 1;
+    this.need(end, header + 1);
+    const bytes = this.bytes;
+    bytes.copyWithin(header + 1, 0, end);
+    if (header === 3) {
+      bytes[0] = c.EXT8;
+      bytes[1] = size;
+      bytes[2] = c.EXT_GRAPH;
+    } else {
+      this.writeOpenExtHeader(c.EXT_GRAPH, size, 0);
+    }
+    bytes[header] = c.FORMAT_VERSION;
+    return end + header + 1;
   }
 }

@@ -10,6 +10,14 @@ const typeOfBlob = getterOf<Blob, string>(EngineBlob.prototype, "type");
 const nameOfFile = getterOf<File, string>(EngineFile.prototype, "name");
 const timeOfFile = getterOf<File, number>(EngineFile.prototype, "lastModified");
 
+/** Supplies the bytes of Blobs, which can only be read asynchronously. Callers set one as `encoder.attachment`. */
+export abstract class BlobSource {
+  /** Returns the bytes of a Blob, or a placeholder if they have not been read yet. */
+  abstract bytesOf(blob: Blob): Uint8Array<ArrayBuffer>;
+  /** Records that `clone` is a copy of the Blob that was given `placeholder`. */
+  abstract link(clone: Blob, placeholder: Uint8Array): void;
+}
+
 /** A Blob or File: its type, name and time of change (nil for a Blob), and its bytes, which were read before. */
 export const blob: Composite<Blob> = {
   kind: "composite",
@@ -22,8 +30,8 @@ export const blob: Composite<Blob> = {
   owns: value => isForeign(EngineBlob, value),
 
   parts(value, encoder) {
-    const { blobs } = encoder;
-    if (blobs === null)
+    const blobs = encoder.attachment;
+    if (!(blobs instanceof BlobSource))
       throw new UnsupportedValue("its bytes take time to read; await encodeAsync() or putAsync(), or its bytes()");
     return [...describeBlob(value), blobs.bytesOf(value)];
   },

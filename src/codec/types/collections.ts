@@ -1,10 +1,9 @@
 import * as types from "node:util/types";
-import { hasMembersAlone, hasNothingOfItsOwn } from "../../engine/object-size.ts";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep, memberStep, valueStep } from "../wire/path.ts";
-import { setProperty } from "./property.ts";
+import { hasMembersAlone, hasNothingOfItsOwn, setProperty } from "./property.ts";
 
 const mapPrototype = engineClass<MapConstructor>("Map").prototype;
 const setPrototype = engineClass<SetConstructor>("Set").prototype;

@@ -1,6 +1,7 @@
 import { isNative } from "../../base/is-native.ts";
+import type { Callable } from "../classes/callable.ts";
 import { isSafeBuilder } from "../classes/engine-classes.ts";
-import { type Callable, nameOf } from "../classes/names.ts";
+import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { type Class, customOf, REDUCE, RESTORE, serializerOf } from "../classes/serializers.ts";
 import { constructorOf, UnsupportedValue } from "../classes/unsupported-reasons.ts";

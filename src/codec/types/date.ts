@@ -1,12 +1,11 @@
 import * as types from "node:util/types";
-import { hasNothingOfItsOwn } from "../../engine/object-size.ts";
+import type { Callable } from "../classes/callable.ts";
 import { engineClass } from "../classes/intrinsics.ts";
-import type { Callable } from "../classes/names.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
+import { hasNothingOfItsOwn } from "./property.ts";
 
 // Fake timers replace the global by a class that extends it.
 export const EngineDate = engineClass<DateConstructor>("Date");
@@ -33,7 +32,7 @@ export const date: Leaf<Date> = {
     return null;
   },
 
-  write(encoder: Encoder, value: Date, p: number): number {
+  write(encoder: EncodeContext, value: Date, p: number): number {
     if (Number.isNaN(getTime.call(value))) return encoder.writeExtHeader(c.EXT_INVALID_DATE, 0, p);
     return writeTimestamp(encoder, value, p);
   },
@@ -70,7 +69,7 @@ export function writeTimestamp(output: Output, value: Date, p: number): number {
   return q + 12;
 }
 
-function readTimestamp(decoder: Decoder, size: number): Date {
+function readTimestamp(decoder: DecodeContext, size: number): Date {
   const start = decoder.p;
   const view = decoder.dataView();
   let seconds = 0;
@@ -95,7 +94,7 @@ function readTimestamp(decoder: Decoder, size: number): Date {
   return decoder.admit(new EngineDate(time));
 }
 
-function readInvalidDate(decoder: Decoder, size: number): Date {
+function readInvalidDate(decoder: DecodeContext, size: number): Date {
   if (size !== 0) decoder.fail(`an invalid Date has no payload, not ${size} bytes`);
   return decoder.admit(new EngineDate(Number.NaN));
 }

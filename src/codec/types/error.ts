@@ -1,4 +1,5 @@
 import { isNative } from "../../base/is-native.ts";
+import type { Callable } from "../classes/callable.ts";
 import {
   accepts,
   classNow,
@@ -8,9 +9,10 @@ import {
   isForeign,
   withoutStack,
 } from "../classes/intrinsics.ts";
-import { type Callable, nameOf } from "../classes/names.ts";
+import { nameOf } from "../classes/names.ts";
 import { constructorOf, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
-import type { Allowed, Composite } from "../extension.ts";
+import type { Allowed } from "../context.ts";
+import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
 

@@ -1,11 +1,10 @@
-import { hasMembersAlone } from "../../engine/object-size.ts";
-import type { Callable } from "../classes/names.ts";
+import type { Callable } from "../classes/callable.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { setProperty } from "./property.ts";
+import { hasMembersAlone, setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 

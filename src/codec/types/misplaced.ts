@@ -1,7 +1,8 @@
+import { isCertainlyPlain } from "../../engine/builtin-size.ts";
 import { nativeClassOf } from "../../engine/native-class.ts";
 import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
-import { builtinTypeOf, isCertainlyNone, strangerClassOf } from "./builtin-objects.ts";
+import { builtinTypeOf, strangerClassOf } from "./builtin-objects.ts";
 
 /** The name of a typed array's class, whatever its prototype; undefined for all else. */
 const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);
@@ -11,7 +12,7 @@ const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.proto
  * Only its properties would be written, and its internal data would be lost. Null if it is no such object.
  */
 export function misplacedReason(value: object): string | null {
-  if (isCertainlyNone(value)) return null;
+  if (isCertainlyPlain(value)) return null;
   const prototype = prototypeReason(value);
   if (prototype !== null) return prototype;
   const keys = Reflect.ownKeys(value);

@@ -1,7 +1,7 @@
-import { type Callable, nameOf } from "../classes/names.ts";
+import type { Callable } from "../classes/callable.ts";
+import { nameOf } from "../classes/names.ts";
 import { functionReason } from "../classes/unsupported-reasons.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
@@ -12,7 +12,7 @@ export const named: Leaf<Callable> = {
   readers: new Map([[c.EXT_NAMED, readNamed]]),
   unsupportedReason: value => (nameOf(value) === undefined ? functionReason(value) : null),
 
-  write(encoder: Encoder, value: Callable, p: number): number {
+  write(encoder: EncodeContext, value: Callable, p: number): number {
     const name = nameOf(value) ?? encoder.refuse(value);
     let q = encoder.writeString(name.name, encoder.writeOpenExtHeader(c.EXT_NAMED, 0, p));
     if (name.module !== null) q = encoder.writeString(name.module, q);
@@ -21,7 +21,7 @@ export const named: Leaf<Callable> = {
   },
 };
 
-function readNamed(decoder: Decoder, size: number): unknown {
+function readNamed(decoder: DecodeContext, size: number): unknown {
   const start = decoder.p;
   const slot = decoder.reserve();
   const name = decoder.readKey() ?? decoder.fail("a name is text");

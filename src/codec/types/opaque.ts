@@ -1,5 +1,5 @@
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
-import type { Encoder } from "../encoder.ts";
+import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { reduced, serialized } from "./custom.ts";
@@ -32,7 +32,7 @@ export const opaqueName: Leaf<OpaqueName> = {
   owns: (_, key) => typeof key === "string",
   unsupportedReason: () => null,
 
-  write(encoder: Encoder, { name, module }: OpaqueName, p: number): number {
+  write(encoder: EncodeContext, { name, module }: OpaqueName, p: number): number {
     let q = encoder.writeString(name, encoder.writeOpenExtHeader(c.EXT_NAMED, 0, p));
     if (module !== null) q = encoder.writeString(module, q);
     encoder.closeExt(p, q);

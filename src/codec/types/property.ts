@@ -84,3 +84,13 @@ function isIndex(key: string | symbol | undefined): boolean {
   if (typeof key !== "string" || !(key.charCodeAt(0) < 0x3a)) return false;
   return String(Number(key) >>> 0) === key && key !== "4294967295";
 }
+
+/** Whether an object with `count` enumerable string keys has no other keys and is extensible. */
+export function hasMembersAlone(object: object, count: number): boolean {
+  return Reflect.ownKeys(object).length === count && Object.isExtensible(object);
+}
+
+/** Whether an object has no own properties and is extensible. */
+export function hasNothingOfItsOwn(object: object): boolean {
+  return Reflect.ownKeys(object).length === 0 && Object.isExtensible(object);
+}

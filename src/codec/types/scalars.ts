@@ -1,4 +1,4 @@
-import type { Decoder } from "../decoder.ts";
+import type { DecodeContext } from "../context.ts";
 import type { PayloadReader } from "../extension.ts";
 import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
@@ -16,7 +16,7 @@ export function writeBigInt(output: Output, value: bigint, p: number): number {
   return output.writeBytes(bytes, output.writeExtHeader(c.EXT_BIGINT, bytes.length, p));
 }
 
-function readBigInt(decoder: Decoder, size: number): bigint {
+function readBigInt(decoder: DecodeContext, size: number): bigint {
   const start = decoder.p;
   decoder.p = start + size;
   if (size === 8) return decoder.dataView().getBigInt64(start);
@@ -27,7 +27,7 @@ function readBigInt(decoder: Decoder, size: number): bigint {
   }
 }
 
-function readConstant(decoder: Decoder, size: number): undefined {
+function readConstant(decoder: DecodeContext, size: number): undefined {
   const start = decoder.p;
   if (size !== 1) decoder.fail(`a constant has 1 byte, not ${size}`, start);
   const constant = decoder.bytes[start];
@@ -38,7 +38,7 @@ function readConstant(decoder: Decoder, size: number): undefined {
 }
 
 /** UTF-16 units, little-endian: text that has no UTF-8. */
-export function readWideText(decoder: Decoder, size: number): string {
+export function readWideText(decoder: DecodeContext, size: number): string {
   const start = decoder.p;
   if (size % 2 === 1) decoder.fail(`UTF-16 of ${size} bytes`, start);
   const end = start + size;

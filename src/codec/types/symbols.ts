@@ -1,5 +1,4 @@
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { PayloadReader } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
@@ -22,7 +21,7 @@ export function symbolReason(value: symbol): string | null {
 }
 
 /** A registered or well-known symbol: which of the two, and its key or name. */
-export function writeSymbol(encoder: Encoder, value: symbol, p: number): number {
+export function writeSymbol(encoder: EncodeContext, value: symbol, p: number): number {
   const key = Symbol.keyFor(value);
   const name = key ?? wellKnownNames.get(value);
   if (name === undefined) encoder.refuse(value);
@@ -35,7 +34,7 @@ export function writeSymbol(encoder: Encoder, value: symbol, p: number): number 
   return end;
 }
 
-function readSymbol(decoder: Decoder): symbol {
+function readSymbol(decoder: DecodeContext): symbol {
   const start = decoder.p;
   const kind = decoder.readByte();
   if (kind > WELL_KNOWN) decoder.fail(`unknown kind of symbol ${kind}`, start);

@@ -1,33 +1,31 @@
-/** The `searchParams` of a URL: a change of one shows in the other. Messages name this function, so that this stays so. */
-export function searchParamsOf(url: URL): URLSearchParams {
-  return url.searchParams;
-}
+import { searchParamsOf } from "../classes/engine-classes.ts";
+import type { MessageState } from "../context.ts";
 
-/** The URLs of a value and their `searchParams`, as far as the encoder has met them. */
-export class UrlLinks {
-  /** Whether a URL came after its `searchParams`. They have to be written once more, now with the URL. */
-  unsettled = false;
+/** Tracks which URLSearchParams in a message belong to a URL in the same message. */
+export class UrlLinks implements MessageState {
+  /** Set when a URL is found after its `searchParams` were written without it. */
+  needsSecondPass = false;
   private readonly owners = new Map<object, URL>();
-  /** URLs whose `searchParams` nobody has asked for, because that would make new objects. */
+  /** URLs whose `searchParams` have not been read yet; reading the property allocates an object. */
   private readonly urls: URL[] = [];
   /** `searchParams` that were written without a URL. */
-  private readonly alone = new Set<object>();
+  private readonly unowned = new Set<object>();
 
   add(url: URL): void {
-    if (this.alone.size === 0) {
+    if (this.unowned.size === 0) {
       this.urls.push(url);
       return;
     }
     const params = searchParamsOf(url);
     this.owners.set(params, url);
-    if (this.alone.delete(params)) this.unsettled = true;
+    if (this.unowned.delete(params)) this.needsSecondPass = true;
   }
 
-  /** The URL to which these parameters belong; undefined if the encoder has not met it. */
+  /** Returns the URL that owns `params`, or undefined if the encoder has not seen it. */
   ownerOf(params: object): URL | undefined {
     for (const url of this.urls.splice(0)) this.owners.set(searchParamsOf(url), url);
     const owner = this.owners.get(params);
-    if (owner === undefined) this.alone.add(params);
+    if (owner === undefined) this.unowned.add(params);
     return owner;
   }
 }

@@ -4,7 +4,7 @@ import { isDetached } from "../buffers/buffer-fields.ts";
 import type { BufferRanges } from "../buffers/buffer-ranges.ts";
 import { ELEMENT_BYTES, KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { Extent } from "../buffers/used-ranges.ts";
-import type { Encoder } from "../encoder.ts";
+import type { EncodeContext } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { failResized } from "../wire/deferred-chunks.ts";
 
@@ -19,7 +19,7 @@ interface Part {
 }
 
 /** A view and the bytes it shows. */
-export function writeInline(encoder: Encoder, kind: number, own: Uint8Array, p: number): number {
+export function writeInline(encoder: EncodeContext, kind: number, own: Uint8Array, p: number): number {
   const bytes = own.length;
   if (kind === KIND_UINT8) return encoder.writeBytes(own, encoder.writeBinHeader(bytes, p));
   const q = encoder.writeByte(kind, encoder.writeExtHeader(c.EXT_INLINE_VIEW, bytes + 1, p));
@@ -27,25 +27,25 @@ export function writeInline(encoder: Encoder, kind: number, own: Uint8Array, p: 
 }
 
 /** A view of all of these bytes, which are handed out. */
-export function writeOutOfBand(encoder: Encoder, kind: number, own: Uint8Array, p: number): number {
+export function writeOutOfBand(encoder: EncodeContext, kind: number, own: Uint8Array, p: number): number {
   const { length } = own;
   return writeIndexed(encoder, at => writeHandedOut(encoder, kind, 0, length, own, at), p);
 }
 
 /** A buffer: out of band, or a copy. */
-export function writeBuffer(encoder: Encoder, bytes: Uint8Array, outOfBand: boolean, p: number): number {
+export function writeBuffer(encoder: EncodeContext, bytes: Uint8Array, outOfBand: boolean, p: number): number {
   if (!outOfBand) return encoder.writeBytes(bytes, encoder.writeExtHeader(c.EXT_BUFFER, bytes.length, p));
   return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(bytes), at), p);
 }
 
 /** Writes a piece with the index of a buffer out of band. That index is tentative behind a tentative view. */
-function writeIndexed(encoder: Encoder, write: (p: number) => number, p: number): number {
+function writeIndexed(encoder: EncodeContext, write: (p: number) => number, p: number): number {
   return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeTentatively(write, p);
 }
 
 /** A view on a buffer that is in the message already. */
 export function writeViewAgain(
-  encoder: Encoder,
+  encoder: EncodeContext,
   kind: number,
   at: number,
   bytes: number,
@@ -57,11 +57,11 @@ export function writeViewAgain(
 }
 
 /** A view on a buffer of which the message has only `extent`. */
-export function writePart(encoder: Encoder, part: Part, extent: Extent, p: number): number {
+export function writePart(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
   return encoder.writeTentatively(at => writeInExtent(encoder, part, extent, at), p, extent);
 }
 
-function writeInExtent(encoder: Encoder, part: Part, extent: Extent, p: number): number {
+function writeInExtent(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
   const { buffer, kind, start, end, number } = part;
   const { ranges } = extent;
   const at = ranges === null ? start - extent.start : ranges.placeOf(start);
@@ -77,7 +77,7 @@ function writeInExtent(encoder: Encoder, part: Part, extent: Extent, p: number):
 
 /** A view on a buffer of which other views show other parts, far away: the bytes between them are left out. */
 function writeApart(
-  encoder: Encoder,
+  encoder: EncodeContext,
   kind: number,
   at: number,
   bytes: number,
@@ -92,14 +92,21 @@ function writeApart(
   return writeWithBuffer(encoder, kind, at, bytes, ranges.bytes, ranges.parts(), p);
 }
 
-function writeHandedOut(encoder: Encoder, kind: number, at: number, bytes: number, all: Uint8Array, p: number): number {
+function writeHandedOut(
+  encoder: EncodeContext,
+  kind: number,
+  at: number,
+  bytes: number,
+  all: Uint8Array,
+  p: number,
+): number {
   const q = writeShortView(encoder, kind, at, bytes / ELEMENT_BYTES[kind]!, p);
   return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(all), q));
 }
 
 /** A view that contains its buffer: `size` bytes, which consist of `parts`. */
 function writeWithBuffer(
-  encoder: Encoder,
+  encoder: EncodeContext,
   kind: number,
   at: number,
   bytes: number,
@@ -121,18 +128,24 @@ function writeWithBuffer(
 }
 
 /** A view whose buffer is named, not contained, fits the shortest header: its size goes into one byte. */
-export function writeShortView(encoder: Encoder, kind: number, byteOffset: number, length: number, p: number): number {
+export function writeShortView(
+  encoder: EncodeContext,
+  kind: number,
+  byteOffset: number,
+  length: number,
+  p: number,
+): number {
   encoder.need(p, 3);
   encoder.bytes[p] = c.EXT8;
   encoder.bytes[p + 2] = c.EXT_VIEW;
   return writeViewFields(encoder, kind, byteOffset, length, p + 3);
 }
 
-export function closeShortView(encoder: Encoder, start: number, p: number): number {
+export function closeShortView(encoder: EncodeContext, start: number, p: number): number {
   encoder.bytes[start + 1] = p - start - 3;
   return p;
 }
 
-function writeViewFields(encoder: Encoder, kind: number, byteOffset: number, length: number, p: number): number {
+function writeViewFields(encoder: EncodeContext, kind: number, byteOffset: number, length: number, p: number): number {
   return encoder.writeUint(length, encoder.writeUint(byteOffset, encoder.writeByte(kind, p)));
 }

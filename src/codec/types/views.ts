@@ -1,5 +1,5 @@
 import * as types from "node:util/types";
-import { hasNothingOfItsOwn, isOrdinaryOnceAsked, isOrdinaryTypedArray } from "../../engine/object-size.ts";
+import { isOrdinaryAfterBufferRead, isOrdinaryTypedArray } from "../../engine/object-size.ts";
 import {
   isArrayBuffer,
   isDetached,
@@ -8,8 +8,6 @@ import {
   lengthOfEither,
   maxLengthOfBuffer,
 } from "../buffers/buffer-fields.ts";
-import { BufferPart } from "../buffers/buffer-part.ts";
-import { LoneView } from "../buffers/lone-view.ts";
 import { shortView } from "../buffers/short-view.ts";
 import { bareView, isOutOfBounds, tracksLength } from "../buffers/tracking.ts";
 import {
@@ -24,10 +22,11 @@ import {
 } from "../buffers/typed-array.ts";
 import { engineClass, isEngineClass } from "../classes/intrinsics.ts";
 import { isSerialized } from "../classes/serializers.ts";
-import type { Decoder } from "../decoder.ts";
-import type { Encoder } from "../encoder.ts";
+import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf, PayloadReader } from "../extension.ts";
+import { BufferPart } from "../tables/back-reference-reader.ts";
 import * as c from "../wire/constants.ts";
+import { hasNothingOfItsOwn } from "./property.ts";
 import {
   closeShortView,
   writeBuffer,
@@ -56,7 +55,7 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
   ]),
   unsupportedReason: bufferRefusal,
 
-  write(encoder: Encoder, value: ArrayBuffer, p: number): number {
+  write(encoder: EncodeContext, value: ArrayBuffer, p: number): number {
     if (isDetached(value)) encoder.refuse(value);
     const { usedRanges } = encoder;
     usedRanges.any = true;
@@ -99,7 +98,7 @@ export const view: Leaf<ArrayBufferView> = {
     return bufferRefusal(placeOf(value).buffer, encoder) ?? viewRefusal(value);
   },
 
-  write(encoder: Encoder, value: ArrayBufferView, p: number): number {
+  write(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
     // Perhaps a SharedArrayBuffer: a copy of its bytes is written in the same way.
     const buffer = value.buffer as ArrayBuffer;
     const bytes = value.byteLength;
@@ -118,7 +117,14 @@ export const view: Leaf<ArrayBufferView> = {
   },
 };
 
-/** A view that shares its buffer with no other one in the message. */
+/**
+ * Wraps a view so that only its own bytes are written, as if no other view shared its buffer. It decodes as the view
+ * itself. This avoids a copy when several views cover parts of one large buffer.
+ */
+export class LoneView {
+  constructor(readonly view: ArrayBufferView<ArrayBuffer>) {}
+}
+
 export const loneView: Leaf<LoneView> = {
   kind: "leaf",
   prototypes: [LoneView.prototype],
@@ -126,7 +132,7 @@ export const loneView: Leaf<LoneView> = {
   owns: (_, key) => key === "view",
   unsupportedReason: ({ view: value }, encoder) => view.unsupportedReason(value, encoder),
 
-  write(encoder: Encoder, { view: value }: LoneView, p: number): number {
+  write(encoder: EncodeContext, { view: value }: LoneView, p: number): number {
     const kind = viewKind(value);
     const { buffer, byteOffset, byteLength } = value;
     if (isDetached(buffer)) encoder.refuse(value);
@@ -139,7 +145,13 @@ export const loneView: Leaf<LoneView> = {
 };
 
 /** A view that shows all of its buffer, both of them numbered already. */
-export function writeWholeView(encoder: Encoder, kind: number, buffer: ArrayBuffer, bytes: number, p: number): number {
+export function writeWholeView(
+  encoder: EncodeContext,
+  kind: number,
+  buffer: ArrayBuffer,
+  bytes: number,
+  p: number,
+): number {
   const own = new Uint8Array(buffer, 0, bytes);
   return encoder.takesOut(buffer, 0, bytes)
     ? writeOutOfBand(encoder, kind, own, p)
@@ -151,7 +163,7 @@ export function writeWholeView(encoder: Encoder, kind: number, buffer: ArrayBuff
  *
  * @returns its bytes, in the encoder's memory, which the next message of that encoder takes.
  */
-export function wholeViewMessage(encoder: Encoder, kind: number, length: number): Uint8Array {
+export function wholeViewMessage(encoder: EncodeContext, kind: number, length: number): Uint8Array {
   const q = writeShortView(encoder, kind, 0, length, 0);
   return encoder.bytes.subarray(0, closeShortView(encoder, 0, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, 0, q)));
 }
@@ -171,7 +183,7 @@ export function isBareView(value: object): boolean {
 export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
   if (Object.getPrototypeOf(value) !== Uint8Array.prototype || !types.isUint8Array(value)) return false;
   const { buffer } = value;
-  if (!isOrdinaryOnceAsked(value) || isSerialized(Uint8Array.prototype)) return false;
+  if (!isOrdinaryAfterBufferRead(value) || isSerialized(Uint8Array.prototype)) return false;
   return value.length > 0 && isArrayBuffer(buffer) && !isResizable(buffer);
 }
 
@@ -183,7 +195,7 @@ export function isBareBuffer(value: ArrayBuffer): boolean {
 }
 
 /** Why a buffer, or a view on it, can't be written; null if it can. */
-function bufferRefusal(buffer: ArrayBufferLike, encoder: Encoder): string | null {
+function bufferRefusal(buffer: ArrayBufferLike, encoder: EncodeContext): string | null {
   if (!types.isAnyArrayBuffer(buffer)) throw new TypeError("no buffer");
   if (!isArrayBuffer(buffer)) {
     if (encoder.shared !== null || encoder.copiesShared) return null;
@@ -199,14 +211,14 @@ function viewRefusal(value: ArrayBufferView): string | null {
 }
 
 /** A buffer that can grow: how far, and its bytes. It is always in the message. */
-function writeResizable(encoder: Encoder, value: ArrayBuffer, p: number): number {
+function writeResizable(encoder: EncodeContext, value: ArrayBuffer, p: number): number {
   const q = encoder.writeUint(maxLengthOfBuffer(value), encoder.writeOpenExtHeader(c.EXT_RESIZABLE, 0, p));
   const end = encoder.writeBytes(new Uint8Array(value, 0, lengthOfBuffer(value)), q);
   encoder.closeExt(p, end);
   return end;
 }
 
-function writeShared(encoder: Encoder, value: SharedArrayBuffer, p: number): number {
+function writeShared(encoder: EncodeContext, value: SharedArrayBuffer, p: number): number {
   if (!types.isSharedArrayBuffer(value)) throw new TypeError("no SharedArrayBuffer");
   if (encoder.copiesShared) return writeCopy(encoder, value as unknown as ArrayBuffer, p);
   const table = encoder.shared ?? encoder.refuse(value);
@@ -215,14 +227,14 @@ function writeShared(encoder: Encoder, value: SharedArrayBuffer, p: number): num
 }
 
 /** A SharedArrayBuffer that becomes an ArrayBuffer. */
-function writeCopy(encoder: Encoder, buffer: ArrayBuffer, p: number): number {
+function writeCopy(encoder: EncodeContext, buffer: ArrayBuffer, p: number): number {
   encoder.usedRanges.any = true;
   const bytes = lengthOfEither(buffer);
   return writeBuffer(encoder, new Uint8Array(buffer, 0, bytes), encoder.takesOut(buffer, 0, bytes), p);
 }
 
 /** A view on a buffer of which all is wanted: one that can grow, or that is shared. */
-function writeOnWhole(encoder: Encoder, value: ArrayBufferView, p: number): number {
+function writeOnWhole(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
   if (isOutOfBounds(value)) encoder.refuse(value);
   const buffer = value.buffer;
   const kind = viewKind(value);
@@ -243,7 +255,7 @@ function writeOnWhole(encoder: Encoder, value: ArrayBufferView, p: number): numb
   return q;
 }
 
-function readResizable(decoder: Decoder, size: number): ArrayBuffer {
+function readResizable(decoder: DecodeContext, size: number): ArrayBuffer {
   const start = decoder.p;
   const end = start + size;
   const maxByteLength = decoder.readUint();
@@ -265,12 +277,12 @@ function readResizable(decoder: Decoder, size: number): ArrayBuffer {
   return decoder.admit(buffer);
 }
 
-function readShared(decoder: Decoder, size: number): SharedArrayBuffer {
+function readShared(decoder: DecodeContext, size: number): SharedArrayBuffer {
   const start = decoder.p;
   return decoder.admit(decoder.sharedBuffer(decoder.readIndex(size), start));
 }
 
-function readTrackingView(decoder: Decoder): ArrayBufferView {
+function readTrackingView(decoder: DecodeContext): ArrayBufferView {
   const start = decoder.p;
   const slot = decoder.reserve();
   const kind = readKind(decoder);
@@ -286,14 +298,14 @@ function readTrackingView(decoder: Decoder): ArrayBufferView {
   return made;
 }
 
-function readBuffer(decoder: Decoder, size: number): ArrayBuffer {
+function readBuffer(decoder: DecodeContext, size: number): ArrayBuffer {
   const start = decoder.p;
   decoder.p = start + size;
   return decoder.admit(copyBuffer(decoder, start, size));
 }
 
 /** MessagePack's bin. */
-export function readBin(decoder: Decoder, size: number): Uint8Array {
+export function readBin(decoder: DecodeContext, size: number): Uint8Array {
   const start = decoder.p;
   if (size > decoder.end - start) decoder.truncated();
   decoder.p = start + size;
@@ -302,7 +314,7 @@ export function readBin(decoder: Decoder, size: number): Uint8Array {
   return bytes;
 }
 
-function readInlineView(decoder: Decoder, size: number): ArrayBufferView {
+function readInlineView(decoder: DecodeContext, size: number): ArrayBufferView {
   const start = decoder.p;
   if (size === 0) decoder.fail("a view without its kind");
   const kind = readKind(decoder);
@@ -321,7 +333,7 @@ function readInlineView(decoder: Decoder, size: number): ArrayBufferView {
   return made;
 }
 
-function readView(decoder: Decoder): ArrayBufferView {
+function readView(decoder: DecodeContext): ArrayBufferView {
   const start = decoder.p;
   const slot = decoder.reserve();
   const kind = readKind(decoder);
@@ -351,7 +363,7 @@ function readView(decoder: Decoder): ArrayBufferView {
   return made;
 }
 
-function readOutOfBand(decoder: Decoder, size: number): ArrayBuffer {
+function readOutOfBand(decoder: DecodeContext, size: number): ArrayBuffer {
   const start = decoder.p;
   const buffer = decoder.readOutOfBand(size);
   if (buffer instanceof BufferPart) return failPart(decoder, start);
@@ -359,7 +371,7 @@ function readOutOfBand(decoder: Decoder, size: number): ArrayBuffer {
 }
 
 /** The buffer of a view: in the message, out of band, or met before. */
-function readBufferBelow(decoder: Decoder): ArrayBufferLike | BufferPart {
+function readBufferBelow(decoder: DecodeContext): ArrayBufferLike | BufferPart {
   const start = decoder.p;
   const lead = decoder.readByte();
   if (c.isExt(lead)) {
@@ -377,21 +389,21 @@ function readBufferBelow(decoder: Decoder): ArrayBufferLike | BufferPart {
 }
 
 /** A part of a buffer can have views, but it is not an ArrayBuffer, and making one would copy. */
-export function failPart(decoder: Decoder, at: number): never {
+export function failPart(decoder: DecodeContext, at: number): never {
   return decoder.fail(
     "the message needs a whole ArrayBuffer, but the given buffer is part of a larger one; pass a copy: .slice()",
     at,
   );
 }
 
-function readKind(decoder: Decoder): number {
+function readKind(decoder: DecodeContext): number {
   const kind = decoder.readByte();
   if (kind >= ELEMENT_BYTES.length) decoder.fail(`unknown kind of view ${kind}`, decoder.p - 1);
   return kind;
 }
 
 /** Bytes of their own: the message's are the caller's, who may write over them. */
-function copyBytes(decoder: Decoder, start: number, size: number): Uint8Array<ArrayBuffer> {
+function copyBytes(decoder: DecodeContext, start: number, size: number): Uint8Array<ArrayBuffer> {
   const { bytes } = decoder;
   // A Buffer's `slice` is no copy.
   if (Object.getPrototypeOf(bytes) === Uint8Array.prototype) return uint8Slice.call(bytes, start, start + size);
@@ -400,7 +412,7 @@ function copyBytes(decoder: Decoder, start: number, size: number): Uint8Array<Ar
   return new Uint8Array(copyBuffer(decoder, start, size));
 }
 
-function copyBuffer(decoder: Decoder, start: number, size: number): ArrayBuffer {
+function copyBuffer(decoder: DecodeContext, start: number, size: number): ArrayBuffer {
   const { buffer, byteOffset } = decoder.bytes;
   if (isArrayBuffer(buffer)) return buffer.slice(byteOffset + start, byteOffset + start + size);
   const copy = new Uint8Array(size);

@@ -1,10 +1,12 @@
-import { hasNothingOfItsOwn } from "../../engine/object-size.ts";
-import { accepts, classNow, engineClass, getterOf, isForeign, rejecter } from "../classes/intrinsics.ts";
+import { wrongReceiverTest } from "../../engine/native-class.ts";
+import { searchParamsOf } from "../classes/engine-classes.ts";
+import { accepts, classNow, engineClass, getterOf, isForeign } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
-import { searchParamsOf } from "./url-links.ts";
+import { hasNothingOfItsOwn } from "./property.ts";
+import { UrlLinks } from "./url-links.ts";
 
 // A preload such as happy-dom replaces these classes by its own, which have none of the engine's internal slots. Their objects are read
 // through their methods, and the reader makes what its own global of that name makes.
@@ -13,7 +15,7 @@ const EngineURL = engineClass<typeof URL>("URL");
 const hrefOf = getterOf<URL, string>(EngineURL.prototype, "href");
 /** The methods that show objects of these classes. */
 const SHOW = Symbol.for("nodejs.util.inspect.custom");
-const isNoURL = rejecter(Reflect.get(EngineURL.prototype, SHOW));
+const isNoURL = wrongReceiverTest(Reflect.get(EngineURL.prototype, SHOW));
 
 /**
  * Finds the host of a URL, with the user before it. The engine skips control characters at the start. The path of a file begins with the third
@@ -27,7 +29,7 @@ const LONG_HOST = 1000;
 const MS_A_MARK = 0.5e-6;
 
 /** Whether an object has the engine's data of a URL. */
-export function isEngineURL(value: object): value is URL {
+function isEngineURL(value: object): value is URL {
   return !isForeign(EngineURL, value) && !isNoURL(value) && accepts(hrefOf, value);
 }
 
@@ -54,6 +56,10 @@ export const url: Composite<URL> = {
     return new (classNow(EngineURL, "toJSON"))(href);
   },
   fill: (_, parts) => parts.length === 1,
+  refine(value, encoder) {
+    if (isEngineURL(value)) encoder.stateOf(UrlLinks).add(value);
+    return undefined;
+  },
 };
 
 /** Names and values in turn; a name may come more than once. */
@@ -66,13 +72,16 @@ interface Pairs {
 
 type PairsClass<T> = { readonly name: string; readonly prototype: T; new (): T };
 
-export const searchParams = pairsType(c.EXT_SEARCH_PARAMS, engineClass<PairsClass<URLSearchParams>>("URLSearchParams"));
+export const searchParams: Composite<URLSearchParams> = {
+  ...pairsType(c.EXT_SEARCH_PARAMS, engineClass<PairsClass<URLSearchParams>>("URLSearchParams")),
+  refine: (value, encoder) => (encoder.stateOf(UrlLinks).ownerOf(value) === undefined ? undefined : linkedParams),
+};
 export const headers = pairsType(c.EXT_HEADERS, engineClass<PairsClass<Headers>>("Headers"));
 
 /** The parameters of a URL that the value contains, too. A reader takes them from its URL. */
-export const linkedParams: Composite = {
+const linkedParams: Composite = {
   ...reduced,
-  parts: (value, encoder) => [searchParamsOf, [encoder.urls?.ownerOf(value)]],
+  parts: (value, encoder) => [searchParamsOf, [encoder.stateOf(UrlLinks).ownerOf(value)]],
 };
 
 /** The engine compares the name of each header with all before it. */
@@ -80,7 +89,7 @@ const MS_A_NAME = 10e-6;
 
 function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composite<T> {
   const { forEach, has } = type.prototype;
-  const isNone = rejecter(Reflect.get(type.prototype, SHOW) ?? Reflect.get(type.prototype, "getSetCookie"));
+  const isNone = wrongReceiverTest(Reflect.get(type.prototype, SHOW) ?? Reflect.get(type.prototype, "getSetCookie"));
   return {
     kind: "composite",
     code,

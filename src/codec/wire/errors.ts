@@ -50,3 +50,15 @@ export function withPath(error: unknown, from: string, to: string): unknown {
   const { offset } = error as DecodeError;
   return new DecodeError(message.slice(0, message.lastIndexOf(" (byte ")), offset, moved, options);
 }
+
+/** Marks an error that a value stands for, such as the failure of a task. A decoder that reads such a value throws the error itself. */
+const STORED: unique symbol = Symbol("plasmid.stored");
+
+/** Returns the error. A printed error does not show the mark. */
+export function storedError<E extends PlasmidError>(error: E): E {
+  return Object.defineProperty(error, STORED, { value: true });
+}
+
+export function isStoredError(error: unknown): boolean {
+  return error instanceof PlasmidError && STORED in error;
+}

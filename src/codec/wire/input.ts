@@ -1,6 +1,6 @@
 import * as c from "./constants.ts";
 import { DecodeError } from "./errors.ts";
-import { locate } from "./locate.ts";
+import { locate, type StepTable } from "./locate.ts";
 import { latin1Slice, readText } from "./text.ts";
 
 /** Any text that is cut from a window keeps all of it alive. */
@@ -25,7 +25,7 @@ const WORK_MS_A_BYTE = 0.0005;
 const MAX_RESIZABLE = 4096;
 
 /** Bytes being read: where, up to where, and what to say when they make no sense. */
-export class Input {
+export abstract class Input {
   bytes: Uint8Array = NOTHING;
   /** The next byte. */
   p = 0;
@@ -92,9 +92,13 @@ export class Input {
   /** @throws DecodeError, always. `at` is where the bad bytes start. */
   fail(message: string, at = this.p, cause?: unknown): never {
     const options = cause === undefined ? undefined : { cause };
-    this.failure = new DecodeError(message, at - this.start, locate(this.bytes, this.start, this.end, at), options);
+    const path = locate(this.bytes, this.start, this.end, at, this.stepTable());
+    this.failure = new DecodeError(message, at - this.start, path, options);
     throw this.failure;
   }
+
+  /** Lets `fail` follow a path into extension types. */
+  protected abstract stepTable(): StepTable;
 
   truncated(): never {
     return this.fail("the message is cut off");

@@ -1,7 +1,9 @@
-import { compositeByCode } from "../registry/by-code.ts";
 import * as c from "./constants.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
 import { readText } from "./text.ts";
+
+/** How paths name the parts of each extension type that has parts, indexed by code. */
+export type StepTable = readonly ({ readonly step: Step } | undefined)[];
 
 /** A container around the invalid byte. Keys count as children; `key` is the child before the last one. */
 interface Level {
@@ -24,7 +26,7 @@ interface Item {
  * Returns the path of the value in `bytes[start, end)` that contains the byte `at`. The decoder does not record its path, because that would
  * slow down every value. After an error, this function reads the valid bytes again, and stops at the first item that it does not know.
  */
-export function locate(bytes: Uint8Array, start: number, end: number, at: number): string {
+export function locate(bytes: Uint8Array, start: number, end: number, at: number, steps: StepTable): string {
   const stack: Level[] = [{ step: () => "", count: 1, next: 0, key: undefined, last: undefined }];
   let p = bytesBeforeRoot(bytes, start, end);
   for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
@@ -34,7 +36,7 @@ export function locate(bytes: Uint8Array, start: number, end: number, at: number
     }
     top.next++;
     top.key = top.last;
-    const item = readItem(bytes, p, end);
+    const item = readItem(bytes, p, end, steps);
     if (item === null || at < item.next) break;
     top.last = item.value;
     if (item.level !== null) stack.push(item.level);
@@ -51,7 +53,7 @@ function bytesBeforeRoot(bytes: Uint8Array, start: number, end: number): number 
   return code < end && bytes[code] === c.EXT_GRAPH ? code + 2 : start;
 }
 
-function readItem(bytes: Uint8Array, p: number, end: number): Item | null {
+function readItem(bytes: Uint8Array, p: number, end: number, steps: StepTable): Item | null {
   if (p >= end) return null;
   const lead = bytes[p]!;
   if (lead < c.FIXMAP) return { next: p + 1, level: null, value: lead };
@@ -59,7 +61,7 @@ function readItem(bytes: Uint8Array, p: number, end: number): Item | null {
   if (lead < c.FIXSTR) return container(p + 1, lead & 0x0f, false);
   if (lead < c.NIL) return text(bytes, p + 1, lead & 0x1f, end);
   if (lead >= 0xe0) return { next: p + 1, level: null, value: lead - 0x100 };
-  if (c.isExt(lead)) return extension(bytes, p, end, lead);
+  if (c.isExt(lead)) return extension(bytes, p, end, lead, steps);
   const width = SIZE_BYTES[lead];
   if (width !== undefined) {
     const size = bigEndian(bytes, p + 1, width);
@@ -82,17 +84,17 @@ function text(bytes: Uint8Array, p: number, size: number, end: number): Item {
   return { next, level: null, value: next <= end ? readText(bytes, p, next) : undefined };
 }
 
-function extension(bytes: Uint8Array, p: number, end: number, lead: number): Item {
+function extension(bytes: Uint8Array, p: number, end: number, lead: number, steps: StepTable): Item {
   const width = lead <= c.EXT32 ? 1 << (lead - c.EXT8) : 0;
   const size = width === 0 ? 1 << (lead - c.FIXEXT1) : bigEndian(bytes, p + 1, width);
   const body = p + width + 2;
   const code = bytes[body - 1];
   // Paths name properties by symbols, too: after the byte for its kind, the symbol's name.
   if (code === c.EXT_SYMBOL)
-    return { next: body + size, level: null, value: Symbol(String(readItem(bytes, body + 1, end)?.value)) };
-  const type = compositeByCode[code!];
+    return { next: body + size, level: null, value: Symbol(String(readItem(bytes, body + 1, end, steps)?.value)) };
+  const type = steps[code!];
   if (type === undefined || body > end) return { next: body + size, level: null };
-  const parts = readItem(bytes, body, end);
+  const parts = readItem(bytes, body, end, steps);
   if (parts === null || parts.level === null) return { next: body + size, level: null };
   return { next: parts.next, level: { ...parts.level, step: type.step } };
 }

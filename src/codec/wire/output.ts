@@ -1,4 +1,3 @@
-import { hasTextsBeyond } from "../graph/text-bytes.ts";
 import * as c from "./constants.ts";
 import { copyBytes } from "./copy-bytes.ts";
 import type { DeferredChunks } from "./deferred-chunks.ts";
@@ -22,6 +21,9 @@ const LOOP_UNITS = 20;
 /** From this size on, it is worth the time to find out early whether a message gets too large. */
 const LARGE_BYTES = 1 << 27;
 
+/** Returns true if encoding `root` will certainly take more than `limit` bytes. */
+export type SizeCheck = (root: unknown, limit: number) => boolean;
+
 const bufferCopy = Buffer.prototype.copy as (this: Uint8Array, target: Uint8Array) => number;
 
 /**
@@ -43,8 +45,11 @@ export class Output {
   protected fixed = false;
   /** The parts that are copied later; null if all parts must be written at once. */
   protected deferredChunks: DeferredChunks | null = null;
+  private readonly exceeds: SizeCheck;
 
-  constructor(capacity: number) {
+  /** `exceeds` lets a message that is too large fail before gigabytes are written. */
+  constructor(capacity: number, exceeds: SizeCheck) {
+    this.exceeds = exceeds;
     const buffer = new ArrayBuffer(capacity);
     this.bytes = new Uint8Array(buffer);
     this.view = new DataView(buffer);
@@ -88,7 +93,7 @@ export class Output {
   private willPassLimit(): boolean {
     if (this.areTextsCounted) return false;
     this.areTextsCounted = true;
-    return hasTextsBeyond(this.root, c.MAX_MESSAGE_BYTES);
+    return this.exceeds(this.root, c.MAX_MESSAGE_BYTES);
   }
 
   /** Returns memory of at least so many bytes, from the start of a buffer. */

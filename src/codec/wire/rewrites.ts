@@ -1,4 +1,3 @@
-import type { Extent } from "../buffers/used-ranges.ts";
 import type { DeferredChunks, Gap } from "./deferred-chunks.ts";
 
 /** Up to this size, a loop takes less time than making a view for a native copy. */
@@ -20,8 +19,8 @@ interface Piece {
   readonly start: number;
   readonly end: number;
   readonly write: (p: number) => number;
-  /** The piece keeps its bytes unless this extent grows. */
-  readonly extent: Extent | undefined;
+  /** The range of a buffer that the piece covers. If set, the piece is rewritten only when other ranges were added. */
+  readonly extent: { readonly others: readonly unknown[] } | undefined;
 }
 
 /** An extension that begins at `start`, around the pieces from `first` until before `last`. */

@@ -1,6 +1,6 @@
 import { nameErrors } from "../../base/error-names.ts";
 import { PlasmidError } from "../../base/errors.ts";
-import { storedError } from "../../codec/wire/stored-error.ts";
+import { storedError } from "../../codec/wire/errors.ts";
 
 /**
  * Where a failed task ran.

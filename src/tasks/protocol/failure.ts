@@ -7,7 +7,7 @@ import {
 } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { encodableError } from "../../codec/encodable-error.ts";
-import { storedError } from "../../codec/wire/stored-error.ts";
+import { storedError } from "../../codec/wire/errors.ts";
 import { withoutFingerprints } from "./definitions.ts";
 import {
   ActorDiedError,

@@ -1,0 +1,65 @@
+// What the lower layers may ask of an encoder or decoder. `Encoder` and `Decoder` satisfy these interfaces.
+
+import type { Name } from "./classes/callable.ts";
+import type { BackReferenceReader } from "./tables/back-reference-reader.ts";
+import type { BackReferenceWriter } from "./tables/back-reference-writer.ts";
+
+/** The encoder options that affect which type is chosen for an object. */
+export interface Allowed {
+  readonly code: boolean;
+  readonly plainErrors: boolean;
+}
+
+/** Property keys, by the object that owns them. */
+export type HiddenProperties = ReadonlyMap<object, ReadonlySet<unknown>>;
+
+/** State that a type keeps while one message is encoded. */
+export interface MessageState {
+  /** If true after the first pass, the output is discarded and the value is written once more with the same state. */
+  readonly needsSecondPass: boolean;
+}
+
+/** The encoder as a type sees it. */
+export interface EncodeContext extends BackReferenceWriter, Allowed {
+  readonly acceptReferences: boolean;
+  readonly errorStacks: boolean;
+  /** Receives the SharedArrayBuffers; null if they are not allowed. */
+  readonly shared: SharedArrayBuffer[] | null;
+  /** Whether SharedArrayBuffers are copied like other buffers, for readers in other processes. */
+  readonly copiesShared: boolean;
+  /** Non-enumerable properties to omit because they can't be encoded; null until one is found. */
+  readonly hidden: HiddenProperties | null;
+  /** State that the caller supplies for a type. Unlike `stateOf`, it can outlive the message. */
+  readonly attachment: object | null;
+  /** Returns the current message's instance of `type`, creating it on first use. */
+  stateOf<T extends MessageState>(type: new () => T): T;
+  /** Throws an EncodeError that explains why `value` can't be encoded, with its path. */
+  refuse(value: unknown, cause?: unknown): never;
+}
+
+/** An encoder that can write nested values. Each method returns the position after its output. */
+export interface ValueEncoder extends EncodeContext {
+  write(value: unknown, p: number, depth: number): number;
+  writeObject(value: object, p: number, depth: number): number;
+  writeList(values: readonly unknown[], count: number, p: number, depth: number): number;
+}
+
+/** The decoder as a type sees it. */
+export interface DecodeContext extends BackReferenceReader {
+  /** Whether source text in the message may be evaluated. */
+  readonly code: boolean;
+  readKey(): string | null;
+  readExtSize(lead: number): number;
+  resolve(name: Name, at: number): unknown;
+  sharedBuffer(index: number, at: number): SharedArrayBuffer;
+}
+
+/** A decoder that can read nested values. */
+export interface ValueDecoder extends DecodeContext {
+  /** Maximum recursion depth. */
+  readonly recursion: number;
+  read(depth: number): unknown;
+  readList(depth: number): unknown[];
+  readRest(object: Record<string, unknown>, i: number, count: number, depth: number): object;
+  failDepth(): never;
+}

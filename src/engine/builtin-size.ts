@@ -1,0 +1,125 @@
+// A Map whose prototype was set to Object.prototype looks like a plain object, and the codec would drop its entries.
+// Testing every object for Map, URL and so on would take longer than encoding it, so JavaScriptCore's size estimate
+// serves as a filter. An object created by JavaScript has inline slots for its first properties, usually six; a built-in
+// has none. Each named property adds 1 to the estimate. After subtracting those, the "base size" is:
+//
+//     32, 48, 64, 112                 for built-ins of a fixed size
+//     64 and more                     for built-ins that grow with their contents
+//     30, 31, 44 to 47, 58 to 63      for JavaScript objects with up to six inline slots
+//     72 and more                     for JavaScript objects with more slots
+
+import * as types from "node:util/types";
+import { nativeClassOf } from "./native-class.ts";
+import { shallowSizeOf } from "./object-size.ts";
+
+/** Deleted properties still count towards the size. A built-in with more of them may be mistaken for a plain object. */
+const MAX_DELETED = 7;
+
+const fixed = <Name extends string>(name: Name, size: number) => ({ name, from: size, to: size + MAX_DELETED });
+const growing = <Name extends string>(name: Name, from: number) => ({ name, from, to: Number.POSITIVE_INFINITY });
+
+/** The base sizes of built-ins, ordered so that the cheapest instance tests come first. */
+const SIZES = [
+  ...(["Map", "Set", "RegExp", "boxed", "DOMException", "Temporal"] as const).map(name => fixed(name, 32)),
+  fixed("Date", 48),
+  fixed("Blob", 48),
+  fixed("DOMException", 48), // since Bun 1.5
+  fixed("ZonedDateTime", 64),
+  growing("URLSearchParams", 64), // 72 before Bun 1.5
+  // These take at least 128.
+  ...(["ArrayBuffer", "SharedArrayBuffer", "Error", "URL", "Headers"] as const).map(name => growing(name, 104)),
+  fixed("Temporal", 112),
+  // Last, because it is the only one whose test throws.
+  growing("Blob", 150),
+];
+
+export type BuiltinName = (typeof SIZES)[number]["name"];
+
+/** Whether the estimates match the table above. If not, every object gets every test. */
+export const areSizesKnown: boolean = [new Map(), new Date(0), { a: 1, b: 2 }].map(shallowSizeOf).join() === "32,48,32";
+
+export const MAX_SIZE = 150;
+
+/** The built-ins that an object may be, indexed by base size. The last entry also covers all larger sizes. */
+export const candidatesBySize: readonly (readonly BuiltinName[])[] = Array.from({ length: MAX_SIZE + 1 }, (_, size) =>
+  SIZES.filter(({ from, to }) => !areSizesKnown || (size >= from && size <= to)).map(({ name }) => name),
+);
+
+/** 1 for the base sizes that no built-in has. */
+const isPlainSize = Uint8Array.from(candidatesBySize, names => (names.length === 0 ? 1 : 0));
+
+const EMPTY_BYTES = shallowSizeOf({});
+
+/**
+ * Whether an object of size `bytes` with these own keys (at least one) is certainly not a built-in. Views are excluded
+ * too: they have index keys, or the size of a Date.
+ */
+export function isNoBuiltin(bytes: number, keys: readonly string[]): boolean {
+  return isPlainSize[bytes - keys.length] === 1 && !hasIndexes(keys);
+}
+
+/** Whether `keys` (at least one) may include indexes, which are listed first and don't count towards the size. */
+export function hasIndexes(keys: readonly string[]): boolean {
+  return keys[0]!.charCodeAt(0) < 0x3a;
+}
+
+/** Whether an object is certainly not a built-in, whatever its prototype. True for most objects. */
+export function isCertainlyPlain(object: object): boolean {
+  const keys = Object.keys(object);
+  // Some built-ins have a non-enumerable property that doesn't count towards the size.
+  if (Reflect.ownKeys(object).length !== keys.length) return false;
+  return keys.length === 0 ? isEmptyObject(object) : isNoBuiltin(shallowSizeOf(object), keys);
+}
+
+const clone = structuredClone;
+
+/**
+ * Whether an object without properties is not a built-in of any kind. `structuredClone` picks the clone's class from the
+ * internal slots, and takes 30 ns for such an object.
+ */
+export function isEmptyObject(object: object): boolean {
+  try {
+    if (Object.getPrototypeOf(clone(object)) !== Object.prototype) return false;
+    return shallowSizeOf(object) === EMPTY_BYTES || nativeClassOf(object) === null;
+  } catch {
+    return types.isProxy(object);
+  }
+}
+
+/** Signatures of objects that turned out to be plain although a built-in could have their size. */
+const plainSignatures = new Int32Array(1024);
+
+function signatureOf(bytes: number, names: number, last: string | symbol): number {
+  return (bytes << 20) | (names << 10) | (typeof last === "string" ? last.length & 0x3ff : 0);
+}
+
+function slotOf(bytes: number, names: number): number {
+  return (bytes + names * 31) & (plainSignatures.length - 1);
+}
+
+/**
+ * Whether an object with the same size, number of named properties and length of the last key was found to be plain. A
+ * fixed-size built-in never matches, and a growing one only by rare coincidence.
+ */
+export function hasPlainSignature(bytes: number, names: number, last: string | symbol): boolean {
+  return bytes <= 0xfff && names <= 0x3ff && plainSignatures[slotOf(bytes, names)] === signatureOf(bytes, names, last);
+}
+
+/**
+ * Whether an object that is none of the built-ins in `SIZES` has no other native state either. `names` is the number of
+ * keys that are not indexes. Without such keys an object usually has the size of `{}`, which few built-ins have.
+ */
+export function hasNoNativeState(
+  object: object,
+  keys: readonly (string | symbol)[],
+  bytes: number,
+  names: number,
+): boolean {
+  if (areSizesKnown && (isPlainSize[bytes - names] === 1 || (names === 0 && bytes === EMPTY_BYTES))) return true;
+  const last = keys[keys.length - 1]!;
+  if (names > 0 && hasPlainSignature(bytes, names, last)) return true;
+  if (nativeClassOf(object) !== null) return false;
+  if (names > 0 && bytes <= 0xfff && names <= 0x3ff)
+    plainSignatures[slotOf(bytes, names)] = signatureOf(bytes, names, last);
+  return true;
+}
