@@ -99,7 +99,7 @@ static bool on_write(const pm_mapping *mapping, const pm_fault *fault) {
 				pm_notifier_wake(client);
 			return true;
 		}
-		reason = has_own_pages ? ", which shares its pages with other objects" : ", which shares its pages with others";
+		reason = has_own_pages ? ", and no memory for a copy of its pages" : ", which shares its pages with other objects";
 	}
 	report_write(client, slot, reason);
 	pm_signal_terminate(fault);

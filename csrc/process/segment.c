@@ -335,9 +335,10 @@ static int32_t open_once(const char *directory, int dir_fd, const plasmid_option
 	if (errno != ENOENT)
 		return pm_fail_errno("opening the store's file");
 	if ((options->flags & PLASMID_OPEN_EXISTING) != 0)
-		return pm_fail(PLASMID_E_NO_STORE, "%s does not exist", client->path);
+		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist", client->path);
 	if (options->capacity == 0)
-		return pm_fail(PLASMID_E_NO_STORE, "%s does not exist, and no capacity was given to create it", client->path);
+		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist, and no capacity was given to create it",
+		               client->path);
 	return create(directory, dir_fd, options, client, retry);
 }
 
@@ -372,9 +373,9 @@ static int32_t cannot_use(const char *directory) {
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "other users can write to the directory %s (mode %03o): chmod go-w %s",
 		               directory, info.mode, directory);
 	if (exists && (error == ENOTDIR || error == ELOOP) && info.type == PM_TYPE_OTHER)
-		return pm_fail(PLASMID_E_SYSTEM, "the store directory %s is a symbolic link: use its target instead", directory);
+		return pm_fail(PLASMID_E_SYSTEM, "the store's directory %s is a symbolic link: use its target instead", directory);
 	char what[512];
-	snprintf(what, sizeof what, "opening the store directory %s", directory);
+	snprintf(what, sizeof what, "opening the store's directory %s", directory);
 	errno = error;
 	return pm_fail_errno(what);
 }
@@ -389,7 +390,7 @@ int32_t pm_segment_open(const char *directory, const char *name, const plasmid_o
 	bool may_create = options->capacity != 0 && (options->flags & PLASMID_OPEN_EXISTING) == 0;
 	int dir_fd = pm_file_directory(directory, may_create);
 	if (dir_fd < 0 && errno == ENOENT && !may_create)
-		return pm_fail(PLASMID_E_NO_STORE, "%s does not exist, and neither does its directory", client->path);
+		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist, and neither does its directory", client->path);
 	if (dir_fd < 0)
 		return cannot_use(directory);
 	for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {

@@ -50,7 +50,7 @@ int32_t pm_segment_path(const char *directory, const char *name, char **path) {
 	}
 	free(text);
 	return pm_fail(PLASMID_E_BAD_NAME,
-	               "the store name is %zu bytes long as a file name, and the limit is %u; '/', '%%', spaces and other "
+	               "the store's name is %zu bytes long as a file name, and the limit is %u; '/', '%%', spaces and other "
 	               "punctuation take three bytes each: use a shorter name or less punctuation",
 	               bytes, (unsigned)NAME_MAX);
 }

@@ -47,12 +47,11 @@ int32_t pm_store_directory_lock(pm_client *client, pm_store_directory *at) {
 	if (pm_store_directory_try_lock(client, client->lock_timeout_ns, at))
 		return 0;
 	if (errno != ETIMEDOUT)
-		return pm_fail_errno("locking the store directory");
-	return pm_fail(
-			PLASMID_E_LOCK_TIMEOUT,
-			"a process that is creating or destroying a store has held the store directory's lock for more than %llu ms: "
-			"is it stopped?",
-			(unsigned long long)(client->lock_timeout_ns / 1000000u));
+		return pm_fail_errno("locking the store's directory");
+	return pm_fail(PLASMID_E_LOCK_TIMEOUT,
+	               "a process that is creating or destroying a store has held the directory lock for more than %llu ms: "
+	               "is it stopped?",
+	               (unsigned long long)(client->lock_timeout_ns / 1000000u));
 }
 
 bool pm_store_is_linked(const pm_client *client, int dir_fd) {

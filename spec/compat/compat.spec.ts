@@ -156,7 +156,7 @@ test("the commands top and fsck refuse a store of the first release without conv
     const args = [process.execPath, join(root, "src", "cli", "main.ts"), command, "killed", "--directory", directory];
     const { exitCode, stderr } = Bun.spawnSync(args, { stderr: "pipe" });
     expect(exitCode).toBe(1);
-    expect(stderr.toString()).toContain('An older version made store "killed"');
+    expect(stderr.toString()).toContain('Store "killed" was created by an older version');
   }
   expect(readFileSync(file).equals(before)).toBe(true);
   Store.destroy("killed", { directory });

@@ -62,7 +62,7 @@ static void a_locked_folder_is_waited_for_within_bounds(void) {
 	CHECK(folder >= 0 && flock(folder, LOCK_EX) == 0);
 	pm_store(&old->client->super->destroyed, PM_DESTROYED); /* by one who was stopped then */
 	CHECK(plasmid_open(DIRECTORY, name, &options, &fresh) == PLASMID_E_LOCK_TIMEOUT);
-	CHECK(strstr(plasmid_detail(), "store directory") != NULL);
+	CHECK(strstr(plasmid_detail(), "directory lock") != NULL);
 	CHECK(flock(folder, LOCK_UN) == 0 && close(folder) == 0);
 	WELL(plasmid_open(DIRECTORY, name, &options, &fresh));
 	CHECK(fresh->client->plan.generation != old->client->plan.generation);
