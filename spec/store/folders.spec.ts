@@ -62,7 +62,9 @@ test("missing parent folders are created, and only this user can access them", (
   using store = Store.open("y", { ...options, directory, spill });
   expect([store.stats().spillFolders, statSync(spill).isDirectory()]).toEqual([1, true]);
   const missing = join(base, "nowhere", "stores");
-  expect(() => Store.open("z", { directory: missing, mustExist: true })).toThrow("There is no");
+  expect(() => Store.open("z", { directory: missing, mustExist: true })).toThrow(
+    "does not exist, and neither does its directory",
+  );
   expect(readdirSync(base)).not.toContain("nowhere");
 });
 
