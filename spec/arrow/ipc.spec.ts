@@ -5,7 +5,7 @@ import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decompressLz4 } from "../../src/arrow/ipc/lz4.ts";
 import { writeIpc } from "../../src/arrow/ipc/write.ts";
-import { forCommandLine, forHttp } from "../../src/base/advice.ts";
+import { messageFor } from "../../src/base/advice.ts";
 import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
 import { scaled } from "../support/long.ts";
 import { columnsOf, compressed, fileOf, int64Bytes, plain, through } from "./support.ts";
@@ -282,8 +282,10 @@ test("an older flechette, which assumes times of 32 bits, reads nanoseconds", ()
 
 test("the command line and the server advise installing flechette, not calling useArrow", () => {
   const source = `import { tableOf } from ${JSON.stringify(join(import.meta.dir, "../../src/arrow/index.ts"))};
-    try { tableOf({ fields: [] }, []); } catch (error) { console.log(error.message); }`;
-  const message = Bun.spawnSync([process.execPath, "-e", source]).stdout.toString();
-  for (const advise of [forCommandLine, forHttp])
-    expect(advise(message)).toContain("Install the package @uwdata/flechette");
+    try { tableOf({ fields: [] }, []); } catch (error) { console.log(JSON.stringify([error.code, error.message])); }`;
+  const [code, message] = JSON.parse(Bun.spawnSync([process.execPath, "-e", source]).stdout.toString());
+  for (const audience of ["cli", "http"] as const)
+    expect(messageFor(Object.assign(new Error(message), { code }), audience)).toContain(
+      "Install the package @uwdata/flechette",
+    );
 });

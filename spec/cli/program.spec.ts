@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { forCommandLine, forHttp } from "../../src/base/advice.ts";
+import { messageFor } from "../../src/base/advice.ts";
 import { program } from "../../src/cli/program.ts";
 import { Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
@@ -81,8 +81,9 @@ test("no advice in the errors of commands and HTTP requests names a function of 
   // Only programs get these errors; commands and requests never do.
   const { CLOSED: _, SUBSCRIPTIONS_FULL: __, ...codes } = Code;
   for (const code of Object.values(codes)) {
-    const { message } = failure(code);
-    for (const text of [forCommandLine(message), forHttp(message)]) expect(text).not.toMatch(/\w\(\)|\{ \w+: /);
+    const error = failure(code);
+    for (const text of [messageFor(error, "cli"), messageFor(error, "http")])
+      expect(text).not.toMatch(/\w\(\)|\{ \w+: /);
   }
 });
 

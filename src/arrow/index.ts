@@ -1,5 +1,6 @@
 /** Tables of Arrow, which a store returns in place. */
 
+import { ADVICE } from "../base/advice.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { registerModule } from "../codec/index.ts";
 import { Apache, type ApacheArrow } from "./apache.ts";
@@ -80,7 +81,7 @@ function chosen(): Library {
   throw new InvalidArgumentError(
     "the value contains an Arrow table, but this program has no library for it",
     {},
-    'Choose one before the read: import { useArrow } from "plasmid-store/arrow"; useArrow(await import("apache-arrow")).',
+    ADVICE.ERR_PLASMID_INVALID.api,
   );
 }
 

@@ -1,69 +1,86 @@
-/** The advice of the package's errors is for programs on Bun. These are the same steps on the command line, and by HTTP. */
-const ADVICE: readonly (readonly [program: string, commandLine: string, http: string])[] = [
-  [
-    "Store.list() returns the names of all stores.",
-    "`plasmid ls --stores` lists all stores.",
-    "GET /v1/stores lists its stores.",
-  ],
-  [
-    "Pass { replace: true } to rebind the name, or free the other object.",
-    "Use --replace, or remove the other object.",
-    "Add ?replace to rebind the name, or DELETE the other object.",
-  ],
-  [
-    "Put an object under this name first, or wait for one with get().",
-    "`plasmid ls` lists the objects, and `plasmid wait` waits for one.",
-    "PUT an object under this name first, or wait for one with ?wait=5s.",
-  ],
-  [
-    "Use await get(), which waits for the seal.",
-    "`plasmid wait` waits for the seal.",
-    "GET it with ?wait=30s, which waits for the seal.",
-  ],
-  ["Close it and open a new one.", "Close it and open a new one.", "Start the server again to make it."],
-  [
-    "A program called free() on the object: get a ref to its replacement.",
-    "A program freed it: use its name, which may have another object.",
-    "Somebody freed it: use its name, which may have another object.",
-  ],
-  [
-    "Drop refs and views, unpin or free objects, or raise the capacity with resize().",
-    "Remove or unpin objects, or raise the capacity with `plasmid resize`.",
-    "DELETE or unpin objects, or raise the capacity with `plasmid resize`.",
-  ],
-  [
-    "Drop refs, or raise the capacity with resize(): the store may then have more objects.",
-    "Remove objects, or run `plasmid resize`: the store may then have more objects.",
-    "DELETE objects, or run `plasmid resize`: the store may then have more objects.",
-  ],
-  [
-    "Open it without a capacity to accept the existing one, or change it with resize().",
-    "Leave out the capacity to accept the existing one, or change it with `plasmid resize`.",
-    "Leave out the capacity to accept the existing one, or change it with `plasmid resize`.",
-  ],
-  [
-    "Keep the file for a report, then call Store.destroy().",
-    "Keep the file for a report, then run `plasmid destroy`.",
-    "Keep the file for a report, then run `plasmid destroy`.",
-  ],
-  [
-    "Remove each pin only once; objects() shows how many an object has.",
-    "`plasmid ls` shows how many pins an object has.",
-    "Remove each pin only once; GET .../objects shows how many an object has.",
-  ],
-  [
-    'Choose one before the read: import { useArrow } from "plasmid-store/arrow"; useArrow(await import("apache-arrow")).',
-    "Install the package @uwdata/flechette.",
-    "Install the package @uwdata/flechette for the server.",
-  ],
-];
-
-/** Returns the message of an error with advice for the command line. */
-export function forCommandLine(message: string): string {
-  return ADVICE.reduce((text, [program, commandLine]) => text.replace(program, () => commandLine), message);
+/** The next step after an error, for callers of the API, users of the command line, and HTTP clients. */
+interface Advice {
+  readonly api: string;
+  readonly cli?: string;
+  readonly http?: string;
 }
 
-/** Returns the message of an error with advice for clients in any language. */
-export function forHttp(message: string): string {
-  return ADVICE.reduce((text, [program, , http]) => text.replace(program, () => http), message);
+/**
+ * Advice that differs by audience, keyed by the error's `code`, which survives the trip from another thread or process.
+ * Error messages take their `api` text from here.
+ */
+export const ADVICE = {
+  ERR_PLASMID_NO_STORE: {
+    api: "Store.list() returns the names of all stores.",
+    cli: "`plasmid ls --stores` lists all stores.",
+    http: "GET /v1/stores lists the available stores.",
+  },
+  ERR_PLASMID_NAME_TAKEN: {
+    api: "Pass { replace: true } to rebind the name, or free the other object.",
+    cli: "Use --replace, or remove the other object.",
+    http: "Add ?replace to rebind the name, or DELETE the other object.",
+  },
+  ERR_PLASMID_NOT_FOUND: {
+    api: "Put an object under this name first, or wait for one with get().",
+    cli: "`plasmid ls` lists the objects, and `plasmid wait` waits for one.",
+    http: "PUT an object under this name first, or wait for one with ?wait=5s.",
+  },
+  ERR_PLASMID_NOT_SEALED: {
+    api: "Use await get(), which waits until the object is sealed.",
+    cli: "`plasmid wait` waits until the object is sealed.",
+    http: "GET it with ?wait=30s, which waits until the object is sealed.",
+  },
+  ERR_PLASMID_DESTROYED: {
+    api: "Close it and open a new one.",
+    http: "Restart the server to recreate it.",
+  },
+  ERR_PLASMID_FREED: {
+    api: "A client called free() on the object: get a ref to its replacement.",
+    cli: "A client freed it: use its name, which may now refer to a replacement.",
+    http: "A client freed it: use its name, which may now refer to a replacement.",
+  },
+  ERR_PLASMID_STORE_FULL: {
+    api: "Drop refs and views, unpin or free objects, or raise the capacity with resize().",
+    cli: "Remove or unpin objects, or raise the capacity with `plasmid resize`.",
+    http: "DELETE or unpin objects, or raise the capacity with `plasmid resize`.",
+  },
+  ERR_PLASMID_TABLE_FULL: {
+    api: "Drop refs, or raise the capacity with resize(), which also raises the object limit.",
+    cli: "Remove objects, or run `plasmid resize`, which also raises the object limit.",
+    http: "DELETE objects, or run `plasmid resize`, which also raises the object limit.",
+  },
+  ERR_PLASMID_CAPACITY: {
+    api: "Open it without a capacity to accept the existing one, or change it with resize().",
+    cli: "Omit the capacity to accept the existing one, or change it with `plasmid resize`.",
+    http: "Omit the capacity to accept the existing one, or change it with `plasmid resize`.",
+  },
+  ERR_PLASMID_CORRUPT: {
+    api: "Keep the file for a bug report, then call Store.destroy().",
+    cli: "Keep the file for a bug report, then run `plasmid destroy`.",
+    http: "Keep the file for a bug report, then run `plasmid destroy`.",
+  },
+  ERR_PLASMID_NOT_PINNED: {
+    api: "Remove each pin only once; objects() shows the pin counts.",
+    cli: "`plasmid ls` shows the pin counts.",
+    http: "Remove each pin only once; GET .../objects shows the pin counts.",
+  },
+  // Applies only to a missing Arrow library. Other invalid arguments have the same advice for every audience.
+  ERR_PLASMID_INVALID: {
+    api: 'Choose one before reading: import { useArrow } from "plasmid-store/arrow"; useArrow(await import("apache-arrow")).',
+    cli: "Install the package @uwdata/flechette.",
+    http: "Install the package @uwdata/flechette for the server.",
+  },
+} as const satisfies Record<string, Advice>;
+
+/** Returns the error's message with the advice for `audience`. Also covers the advice of causes that the message quotes. */
+export function messageFor(error: Error, audience: "cli" | "http"): string {
+  let { message } = error;
+  const seen = new Set<Error>();
+  for (let link: unknown = error; link instanceof Error && !seen.has(link); link = link.cause) {
+    seen.add(link);
+    const advice = (ADVICE as Record<string, Advice | undefined>)[String((link as { code?: unknown }).code)];
+    const text = advice?.[audience];
+    if (text !== undefined) message = message.replace(advice!.api, () => text);
+  }
+  return message;
 }

@@ -1,3 +1,4 @@
+import { ADVICE } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
 import { hideOwnFrames } from "./own-frames.ts";
 import { sizeText } from "./size-text.ts";
@@ -126,7 +127,7 @@ export class ObjectNotFoundError extends StoreError {
   declare readonly code: "ERR_PLASMID_NOT_FOUND";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NOT_FOUND", what, context, "Put an object under this name first, or wait for one with get().");
+    super("ERR_PLASMID_NOT_FOUND", what, context, ADVICE.ERR_PLASMID_NOT_FOUND.api);
   }
 }
 
@@ -172,11 +173,7 @@ export class AbortedError extends StoreError {
 export class NameTakenError extends StoreError {
   declare readonly code: "ERR_PLASMID_NAME_TAKEN";
 
-  constructor(
-    what: string,
-    context?: FailureContext,
-    advice = "Pass { replace: true } to rebind the name, or free the other object.",
-  ) {
+  constructor(what: string, context?: FailureContext, advice: string = ADVICE.ERR_PLASMID_NAME_TAKEN.api) {
     super("ERR_PLASMID_NAME_TAKEN", what, context, advice);
   }
 }
@@ -194,7 +191,7 @@ export class NotSealedError extends StoreError {
   declare readonly code: "ERR_PLASMID_NOT_SEALED";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NOT_SEALED", what, context, "Use await get(), which waits for the seal.");
+    super("ERR_PLASMID_NOT_SEALED", what, context, ADVICE.ERR_PLASMID_NOT_SEALED.api);
   }
 }
 
@@ -252,7 +249,7 @@ export class FreedError extends StoreError {
   declare readonly code: "ERR_PLASMID_FREED";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_FREED", what, context, "A program called free() on the object: get a ref to its replacement.");
+    super("ERR_PLASMID_FREED", what, context, ADVICE.ERR_PLASMID_FREED.api);
   }
 }
 
@@ -310,7 +307,7 @@ export class StoreFullError extends StoreError {
       // The server knows the size of an object that it cannot fetch.
       bytes === 0 ? what : `${what}: ${sizeText(bytes)} asked, ${sizeText(largest)} is the largest free extent`,
       context,
-      `${breakdown(holders)}Drop refs and views, unpin or free objects, or raise the capacity with resize().`,
+      `${breakdown(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
     );
     this.bytes = bytes;
     this.largest = largest;
@@ -332,12 +329,7 @@ export class TableFullError extends StoreError {
   readonly holders: readonly HolderSummary[];
 
   constructor(what: string, context: FailureContext = {}, holders: readonly HolderSummary[] = []) {
-    super(
-      "ERR_PLASMID_TABLE_FULL",
-      what,
-      context,
-      `${breakdown(holders)}Drop refs, or raise the capacity with resize(): the store may then have more objects.`,
-    );
+    super("ERR_PLASMID_TABLE_FULL", what, context, `${breakdown(holders)}${ADVICE.ERR_PLASMID_TABLE_FULL.api}`);
     this.holders = holders;
   }
 }
@@ -462,7 +454,7 @@ export class StoreDestroyedError extends StoreError {
       "ERR_PLASMID_DESTROYED",
       what,
       context,
-      "Close it and open a new one. If no program destroyed it, systemd may have removed its file at a logout (RemoveIPC): loginctl enable-linger prevents that.",
+      `${ADVICE.ERR_PLASMID_DESTROYED.api} If no client destroyed it, systemd may have removed its file at logout (RemoveIPC); loginctl enable-linger prevents that.`,
     );
   }
 }
@@ -540,11 +532,7 @@ export class SystemError extends StoreError {
 export class CapacityError extends StoreError {
   declare readonly code: "ERR_PLASMID_CAPACITY";
 
-  constructor(
-    what: string,
-    context?: FailureContext,
-    advice = "Open it without a capacity to accept the existing one, or change it with resize().",
-  ) {
+  constructor(what: string, context?: FailureContext, advice: string = ADVICE.ERR_PLASMID_CAPACITY.api) {
     super("ERR_PLASMID_CAPACITY", what, context, advice);
   }
 }
@@ -633,7 +621,7 @@ export class StoreNotFoundError extends StoreError {
   declare readonly code: "ERR_PLASMID_NO_STORE";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NO_STORE", what, context, "Store.list() returns the names of all stores.");
+    super("ERR_PLASMID_NO_STORE", what, context, ADVICE.ERR_PLASMID_NO_STORE.api);
   }
 }
 
@@ -696,7 +684,7 @@ export class CorruptError extends StoreError {
 }
 
 function repairOf(damaged: readonly DamagedObject[]): string {
-  if (damaged.length === 0) return "Keep the file for a report, then call Store.destroy().";
+  if (damaged.length === 0) return ADVICE.ERR_PLASMID_CORRUPT.api;
   const lost = damaged.filter(({ recovered }) => !recovered).length;
   if (lost === 0) return "The next read takes the bytes from disk or from another node.";
   if (lost < damaged.length) return "Put those again that were not recovered.";
@@ -725,12 +713,7 @@ export class NotPinnedError extends StoreError {
   declare readonly code: "ERR_PLASMID_NOT_PINNED";
 
   constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_NOT_PINNED",
-      what,
-      context,
-      "Remove each pin only once; objects() shows how many an object has.",
-    );
+    super("ERR_PLASMID_NOT_PINNED", what, context, ADVICE.ERR_PLASMID_NOT_PINNED.api);
   }
 }
 

@@ -50,6 +50,6 @@ function failed(error: unknown): number {
     error instanceof Failure ||
     error instanceof PlasmidError ||
     (error as NodeJS.ErrnoException).syscall !== undefined;
-  report(isExpected ? (error as Error).message : Bun.inspect(error));
+  report(isExpected ? (error as Error) : Bun.inspect(error));
   return isUsage ? 2 : 1;
 }

@@ -1,6 +1,6 @@
 import type { RequestListener } from "node:http";
 import packageJson from "../../package.json" with { type: "json" };
-import { forHttp } from "../base/advice.ts";
+import { messageFor } from "../base/advice.ts";
 import { now, sleep } from "../base/clock.ts";
 import { loadArrow } from "../forms/arrow.ts";
 import { Bodies } from "./bodies.ts";
@@ -187,7 +187,7 @@ export class PlasmidServer {
           this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
         // The package's own calls on a cluster show the message as it is.
         const isOwn = request.url?.startsWith("/v1/cluster");
-        sendError(response, answer, isOwn ? answer.message : forHttp(answer.message));
+        sendError(response, answer, isOwn ? answer.message : messageFor(answer, "http"));
       }
     };
   }

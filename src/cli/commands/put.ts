@@ -147,6 +147,6 @@ async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unkno
       encoded: "a valid encoded value",
     };
     const where = file === "-" ? "the standard input" : file;
-    throw new Failure(`${where} is not ${what[kind]}: ${reasonOf(error, explanation)}`);
+    throw new Failure(`${where} is not ${what[kind]}: ${reasonOf(error, explanation)}`, { cause: error });
   }
 }

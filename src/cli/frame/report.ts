@@ -1,4 +1,4 @@
-import { forCommandLine } from "../../base/advice.ts";
+import { messageFor } from "../../base/advice.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
 import { printableLines } from "./printable.ts";
 
@@ -8,8 +8,8 @@ export function explainEmpty(reason: string): void {
 }
 
 /** Prints the reason of a failure to the standard error. */
-export function report(message: string): void {
-  writeError(`plasmid: ${forCommandLine(message)}\n`);
+export function report(problem: Error | string): void {
+  writeError(`plasmid: ${typeof problem === "string" ? problem : messageFor(problem, "cli")}\n`);
 }
 
 /** Writes to the standard error. The text may echo arguments, files or replies. */

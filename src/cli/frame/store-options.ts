@@ -81,7 +81,7 @@ export function forEachTarget(
       if (work(store, parseTarget(store, name), name) !== false && options.json) printJson({ name });
     } catch (error) {
       if (!(error instanceof PlasmidError)) throw error;
-      report(error.message);
+      report(error);
       process.exitCode = 1;
     }
   }

@@ -19,7 +19,7 @@ export function withEachStore(
       work(store);
     } catch (error) {
       if (!(error instanceof PlasmidError)) throw error;
-      report(error.message);
+      report(error);
       process.exitCode = 1;
     }
   }

@@ -1,5 +1,5 @@
 import * as c from "../wire/constants.ts";
-import { DecodeError } from "../wire/errors.ts";
+import { DecodeError, withPath } from "../wire/errors.ts";
 import { formatPath } from "../wire/path.ts";
 import { Bytes } from "./bytes.ts";
 import { type Item, readItem } from "./item.ts";
@@ -69,7 +69,7 @@ export function readTree(message: Uint8Array, options: TreeOptions): MessageTree
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     const path = formatPath(stack.map(({ item, next, key }) => (next === 0 ? "" : item.step(next - 1, key))));
-    throw new DecodeError(error.message.replace(/ \(byte \d+, at \$\)$/, ""), error.offset, path);
+    throw withPath(error, error.path, path);
   }
 }
 

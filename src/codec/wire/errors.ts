@@ -28,10 +28,14 @@ export class DecodeError extends PlasmidError {
   readonly path: string;
 
   constructor(message: string, offset: number, path: string, options?: ErrorOptions) {
-    super("ERR_PLASMID_DECODE", `${message} (byte ${offset}, at ${path})`, options);
+    super("ERR_PLASMID_DECODE", message + locationSuffix(offset, path), options);
     this.offset = offset;
     this.path = path;
   }
+}
+
+function locationSuffix(offset: number, path: string): string {
+  return ` (byte ${offset}, at ${path})`;
 }
 
 nameErrors({ EncodeError, DecodeError });
@@ -48,7 +52,7 @@ export function withPath(error: unknown, from: string, to: string): unknown {
   const options = cause === undefined ? undefined : { cause };
   if (isEncode) return new EncodeError(message.slice(path.length + 2), moved, options);
   const { offset } = error as DecodeError;
-  return new DecodeError(message.slice(0, message.lastIndexOf(" (byte ")), offset, moved, options);
+  return new DecodeError(message.slice(0, -locationSuffix(offset, path).length), offset, moved, options);
 }
 
 /** Marks an error that a value stands for, such as the failure of a task. A decoder that reads such a value throws the error itself. */

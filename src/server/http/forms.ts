@@ -61,7 +61,7 @@ export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
       ? "arrow"
       : FORMS.find(form => form.type === type)?.name;
     const reason = reasonOf(error, explainFormat(body, given as OwnFormat, howToSend));
-    throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${reason}`);
+    throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${reason}`, {}, { cause: error });
   }
 }
 

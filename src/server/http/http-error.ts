@@ -7,8 +7,9 @@ export class HttpError extends Error {
     readonly code: string,
     message: string,
     readonly headers: Record<string, string> = {},
+    options?: ErrorOptions,
   ) {
-    super(message);
+    super(message, options);
   }
 }
 
@@ -45,7 +46,13 @@ export function httpErrorOf(error: unknown): HttpError {
   // A wait only ends like this with its client, which gets no answer, or with the server.
   if (error instanceof AbortedError) return new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
   if (error instanceof PlasmidError) {
-    return new HttpError(STATUS[error.code.replace("ERR_PLASMID_", "")] ?? 500, error.code, error.message);
+    return new HttpError(
+      STATUS[error.code.replace("ERR_PLASMID_", "")] ?? 500,
+      error.code,
+      error.message,
+      {},
+      { cause: error.cause },
+    );
   }
   return new HttpError(500, "ERR_PLASMID_SERVER", "the server failed; its log has the reason");
 }
