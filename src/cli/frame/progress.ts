@@ -1,3 +1,4 @@
+import { ProgressLine } from "../../base/progress-line.ts";
 import { sizeText } from "../../base/size-text.ts";
 import { printable } from "./printable.ts";
 
@@ -11,7 +12,7 @@ export class Progress implements Disposable {
   readonly #read: () => { bytes: number; of?: number };
   readonly #timer: Timer | undefined;
   readonly #since = performance.now();
-  #isShown = false;
+  readonly #line = new ProgressLine();
 
   /** `read` returns the bytes done, and their total if it is known. */
   constructor(what: string, read: () => { bytes: number; of?: number }) {
@@ -25,14 +26,11 @@ export class Progress implements Disposable {
     if (ms < QUIET_MS) return;
     const { bytes, of } = this.#read();
     const total = of === undefined ? "" : ` of ${sizeText(of)}`;
-    process.stderr.write(
-      `\r\x1b[K${this.#what}: ${sizeText(bytes)}${total}, ${sizeText(Math.round((bytes / ms) * 1000))}/s`,
-    );
-    this.#isShown = true;
+    this.#line.update(`${this.#what}: ${sizeText(bytes)}${total}, ${sizeText(Math.round((bytes / ms) * 1000))}/s`);
   }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
-    if (this.#isShown) process.stderr.write("\r\x1b[K");
+    this.#line.clear();
   }
 }

@@ -1,4 +1,5 @@
 import { type InspectOptions, inspect } from "node:util";
+import { padCells } from "../../base/table.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../forms/arrow.ts";
 import { type Group, rowsOf } from "../../forms/cells.ts";
@@ -89,11 +90,9 @@ function objectsText(rows: readonly Record<string, unknown>[]): string {
 function frame(names: readonly string[], count: number, cellsOf: (row: number) => string[]): string {
   const shown = Array.from({ length: Math.min(count, MOST_ROWS) }, (_, row) => [String(row), ...cellsOf(row)]);
   // Cells with line breaks or escapes would break the frame.
-  const rows = [["", ...names], ...shown].map(cells => cells.map(printable));
-  const widths = rows[0]!.map((_, column) => Math.max(...rows.map(cells => Bun.stringWidth(cells[column]!))));
-  const pad = (cell: string, column: number) => `${cell}${" ".repeat(widths[column]! - Bun.stringWidth(cell))}`;
-  const [head, ...body] = rows.map(cells => `│ ${cells.map(pad).join(" │ ")} │`);
-  const rule = (joint: string) => widths.map(width => "─".repeat(width + 2)).join(joint);
+  const rows = padCells([["", ...names], ...shown].map(cells => cells.map(printable)));
+  const [head, ...body] = rows.map(cells => `│ ${cells.join(" │ ")} │`);
+  const rule = (joint: string) => rows[0]!.map(cell => "─".repeat(Bun.stringWidth(cell) + 2)).join(joint);
   const more = count > shown.length ? [`… and ${count - shown.length} more rows`] : [];
   return [`┌${rule("┬")}┐`, head, `├${rule("┼")}┤`, ...body, `└${rule("┴")}┘`, ...more].join("\n");
 }

@@ -35,7 +35,8 @@ function fileOf(name: string): Buffer {
   let file = made.get(name);
   if (file === undefined) {
     if (!Object.hasOwn(sources, name)) throw new HttpError(404, "ERR_PLASMID_ROUTE", "the page has no such file");
-    const source = sources[name]!;
+    // Modules from src/base are served next to the page's own.
+    const source = sources[name]!.replaceAll('"../../../base/', '"./');
     const isTyped = name.endsWith(".ts");
     const text = isTyped ? new Bun.Transpiler({ loader: "ts", target: "browser" }).transformSync(source) : source;
     file = Buffer.from(text.replace("{{imports}}", IMPORTS));

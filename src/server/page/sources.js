@@ -1,4 +1,5 @@
 /** The texts of the page. They are imported, so a compiled program contains them. */
+import * as sizes from "../../base/size-text.ts";
 import uplot from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import api from "./client/api.ts" with { type: "text" };
@@ -30,6 +31,8 @@ export default {
   "uplot.css": uplotStyle,
   // It is no module: it makes a variable.
   "uplot.js": `${uplot}\nexport default uPlot;\n`,
+  // Shared with the server. The bundler cannot import one file both as a module and as text.
+  "size-text.ts": Object.entries(sizes).map(([name, fn]) => `export const ${name} = ${fn};\n`).join(""),
   "api.ts": api,
   "chart.ts": chart,
   "cluster.ts": cluster,

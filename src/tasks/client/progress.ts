@@ -1,3 +1,5 @@
+import { ProgressLine, progressBar, type Terminal } from "../../base/progress-line.ts";
+
 /**
  * The numbers of a pool's tasks.
  *
@@ -22,13 +24,12 @@ const WIDTH = 30;
 
 /** One line of a terminal that shows how many tasks are done. */
 export class ProgressBar {
-  readonly #terminal: { write(text: string): unknown };
+  readonly #line: ProgressLine;
   readonly #progress: () => Progress;
   readonly #timer: Timer;
-  #last = "";
 
-  constructor(terminal: { write(text: string): unknown }, progress: () => Progress) {
-    this.#terminal = terminal;
+  constructor(terminal: Terminal, progress: () => Progress) {
+    this.#line = new ProgressLine(terminal);
     this.#progress = progress;
     this.#timer = setInterval(() => this.#draw(), EVERY_MS);
     this.#timer.unref();
@@ -38,17 +39,14 @@ export class ProgressBar {
   end(): void {
     clearInterval(this.#timer);
     this.#draw();
-    if (this.#last !== "") this.#terminal.write("\n");
+    this.#line.finish();
   }
 
   #draw(): void {
     const { waiting, running, done, failed } = this.#progress();
     const all = waiting + running + done;
     if (all === 0) return;
-    const filled = Math.floor((done / all) * WIDTH);
     const failures = failed > 0 ? `, ${failed} failed` : "";
-    const line = `[${"█".repeat(filled)}${" ".repeat(WIDTH - filled)}] ${done} of ${all} tasks${failures}`;
-    if (line !== this.#last) this.#terminal.write(`\r${line}\u001b[K`);
-    this.#last = line;
+    this.#line.update(`[${progressBar(done, all, WIDTH)}] ${done} of ${all} tasks${failures}`);
   }
 }

@@ -1,12 +1,10 @@
+import { sizeText } from "../../../base/size-text.ts";
+
 const number = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
 /** Formats bytes in a readable unit. */
 export function bytesText(bytes: number): string {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  let unit = 0;
-  let size = bytes;
-  for (; size >= 1024 && unit < units.length - 1; unit++) size /= 1024;
-  return `${size >= 100 || Number.isInteger(size) ? Math.round(size) : size.toFixed(1)} ${units[unit]}`;
+  return sizeText(bytes, "short");
 }
 
 export function countText(count: number): string {
