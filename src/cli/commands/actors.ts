@@ -1,7 +1,7 @@
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
-import { tableText } from "../frame/table-text.ts";
 import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
+import { tableText } from "../frame/text.ts";
 
 export const actors = withTaskOptions(
   command("actors", {

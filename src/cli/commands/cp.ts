@@ -8,7 +8,7 @@ import { interruptible } from "../frame/interrupt.ts";
 import { printJson } from "../frame/output.ts";
 import { Progress } from "../frame/progress.ts";
 import { storeNameOf } from "../frame/store-options.ts";
-import { titleOf } from "../frame/title-of.ts";
+import { titleOf } from "../frame/text.ts";
 
 interface Options {
   store?: string;

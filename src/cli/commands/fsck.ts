@@ -4,8 +4,7 @@ import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
-import { storeNameOf, storeNamesOf } from "../frame/store-options.ts";
-import { withEachStore } from "../frame/with-store.ts";
+import { storeNameOf, storeNamesOf, withEachStore } from "../frame/store-options.ts";
 
 interface Options {
   check?: true;

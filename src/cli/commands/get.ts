@@ -1,6 +1,6 @@
 import { NotSealedError } from "../../base/errors.ts";
-import { encodeAsync } from "../../codec/index.ts";
-import { isTable, toArrow } from "../../forms/arrow.ts";
+import { Decoder, encodeAsync } from "../../codec/index.ts";
+import { isTable, loadArrow, toArrow } from "../../forms/arrow.ts";
 import { FORMS, type Form } from "../../forms/forms.ts";
 import { type JsonOptions, toJson } from "../../forms/to-json.ts";
 import { writeJson } from "../../forms/write-json.ts";
@@ -9,7 +9,6 @@ import type { Lease } from "../../store/read/lease.ts";
 import { Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { command } from "../frame/command.ts";
-import { decodeObject } from "../frame/decode-object.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../frame/file-extensions.ts";
 import { writingFile } from "../frame/files.ts";
@@ -132,4 +131,20 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8A
   const wanted = option === undefined ? `a ${extensionOf(file)} file` : `--${option}`;
   const what = kind === undefined ? "the value has no form of a file by itself" : `the value has no form for ${wanted}`;
   throw new Failure(`${what}: use ${options.map(name => `--${name}`).join(" or ")}`);
+}
+
+/**
+ * Decodes an object without the classes of the program that made it, and runs no code of it. Its arrays are views on the store.
+ *
+ * @throws DecodeError
+ */
+async function decodeObject({ inband, buffers, references }: EncodedValue): Promise<unknown> {
+  // The library takes longer to load than all else, and few objects need it.
+  if (Buffer.from(inband.buffer, inband.byteOffset, inband.length).includes("plasmid-store/arrow")) await loadArrow();
+  const noLimit = Number.POSITIVE_INFINITY;
+  return new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit }).decode(
+    inband,
+    buffers,
+    references,
+  );
 }

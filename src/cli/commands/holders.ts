@@ -3,12 +3,11 @@ import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";
-import { ageText } from "../frame/age-text.ts";
 import { command } from "../frame/command.ts";
-import { ELSEWHERE } from "../frame/elsewhere.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
 import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
+import { ageText, ELSEWHERE } from "../frame/text.ts";
 
 export const holders = withStoreOptions(
   command("holders", {

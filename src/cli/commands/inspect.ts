@@ -5,7 +5,7 @@ import { DecodeError } from "../../codec/wire/errors.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
 import { command } from "../frame/command.ts";
 import { Failure } from "../frame/errors.ts";
-import { useCommandFor } from "../frame/format-options.ts";
+import { useCommandFor } from "../frame/files.ts";
 import { print } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { count } from "../frame/values.ts";

@@ -5,13 +5,12 @@ import { parseSize } from "../../store/size.ts";
 import { Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { countOf } from "../frame/count-of.ts";
-import { readingFile } from "../frame/files.ts";
-import { useCommandFor } from "../frame/format-options.ts";
+import { readingFile, useCommandFor } from "../frame/files.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
+import { countOf } from "../frame/text.ts";
 import { collect } from "../frame/values.ts";
 
 interface Options {

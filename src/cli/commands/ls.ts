@@ -1,16 +1,13 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
-import { ageText } from "../frame/age-text.ts";
 import { command } from "../frame/command.ts";
 import { UsageError } from "../frame/errors.ts";
-import { printLines } from "../frame/lines.ts";
-import { heading } from "../frame/output.ts";
+import { heading, printLines } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { explainEmpty } from "../frame/report.ts";
-import { noStores, openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { titleOf } from "../frame/title-of.ts";
-import { withEachStore } from "../frame/with-store.ts";
+import { noStores, openStore, type StoreOptions, withEachStore, withStoreOptions } from "../frame/store-options.ts";
+import { ageText, titleOf } from "../frame/text.ts";
 
 interface Options extends StoreOptions {
   stores?: true;

@@ -2,12 +2,12 @@ import { sizeText } from "../../base/size-text.ts";
 import { Store } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
-import { countOf } from "../frame/count-of.ts";
 import { writingFile } from "../frame/files.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
 import { type StoreOptions, storeAnd } from "../frame/store-options.ts";
+import { countOf } from "../frame/text.ts";
 
 export const save = command("save", {
   usage: "[STORE] FILE",

@@ -1,8 +1,8 @@
 import { sizeText } from "../../base/size-text.ts";
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
-import { tableText } from "../frame/table-text.ts";
 import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
+import { tableText } from "../frame/text.ts";
 
 export const tasks = withTaskOptions(
   command("tasks", {

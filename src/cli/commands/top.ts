@@ -3,19 +3,17 @@ import { sizeText } from "../../base/size-text.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import { Store } from "../../store/store.ts";
-import { ageText } from "../frame/age-text.ts";
 import { cachesText } from "../frame/caches-text.ts";
 import { nodesText, serverOf } from "../frame/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { ELSEWHERE } from "../frame/elsewhere.ts";
 import { UsageError } from "../frame/errors.ts";
 import { Interrupted, interruptible } from "../frame/interrupt.ts";
 import { print, write } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { explainEmpty } from "../frame/report.ts";
-import { noStores, storeNamesOf } from "../frame/store-options.ts";
+import { noStores, storeNamesOf, withEachStore } from "../frame/store-options.ts";
+import { ageText, ELSEWHERE } from "../frame/text.ts";
 import { time } from "../frame/values.ts";
-import { withEachStore } from "../frame/with-store.ts";
 
 interface Options {
   store?: string;

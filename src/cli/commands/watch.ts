@@ -4,7 +4,7 @@ import { command } from "../frame/command.ts";
 import { Interrupted, interruptible } from "../frame/interrupt.ts";
 import { print, printJson } from "../frame/output.ts";
 import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { titleOf } from "../frame/title-of.ts";
+import { titleOf } from "../frame/text.ts";
 import { collect } from "../frame/values.ts";
 
 interface Options extends StoreOptions {

@@ -3,8 +3,8 @@ import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/figures.ts";
 import { Store } from "../../store/store.ts";
 import { jsonText, printable } from "./printable.ts";
-import { tableText } from "./table-text.ts";
-import { withEachStore } from "./with-store.ts";
+import { withEachStore } from "./store-options.ts";
+import { tableText } from "./text.ts";
 
 const FIGURES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { sizeText } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
 import { DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
-import { tableText } from "./table-text.ts";
+import { tableText } from "./text.ts";
 
 export interface ClusterOptions {
   socket?: string;

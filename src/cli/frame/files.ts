@@ -1,5 +1,6 @@
 import { closeSync, fchmodSync, fstatSync, openSync, realpathSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { OwnFormat } from "../../forms/file-formats.ts";
 import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
 import { Failure } from "./errors.ts";
 
@@ -76,4 +77,14 @@ async function writeAndFlush<T>(fd: number, work: (writer: ByteWriter) => Promis
   const result = await work(writer);
   await writer.flush();
   return result;
+}
+
+/** The option of `plasmid put` for a format. */
+export function optionOf(format: Exclude<OwnFormat, "save">): string {
+  return format === "jsonLines" ? "--json-lines" : `--${format}`;
+}
+
+/** Names the command that reads a format, for the errors of other commands. */
+export function useCommandFor(format: OwnFormat): string {
+  return format === "save" ? "use plasmid load" : `use plasmid put ${optionOf(format)}`;
 }

@@ -4,7 +4,7 @@ import type { Draft } from "../../store/write/draft.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
-import { endOf } from "./end-of.ts";
+import { endOf } from "./call.ts";
 
 /**
  * Makes the draft of a value around one buffer, which the body fills later. `around` gets a placeholder that it must not read, because only

@@ -8,8 +8,7 @@ import { HttpError } from "../http/http-error.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly, UNTAGGED } from "../http/preconditions.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
-import { endOf } from "./end-of.ts";
-import { nodeOf } from "./node-of.ts";
+import { endOf, nodeOf } from "./call.ts";
 
 type ClusterCall = Call<ServerContext>;
 

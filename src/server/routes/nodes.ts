@@ -10,7 +10,7 @@ import type { ServerContext } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call, Route } from "../http/router.ts";
-import { nodeOf } from "./node-of.ts";
+import { nodeOf } from "./call.ts";
 
 type NodeCall = Call<ServerContext>;
 

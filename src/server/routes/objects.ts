@@ -18,7 +18,7 @@ import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/prec
 import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
-import { endOf, goneOf } from "./end-of.ts";
+import { endOf, goneOf } from "./call.ts";
 import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { sendObject } from "./send-object.ts";

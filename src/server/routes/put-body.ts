@@ -5,7 +5,7 @@ import type { ServerContext } from "../context.ts";
 import { checkArrayBytes, lengthOf } from "../http/body.ts";
 import { ARROW, ARROW_FILE, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
 import type { Call } from "../http/router.ts";
-import { endOf } from "./end-of.ts";
+import { endOf } from "./call.ts";
 import { putArrow } from "./put-arrow.ts";
 import { putNpy } from "./put-npy.ts";
 import { copyBody, withWholeBody } from "./read-body.ts";

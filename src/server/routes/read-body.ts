@@ -4,7 +4,7 @@ import type { ServerContext } from "../context.ts";
 import { copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
-import { goneOf } from "./end-of.ts";
+import { goneOf } from "./call.ts";
 
 /** So long a long body waits for the end of others. */
 const TURN_MS = 30_000;

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { startInterval } from "../../base/clock.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
-import { endOf } from "./end-of.ts";
+import { endOf } from "./call.ts";
 
 /** Keeps proxies from closing a quiet connection. */
 const HEARTBEAT_MS = 15_000;

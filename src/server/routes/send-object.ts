@@ -8,7 +8,7 @@ import { type Body, bodyOf } from "../http/forms.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
 import type { Call } from "../http/router.ts";
 import { isLong, SMALL, sendBytes } from "../http/send.ts";
-import { endOf } from "./end-of.ts";
+import { endOf } from "./call.ts";
 import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
 type ObjectCall = Call<ServerContext>;

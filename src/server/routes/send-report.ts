@@ -2,7 +2,7 @@ import type { Release } from "../budget.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
 import { jsonOf, SMALL, sendLongJson } from "../http/send.ts";
-import { endOf } from "./end-of.ts";
+import { endOf } from "./call.ts";
 
 type Make<T> = (ended: AbortSignal) => T | Promise<T>;
 
