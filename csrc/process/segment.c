@@ -366,7 +366,7 @@ static int32_t cannot_use(const char *directory) {
 	bool exists = pm_file_stat_at(PM_WORKING_DIRECTORY, directory, &info) == 0;
 	if (exists && (error == EPERM || error == EACCES) && info.user != pm_user_id())
 		return pm_fail(PLASMID_E_BAD_SEGMENT,
-		               "the directory %s belongs to user %u, not to this user (%u): choose another one with the option "
+		               "the directory %s belongs to user %u and not to this user (%u): choose another one with the option "
 		               "`directory` or PLASMID_DIRECTORY, or have user %u or root remove it",
 		               directory, info.user, pm_user_id(), info.user);
 	if (exists && error == EPERM)
