@@ -131,7 +131,7 @@ describe("expiry", () => {
   test("a value with a ttl expires when the clock restarts, as after a restart of the machine", () => {
     const cache = freshCache<number>({ ttl: "1m" });
     using store = Store.open(`cache/${cache.name}`, { directory });
-    const figures = store.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true })!;
+    const figures = store.internals.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true })!;
     const { clockLead } = new Figures(figures);
     clockLead[0] = 86_400_000;
     cache.set("key", 1);

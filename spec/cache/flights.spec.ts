@@ -20,7 +20,7 @@ const job = (run: () => Promise<unknown>, arrived: () => Arrived | undefined): J
 
 test.each([1, 2])("a thread that finds a value at look %i returns it without computing", async look => {
   const store = freshStore();
-  const [owner, waiter] = [store, sameStore(store)].map(({ structures }) => {
+  const [owner, waiter] = [store, sameStore(store)].map(({ internals: { structures } }) => {
     const structure = structures.open(StructureKind.cache, "computing", { bytes: claimBytes(), stays: true })!;
     return new Flights(structures, structure);
   });

@@ -35,7 +35,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   /** Returns whether the object is still in its home store. The text itself does not keep the object alive. */
-  const lives = (node: TestNode, text: string) => node.store.node.states(wordsOf(text))[0] === 0;
+  const lives = (node: TestNode, text: string) => node.store.internals.node.states(wordsOf(text))[0] === 0;
   const wordsOf = (text: string) => {
     const [, id, slot] = /^plasmid:(\w{32})@(\d+)/.exec(text)!;
     return Int32Array.of(Number(slot), ...id!.match(/.{8}/g)!.map(word => Number.parseInt(word, 16) | 0));

@@ -35,11 +35,11 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
 
   const spilled = <T>(value: T): ObjectRef<T> => {
     const ref = home.store.put(value, { pin: true });
-    home.store.server.evict(ref);
+    home.store.internals.server.evict(ref);
     return ref;
   };
   const fetched = <T>(ref: ObjectRef<T>) => other.store.get(other.store.parse<T>(String(ref)));
-  const stateOf = (ref: ObjectRef) => home.store.server.objectInfo(ref)?.state;
+  const stateOf = (ref: ObjectRef) => home.store.internals.server.objectInfo(ref)?.state;
   const files = () =>
     readdirSync(disk.path, { recursive: true, encoding: "utf8" })
       .filter(name => name.endsWith(".spill"))
@@ -81,7 +81,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
 
   test("is read from any chunk on", async () => {
     const parts = [pattern(MIB + 3), pattern(2 * MIB)];
-    const file = (await home.store.node.openSpilled(spilled(parts)))!;
+    const file = (await home.store.internals.node.openSpilled(spilled(parts)))!;
     const read = async (from: number) => Buffer.concat(await Array.fromAsync(file.chunks(from)));
     const whole = await read(0);
     expect(whole.subarray(file.lengths[0]).equals(Buffer.concat(parts))).toBe(true);

@@ -56,7 +56,7 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
   });
 
   test("lets tasks pass one whose parameter is not made yet", async () => {
-    const never = pool.store.promise() as ObjectRef<number>;
+    const never = pool.store.internals.refs.promise() as ObjectRef<number>;
     for (const near of [pool.store.put(0), elsewhere(0)]) {
       const add = tasks.add.with({ pool, near });
       const waiting = add.submit(never, 1);

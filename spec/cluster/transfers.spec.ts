@@ -114,7 +114,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
   );
 
   test("keeps the memory of its object until the connection ends, although all bytes are in its queues", async () => {
-    const leases = (ref: ObjectRef) => a.store.server.objectInfo(ref)?.leases ?? 0;
+    const leases = (ref: ObjectRef) => a.store.internals.server.objectInfo(ref)?.leases ?? 0;
     const whole = a.store.put(value);
     await c.store.get(c.store.parse(String(whole)));
     await until(() => leases(whole) === 0);

@@ -92,7 +92,7 @@ async function fillCache(): Promise<void> {
   const { Cache } = (await load("cache")) as typeof import("../../src/cache/index.ts");
   using store = Store.open(name, small);
   // Entries record the time since boot, and those from the future are discarded. With times near 0 they are valid on every machine.
-  Object.getPrototypeOf(store.cachedObjects).clock = () => performance.now();
+  Object.getPrototypeOf(store.internals.cachedObjects()).clock = () => performance.now();
   using cache = Cache.open("pages", { directory });
   cache.set("forever", { html: "<p>" });
   cache.set("fresh", "fresh", { ttl: "3650d", tags: ["a", "b"] });

@@ -42,7 +42,7 @@ describe.each(LATER_RELEASES.map(release => [release.commit, release] as const))
     const store = restore("structures");
     expectValues(store);
     store.check({ payloads: true });
-    expect(store.checkPayloads(false).verified).toBeGreaterThanOrEqual(4);
+    expect(store.internals.checkPayloads(false).verified).toBeGreaterThanOrEqual(4);
   });
 
   test("a channel delivers its queued messages in order, starting with the one that the dead process had leased", async () => {
@@ -88,7 +88,7 @@ describe.each(LATER_RELEASES.map(release => [release.commit, release] as const))
     expect([...cache.keys()].sort()).toEqual(["computed", "forever", "fresh", LONG_KEY, "other tag"]);
     expect(cache.entry("forever")).toEqual({ value: { html: "<p>" }, isStale: false, remainingTtl: Infinity });
     // The entries were written at the start of the clock, which counts from boot.
-    const days = (cache.remainingTtl("fresh")! + store.cachedObjects.clock()) / 86_400_000;
+    const days = (cache.remainingTtl("fresh")! + store.internals.cachedObjects().clock()) / 86_400_000;
     expect(Math.round(days)).toBe(3650);
     expect(cache.entry("stale")).toMatchObject({ value: "stale", isStale: true });
     expect([cache.entry("expired"), cache.entry("untagged")]).toEqual([undefined, undefined]);

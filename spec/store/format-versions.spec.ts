@@ -11,7 +11,9 @@ import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
 cleanUpAfterEach();
 
 function plantVersion2(store: Store, kind: StructureKind, name: string, offset: number, settings?: string): Uint8Array {
-  const bytes = new Uint8Array(store.structures.open(kind, name, { bytes: 64, stays: true, settings })!.buffer);
+  const bytes = new Uint8Array(
+    store.internals.structures.open(kind, name, { bytes: 64, stays: true, settings })!.buffer,
+  );
   bytes[offset] = 1;
   return bytes;
 }

@@ -7,28 +7,28 @@ cleanUpAfterEach();
 const PROMISE = `
   const { Store } = await import(process.argv[1]);
   const store = Store.open(process.argv[2], { directory: process.argv[3] });
-  const ref = store.promise();
+  const ref = store.internals.refs.promise();
   console.log(String(ref));
   await store.get("end");
 `;
 
 test("a promised object arrives at all of its waiters", async () => {
   const store = freshStore();
-  const ref = store.promise();
+  const ref = store.internals.refs.promise();
   const waiting = [store.get(ref), store.get([ref])];
   expect(store.peek(ref)).toBeUndefined();
-  expect(store.writer.fulfil(ref, { rows: new Float64Array(10_000).fill(3) })).toBe(true);
+  expect(store.internals.writer.fulfil(ref, { rows: new Float64Array(10_000).fill(3) })).toBe(true);
   const [one, [other]] = (await Promise.all(waiting)) as [{ rows: Float64Array }, { rows: Float64Array }[]];
   expect(one.rows[9999]).toBe(3);
   expect(other!.rows[9999]).toBe(3);
-  expect(store.writer.fulfil(ref, 2)).toBe(false);
+  expect(store.internals.writer.fulfil(ref, 2)).toBe(false);
 });
 
 test("a value may contain a promised object", async () => {
   const store = freshStore();
-  const ref = store.promise();
+  const ref = store.internals.refs.promise();
   const outer = store.put({ ref });
-  store.writer.fulfil(ref, 7);
+  store.internals.writer.fulfil(ref, 7);
   expect(await store.get((await store.get(outer)).ref)).toBe(7);
 });
 
@@ -37,12 +37,12 @@ test("a value with a freed ref is refused for a promise, which can still be fulf
   const gone = store.put(1);
   store.free(gone);
   for (const value of [[gone], [gone, new Uint8Array(100_000)]]) {
-    const ref = store.promise();
-    expect(() => store.writer.fulfil(ref, value)).toThrow(FreedError);
-    expect(store.writer.fulfil(ref, 7)).toBe(true);
+    const ref = store.internals.refs.promise();
+    expect(() => store.internals.writer.fulfil(ref, value)).toThrow(FreedError);
+    expect(store.internals.writer.fulfil(ref, 7)).toBe(true);
     expect(store.peek(ref)).toBe(7);
     store.free(ref);
-    expect(store.writer.fulfil(ref, value)).toBe(false);
+    expect(store.internals.writer.fulfil(ref, value)).toBe(false);
   }
 });
 

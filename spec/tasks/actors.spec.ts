@@ -50,7 +50,10 @@ test("cancel() drops calls that have not begun, signals a running one, and keeps
   await using counter = await Counter.create({ restarts: 1 });
   const unsent = counter.call.add(1);
   pool.cancel(unsent);
-  const [running, waiting] = [counter.call.listen(file), counter.call.add(pool.store.promise() as ObjectRef<number>)];
+  const [running, waiting] = [
+    counter.call.listen(file),
+    counter.call.add(pool.store.internals.refs.promise() as ObjectRef<number>),
+  ];
   while (!existsSync(file)) await Bun.sleep(2);
   for (const ref of [running, running, waiting]) pool.cancel(ref);
   for (const ref of [unsent, running, waiting]) expect(await errorOf(ref)).toBeInstanceOf(TaskCancelledError);

@@ -32,10 +32,10 @@ test("the calls of each caller keep their order among many callers", async () =>
 
 test("a call that waits for its parameter keeps its place in the order", async () => {
   await using log = await Log.create();
-  const text = pool.store.promise();
+  const text = pool.store.internals.refs.promise();
   const refs = [log.call.add("first"), log.call.add(text as never), log.call.add("third")];
   await Bun.sleep(50);
-  pool.store.writer.fulfil(text, "second");
+  pool.store.internals.writer.fulfil(text, "second");
   await pool.store.get(refs);
   expect(await log.lines()).toEqual(["first", "second", "third"]);
 });

@@ -42,12 +42,12 @@ test("a task that is cancelled behind a running task never starts, and the runni
 });
 
 test("a cancelled task that waits for its parameter never runs", async () => {
-  const text = pool.store.promise();
+  const text = pool.store.internals.refs.promise();
   const waiting = tasks.note.submit(file, text as never);
   await Bun.sleep(50);
   pool.cancel(waiting);
   expect(await pool.get(waiting, { timeoutMs: 5000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
-  pool.store.writer.fulfil(text, "x");
+  pool.store.internals.writer.fulfil(text, "x");
   await pool.get(tasks.add.submit(1, 1));
   expect(noted()).toBe("");
 });

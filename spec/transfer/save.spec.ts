@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Store } from "../../src/index.ts";
+import type { Store } from "../../src/index.ts";
+import { openMessages } from "../../src/store/store.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { ByteReader, ByteWriter } from "../../src/transfer/bytes.ts";
 import { SavedStore } from "../../src/transfer/load.ts";
@@ -13,7 +14,7 @@ cleanUpAfterEach();
 
 async function save({ name }: Store, file: string) {
   const fd = openSync(file, "w");
-  using store = Store.openMessages(name, { directory, mustExist: true });
+  using store = openMessages(name, { directory, mustExist: true });
   try {
     return await saveStore(store, new ByteWriter(fd));
   } finally {
@@ -23,7 +24,7 @@ async function save({ name }: Store, file: string) {
 
 async function load(file: string, { name }: Store, replace = false): Promise<number> {
   const fd = openSync(file, "r");
-  using store = Store.openMessages(name, { directory, mustExist: true });
+  using store = openMessages(name, { directory, mustExist: true });
   try {
     return await (await SavedStore.open(new ByteReader(fd))).load(store, replace);
   } finally {

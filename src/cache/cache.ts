@@ -120,7 +120,7 @@ export class Cache<T = unknown> implements Disposable {
     const times = timesOf(given);
     const kept = new DecodedEntries(decodedBytesOf(given), decoded === "shared");
     const entries = new Entries(name, given);
-    if (kept.isShared) entries.store.node.onNeedOfSpace(() => kept.dropArrays());
+    if (kept.isShared) entries.store.internals.node.onNeedOfSpace(() => kept.dropArrays());
     return new Cache<T>(name, entries, times, kept);
   }
 

@@ -77,13 +77,16 @@ export class Entries {
     try {
       const bytes = this.store.stats().capacity;
       const groups = Math.min(MOST_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
-      this.objects = this.store.cachedObjects;
+      this.objects = this.store.internals.cachedObjects();
       // This structure holds the format version of the whole cache, so it is opened first.
       const figures = this.#structure(FIGURES, { bytes: FIGURES_BYTES });
       this.#ended = this.#structure("ended", { bytes: invalidationBytes(bytes), isVersioned: false });
       this.invalidations = new Invalidations(this.#ended);
       this.figures = new Figures(figures);
-      this.flights = new Flights(this.store.structures, this.#structure("computing", { bytes: claimBytes(groups) }));
+      this.flights = new Flights(
+        this.store.internals.structures,
+        this.#structure("computing", { bytes: claimBytes(groups) }),
+      );
       const offset = offsetOf(() => this.objects.clock());
       this.#clock = new SharedClock(figures.ref.join(), () => now() + offset, this.figures.clockLead);
     } catch (error) {
@@ -121,7 +124,7 @@ export class Entries {
 
   /** The bytes of the object that was read last. Only one with arrays costs a call. */
   sizeOfLastRead(ref: ObjectRef): ValueSize {
-    const { segment } = this.store.structures;
+    const { segment } = this.store.internals.structures;
     const inband = this.objects.lastReadBytes;
     if (segment.counts[Exchange.buffers / 4] === 0) return { bytes: inband, hasArrays: false };
     // An object that has ended meanwhile is not worth keeping.
@@ -147,7 +150,7 @@ export class Entries {
   /** Ends all entries with this slot. @throws StoreClosedError, StoreDestroyedError. */
   end(slot: number): void {
     // The slots are still there after the close, and nobody reads them after the end of the store.
-    this.store.structures.isThere(this.#ended);
+    this.store.internals.structures.isThere(this.#ended);
     this.invalidations.end(slot);
   }
 
@@ -329,7 +332,7 @@ export class Entries {
   }
 
   #structure(name: string, layout: Omit<StructureLayout, "stays">): SharedStructure {
-    return this.store.structures.open(StructureKind.cache, name, { ...layout, stays: true })!;
+    return this.store.internals.structures.open(StructureKind.cache, name, { ...layout, stays: true })!;
   }
 }
 

@@ -151,7 +151,7 @@ export class Figures extends FigureTable {
 /** The numbers of the cache in a store. Undefined: there is none. */
 export function cacheStatsOf(store: Store, table?: FigureTable): CacheStats | undefined {
   const structure =
-    table === undefined && store.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true });
+    table === undefined && store.internals.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true });
   const figures = table ?? (structure ? new FigureTable(structure) : undefined);
   if (figures === undefined) return undefined;
   const { evictedTotal, used, capacity } = store.stats();

@@ -79,7 +79,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
-    const { structures } = checkStore(store);
+    const { structures } = checkStore(store).internals;
     const [capacity, mode, overflow] = wordsOf(options);
     const first = new Uint8Array(Uint32Array.of(capacity, mode, overflow, 1).buffer);
     const layout = { bytes: channelBytes(capacity), references: capacity, first, stays: true };
@@ -102,7 +102,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @example `Channel.destroy(store, "jobs");`
    */
   static destroy(store: Store, name: string): boolean {
-    const { structures } = checkStore(store);
+    const { structures } = checkStore(store).internals;
     return structures.destroy(StructureKind.channel, name, last => new ChannelCalls(structures, last, name).end());
   }
 

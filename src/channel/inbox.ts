@@ -326,6 +326,6 @@ export class Inbox {
       this.#calls.segment.dataWords.byteOffset + w * 4,
       5,
     );
-    return this.#store.borrow([words[0]!, words[1]!, words[2]!, words[3]!, words[4]!]);
+    return this.#store.internals.refs.borrow([words[0]!, words[1]!, words[2]!, words[3]!, words[4]!]);
   }
 }

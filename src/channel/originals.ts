@@ -15,7 +15,7 @@ export interface Original {
 
 /** Keeps a copy of a small message, in the layout of `ObjectCodec.copied`. */
 export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, buffers: number): Original {
-  const { segment, codec } = store.writer;
+  const { segment, codec } = store.internals;
   const copy = bytes.slice();
   return {
     decode() {
@@ -27,7 +27,7 @@ export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, b
 
 /** Keeps the object of a large message without copying it. Call it while the channel still has the message. `value`: its decoded value. */
 export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Original {
-  const { segment, codec } = store.writer;
+  const { segment, codec } = store.internals;
   const { core, at, words } = segment;
   const { slot, a, b, c, d } = ref;
   // A ref would not do: the channel ends a message that is not pinned. This pin ends with the process.
@@ -45,7 +45,7 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
       if (token < 0) return;
       core.plasmid_forget(at, token);
       // The last receiver frees the message, as the channel would have.
-      const info = store.server.objectInfo(ref);
+      const info = store.internals.server.objectInfo(ref);
       if (info?.pins === 0 && info.contained === 0) core.plasmid_free(at, slot, a, b, c, d);
     },
   };

@@ -304,7 +304,7 @@ export class Outbox {
   }
 
   makeObject(encoded: EncodedValue): ObjectRef | Promise<ObjectRef> {
-    return this.#store.writer.putEncoded(encoded, { timeoutMs: SPACE_TIMEOUT_MS });
+    return this.#store.internals.writer.putEncoded(encoded, { timeoutMs: SPACE_TIMEOUT_MS });
   }
 
   /** Frees the object of a message that is not sent. */

@@ -64,7 +64,7 @@ export class NodeConnection implements Disposable {
   constructor(store: Store, server: LocalServer) {
     this.store = store;
     this.#server = server;
-    store.publisher = async (name, ref, replace) => {
+    store.internals.publisher = async (name, ref, replace) => {
       const body = { ref: ref.toString(), replace };
       await server.ask("PUT", pathOf(name), { body });
     };
@@ -114,7 +114,7 @@ export class NodeConnection implements Disposable {
       if (typeof ref === "string")
         throw new InvalidArgumentError(`${shown(ref)} is no ref`, { store: this.store.name }, "give store.parse(text)");
       try {
-        this.store.node.prefetch(this.store.bind(ref));
+        this.store.internals.node.prefetch(this.store.internals.refs.bind(ref));
       } catch (error) {
         // Any node may end an object at any time. Its get says so, and the others are still needed.
         if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;

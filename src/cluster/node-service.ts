@@ -4,7 +4,7 @@ import { now, sleep, startInterval, startTimeout, type Timeout } from "../base/c
 import { timeouts } from "../base/timeouts.ts";
 import { ObjectRef, parsedOriginOf } from "../object/ref.ts";
 import { decodeMessage } from "../rpc/encoding.ts";
-import { Store } from "../store/store.ts";
+import { openMessages, type Store } from "../store/store.ts";
 import { Directory } from "./directory/directory.ts";
 import type { ClusterNode } from "./directory/node.ts";
 import { LinkServer, type SignedRequest } from "./link/link-server.ts";
@@ -80,7 +80,7 @@ export class NodeService {
   readonly #heard = new Map<string, number>();
 
   private constructor(store: Store, settings: ClusterSettings, log: Report) {
-    const access = store.node;
+    const access = store.internals.node;
     access.join();
     this.number = access.number!;
     this.#store = store;
@@ -122,7 +122,7 @@ export class NodeService {
     settings: ClusterSettings,
     log: Report,
   ): Promise<NodeService> {
-    const store = Store.openMessages(name, { directory, mustExist: true });
+    const store = openMessages(name, { directory, mustExist: true });
     try {
       const service = new NodeService(store, settings, log);
       await service.#start();
@@ -173,7 +173,7 @@ export class NodeService {
   /** Collects garbage on this machine, because it may keep objects of another node that needs space. */
   collect(): void {
     this.#collectedAt = now();
-    this.#store.node.collectAll();
+    this.#store.internals.node.collectAll();
   }
 
   /** The name of a node, also of one that has left. */
@@ -204,8 +204,8 @@ export class NodeService {
   /** The nodes that have an object: its home first. */
   async locate(text: string): Promise<string[]> {
     // A ref that keeps nothing: otherwise a look at an object would keep it.
-    const ref = this.#store.server.parse(text);
-    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.originOf(ref)!;
+    const ref = this.#store.internals.server.parse(text);
+    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.internals.originOf(ref)!;
     const copies = await this.#directory.holders(text.slice(8, 40));
     const ask = async (other: string) => {
       const refs = Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d);
@@ -222,7 +222,7 @@ export class NodeService {
 
   /** Tells what this node has of an object. */
   presence(body: unknown): Presence {
-    return presenceOf(this.#store.node, this.#copies, body);
+    return presenceOf(this.#store.internals.node, this.#copies, body);
   }
 
   /** Publishes a name in the whole cluster. @throws NameTakenError, DirectoryUnavailableError */
@@ -296,11 +296,11 @@ export class NodeService {
   /** Frees the copies of objects that their home has freed. */
   free(peer: string, body: unknown): void {
     const { refs } = checkRefsMessage(body);
-    const access = this.#store.node;
+    const access = this.#store.internals.node;
     for (let at = 0; at < refs.length; at += REF_WORDS) {
       const words = refs.slice(at, at + REF_WORDS);
       words[0] = 0;
-      if (this.#store.originOf(access.refOf(words))?.node === peer) access.free(words);
+      if (this.#store.internals.originOf(access.refOf(words))?.node === peer) access.free(words);
     }
   }
 
@@ -317,7 +317,7 @@ export class NodeService {
     while (this.#isUpdating) await sleep(1);
     this.#peers.close();
     await this.#directory.close().catch(() => undefined);
-    this.#store.node.leave();
+    this.#store.internals.node.leave();
     this.#store.close();
   }
 
@@ -354,8 +354,8 @@ export class NodeService {
       },
     });
     this.#peers.use(this.#directory);
-    for (const { words, bytes } of this.#store.node.copies()) this.#copies.add(words, bytes);
-    this.#store.node.onNeedOfSpace(() => this.#askForCollections());
+    for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
+    this.#store.internals.node.onNeedOfSpace(() => this.#askForCollections());
     this.#fetcher.run().catch(error => this.#log("fetching has ended", error));
     this.#timer = startInterval(() => void this.#update(), UPDATE_MS);
   }

@@ -72,7 +72,7 @@ async function run(id: number, job: Job): Promise<void> {
       return;
     }
     // A ref of the store would keep the object in memory.
-    if ("evict" in job) store.server.evict(parseTarget(ObjectRef, job.evict));
+    if ("evict" in job) store.internals.server.evict(parseTarget(ObjectRef, job.evict));
     else store.stats();
     report({ id });
   } catch (error) {

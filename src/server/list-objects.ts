@@ -58,7 +58,7 @@ function* listInPlace(store: Store, matches: Filter, limit: number, after: strin
   if (after !== null && !isRefText(after)) throw wrongCursor();
   const objects: string[] = [];
   let last = after;
-  for (const rows of store.server.objectPages(after ?? undefined)) {
+  for (const rows of store.internals.server.objectPages(after ?? undefined)) {
     for (let row = 0; row < rows.count; row++) {
       if (!matches(rows, row)) continue;
       if (objects.length === limit) return { objects, cursor: last };
@@ -81,7 +81,7 @@ function* listSorted(
 ): Generator<void, Page> {
   const entries: Entry[] = [];
   let more = false;
-  for (const rows of store.server.objectPages()) {
+  for (const rows of store.internals.server.objectPages()) {
     for (let row = 0; row < rows.count; row++) {
       const key = KEYS[sort](rows, row);
       const slot = rows.word(row, ObjectRow.ref);

@@ -65,7 +65,7 @@ export class ServedStores {
   removeMade(): void {
     for (const store of this.#made) {
       try {
-        store.server.reap();
+        store.internals.server.reap();
         // A program may have begun to use the store meanwhile.
         const { objects, clients } = store.stats();
         if (objects === 0 && clients === 1) Store.destroy(store.name, { directory: this.#directory });
@@ -79,7 +79,7 @@ export class ServedStores {
   close(): void {
     for (const store of this.#stores.values()) {
       // The process may keep views, or have the store open elsewhere, and then stays a client.
-      store.server.resign();
+      store.internals.server.resign();
       store.close();
     }
   }
@@ -107,7 +107,7 @@ function openServed(
     store = Store.open(name, { directory, checksum, ...options, ...(spill.length > 0 && { spill }) });
     isMade = true;
   }
-  const server = store.server.claim();
+  const server = store.internals.server.claim();
   if (server === 0) return { store, isMade };
   store.close();
   throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);

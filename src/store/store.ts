@@ -1,35 +1,26 @@
 import { checkOptions, refuseNew, shown, warnOnce } from "../base/arguments.ts";
-import { type HolderSummary, StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
+import type { HolderSummary } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { markClass } from "../engine/hot-reload.ts";
 import { Segment } from "../native/segment.ts";
-import { releaseRef } from "../object/lease-rows.ts";
-import { type CodecMode, ObjectCodec } from "../object/object-codec.ts";
-import { type ExportOptions, localText, ObjectRef, type Origin, type PinName, type RefHome } from "../object/ref.ts";
+import type { CodecMode } from "../object/object-codec.ts";
+import { localText, ObjectRef } from "../object/ref.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
 import { directoryOf, listStores } from "./admin/directory.ts";
-import { forgetStore, keepIfDropped } from "./admin/dropped-stores.ts";
+import { keepIfDropped } from "./admin/dropped-stores.ts";
 import { type Holder, holderRows, holdersOf, holdersOfTarget } from "./admin/holders.ts";
 import { type ObjectInfo, printableObjectsOf } from "./admin/object-info.ts";
 import { openSegment } from "./admin/open.ts";
-import {
-  CHECK_OPTION_NAMES,
-  type CheckedPayloads,
-  type CheckOptions,
-  checkPayloads,
-  requirePayloads,
-} from "./admin/payloads.ts";
+import { CHECK_OPTION_NAMES, type CheckOptions, requirePayloads } from "./admin/payloads.ts";
 import { resizeStore } from "./admin/resize.ts";
-import { ServerAccess } from "./admin/server-access.ts";
 import { type StoreStats, statsOf } from "./admin/stats.ts";
 import { type TrimOptions, trimHeap } from "./admin/trim.ts";
 import { type Usage, usageBySite, usageOf } from "./admin/usage.ts";
-import { WriteWarnings } from "./admin/write-warnings.ts";
 import type { Current } from "./follow/current.ts";
 import type { Follower, FollowOptions } from "./follow/follower.ts";
 import { Following } from "./follow/following.ts";
+import { StoreInternals, type StoreSettings } from "./internals.ts";
 import { checkStoreName } from "./name.ts";
-import { NodeAccess } from "./node/node-access.ts";
 import {
   fullTimeoutOf,
   type OpenOptions,
@@ -39,28 +30,18 @@ import {
   privateViewsOf,
 } from "./options.ts";
 import { Lease } from "./read/lease.ts";
-import { PendingReads } from "./read/pending-reads.ts";
-import { ReadMode, Resolver } from "./read/resolver.ts";
-import { SpilledObjects } from "./read/spilled-objects.ts";
-import { Refs } from "./refs.ts";
-import { Origins } from "./remote/origins.ts";
-import { SharedStructures } from "./shared/structures.ts";
+import { ReadMode, type Resolver } from "./read/resolver.ts";
+import type { Refs } from "./refs.ts";
 import type { Size } from "./size.ts";
 import type { Target, ValueOf } from "./target.ts";
-import { GcTrigger } from "./wait/gc-trigger.ts";
-import { Readiness } from "./wait/readiness.ts";
-import { SpaceReclaimer } from "./wait/space-reclaimer.ts";
 import { type SubscribeOptions, Subscription } from "./wait/subscription.ts";
 import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
-import { WaitQueue } from "./wait/wait-queue.ts";
-import { WakeLoop } from "./wait/wake-loop.ts";
 import { askedDraft } from "./write/asked-draft.ts";
-import { CachedObjects } from "./write/cached-objects.ts";
 import type { Draft, View, ViewConstructor } from "./write/draft.ts";
 import type { DraftLayout, ViewsOf } from "./write/draft-layout.ts";
-import { Exports } from "./write/exports.ts";
-import { type Publisher, publisherOf } from "./write/publisher.ts";
-import { PUT_ASYNC_TIMEOUT_MS, Writer } from "./write/writer.ts";
+import { publisherOf } from "./write/publisher.ts";
+import { PUT_ASYNC_TIMEOUT_MS } from "./write/put-options.ts";
+import type { Writer } from "./write/writer.ts";
 
 const PUT_OPTIONS = '{ name: "rows" }';
 const DIRECTORY_OPTIONS = '{ directory: "/dev/shm/team" }';
@@ -72,15 +53,15 @@ const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wai
 });
 const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: 1 });
 
-/** The calls that only servers of clusters make, by store. As a field they would slow down every read, because the engine keeps few fields at hand. */
-const nodes = new WeakMap<Store, NodeAccess>();
-
-/** The followed names of each store, for the same reason. */
+/** The followed names of each store. JavaScriptCore stores only a few fields inline, so another field would slow down every read. */
 const followed = new WeakMap<Store, Following>();
 
-/** The shared structures and the cached objects of stores that use some, for the same reason. */
-const structures = new WeakMap<Store, SharedStructures>();
-const cachedObjects = new WeakMap<Store, CachedObjects>();
+let openInMode: (name: string, options: OpenOptions, mode: CodecMode) => Store;
+
+/** Opens a store that returns and accepts each value as an `EncodedValue`, to copy objects without decoding them. */
+export function openMessages(name: string, options: OpenOptions): Store {
+  return openInMode(name, options, "messages");
+}
 
 /**
  * A store of immutable objects in shared memory. Any process of this user may open it by name, and reads in place what another one put.
@@ -95,62 +76,32 @@ const cachedObjects = new WeakMap<Store, CachedObjects>();
  * console.log(store.peek("latest")); // also in other processes
  * ```
  */
-export class Store implements RefHome, Disposable {
+export class Store implements Disposable {
   /** As given to `open`. */
   readonly name: string;
-  #closed = false;
+  // The hot paths use these parts of `internals` directly.
   readonly #segment: Segment;
-  readonly #codec: ObjectCodec;
   readonly #refs: Refs;
   readonly #resolver: Resolver;
-  readonly #pendingReads: PendingReads;
   readonly #writer: Writer;
-  readonly #exports: Exports;
-  readonly #waits: WaitQueue;
-  readonly #wakeLoop: WakeLoop;
-  readonly #gc: GcTrigger;
-  readonly #warnings: WriteWarnings;
-  readonly #reclaimer: SpaceReclaimer;
-  readonly #origins: Origins;
   readonly #callSites: CallSites | undefined;
-  /** @internal Publishes names in the whole cluster. Set by `connect`. */
-  publisher: Publisher | undefined;
+  readonly #internals: StoreInternals;
 
-  private constructor(
-    segment: Segment,
-    fullTimeoutMs: number,
-    privateViews: number,
-    options: OpenOptions,
-    mode: CodecMode,
-  ) {
+  private constructor(segment: Segment, settings: StoreSettings, callSites: boolean) {
     if (!(segment instanceof Segment)) refuseNew('call Store.open("main")');
+    const internals = new StoreInternals(this, segment, settings);
     this.name = segment.name;
     this.#segment = segment;
-    const codec = new ObjectCodec(segment, this, mode);
-    this.#codec = codec;
-    const refs = new Refs(segment, this);
-    this.#refs = refs;
-    const warnings = new WriteWarnings(segment);
-    this.#warnings = warnings;
-    const waits = new WaitQueue(segment.name, closed => this.#ended(closed));
-    this.#waits = waits;
-    const gc = new GcTrigger(segment);
-    this.#gc = gc;
-    const reclaimer = new SpaceReclaimer(segment, waits, gc, fullTimeoutMs, privateViews);
-    this.#reclaimer = reclaimer;
-    this.#origins = new Origins(segment);
-    const spilled = new SpilledObjects(segment, codec, reclaimer);
-    this.#resolver = new Resolver(segment, codec, refs, warnings, this, spilled, gc);
-    this.#pendingReads = new PendingReads(segment, this.#resolver, new Readiness(segment, refs), waits, gc);
-    this.#writer = new Writer(segment, codec, refs, reclaimer, gc);
-    this.#exports = new Exports(segment, refs, reclaimer, () => this.#origins.node);
-    this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
-      // A process warning would wait for the next turn of the event loop, and there is none at exit.
-      warnings.tell(console.error);
-      if (last) this.close();
-    });
-    waits.attach(this.#wakeLoop);
-    this.#callSites = options.callSites === true ? new CallSites(segment.name) : undefined;
+    this.#refs = internals.refs;
+    this.#resolver = internals.resolver;
+    this.#writer = internals.writer;
+    this.#callSites = callSites ? new CallSites(segment.name) : undefined;
+    this.#internals = internals;
+  }
+
+  /** @internal Everything that the rest of the package needs beyond the public API. */
+  get internals(): StoreInternals {
+    return this.#internals;
   }
 
   /**
@@ -165,17 +116,15 @@ export class Store implements RefHome, Disposable {
     return Store.#open(name, options ?? {}, options?.code === true ? "code" : "values");
   }
 
-  /** @internal As `open`, for copies of objects: the store gives and takes each value as an `EncodedValue`. */
-  static openMessages(name: string, options: OpenOptions): Store {
-    return Store.#open(name, options, "messages");
+  static {
+    openInMode = Store.#open;
   }
 
   static #open(name: string, given: OpenOptions, mode: CodecMode): Store {
-    const fullTimeoutMs = fullTimeoutOf(given);
-    const privateViews = privateViewsOf(given);
+    const settings = { mode, fullTimeoutMs: fullTimeoutOf(given), privateViews: privateViewsOf(given) };
     const segment = openSegment(name, given);
     try {
-      const store = new Store(segment, fullTimeoutMs, privateViews, given, mode);
+      const store = new Store(segment, settings, given.callSites === true);
       if (given.lifetime === "last-close") keepIfDropped(store, segment);
       return store;
     } catch (error) {
@@ -219,7 +168,7 @@ export class Store implements RefHome, Disposable {
 
   /** True once this Store was closed. */
   get closed(): boolean {
-    return this.#closed;
+    return this.#internals.closed;
   }
 
   /**
@@ -232,7 +181,7 @@ export class Store implements RefHome, Disposable {
    */
   put<T>(value: T, options?: PutOptions): ObjectRef<T> {
     if (options !== undefined) checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES);
-    const publish = options?.anywhere ? publisherOf(this, options) : undefined;
+    const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
     const ref = this.#writer.put(value, options ?? undefined);
     if (publish !== undefined) publish.later(ref);
     this.#callSites?.made(localText(ref), this.put);
@@ -257,7 +206,9 @@ export class Store implements RefHome, Disposable {
       const text = `putMany got ${names.length} names for ${values.length} values. It ignores the last names.`;
       PUT_MANY_OPTION_NAMES.warnOnce("names", text);
     }
-    const publish = rest.anywhere ? values.map((_, i) => publisherOf(this, { ...rest, name: names?.[i] })) : [];
+    const publish = rest.anywhere
+      ? values.map((_, i) => publisherOf(this.#internals, { ...rest, name: names?.[i] }))
+      : [];
     const refs = this.#writer.putMany(values, names ?? [], rest);
     for (const [i, publication] of publish.entries()) publication.later(refs[i]!);
     if (this.#callSites !== undefined) for (const ref of refs) this.#callSites.made(localText(ref), this.putMany);
@@ -276,7 +227,7 @@ export class Store implements RefHome, Disposable {
       checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES);
       const timeoutMs = options?.timeoutMs ?? PUT_ASYNC_TIMEOUT_MS;
       const site = this.#callSites && callerOf(this.putAsync);
-      const publish = options?.anywhere ? publisherOf(this, options) : undefined;
+      const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
       const put = this.#writer.putAsync(value, { ...options, timeoutMs }) as Promise<ObjectRef<T>>;
       const putting = publish === undefined ? put : put.then(ref => publish.now(ref));
       return site === undefined ? putting : putting.then(ref => this.#madeAt(ref, site));
@@ -340,10 +291,10 @@ export class Store implements RefHome, Disposable {
     options?: PutOptions & WaitOptions,
   ): Promise<Draft<never>> {
     const site = this.#callSites && callerOf(this.allocateAsync);
-    const asked = askedDraft(this, type, length, options);
+    const asked = askedDraft(this.#internals, type, length, options);
     const own = { ...asked.options, timeoutMs: timeoutOf(asked.options, PUT_ASYNC_TIMEOUT_MS) };
     checkSignal(own, this.name);
-    const draft = await this.#writer.allocateWhenFits(asked.type, asked.length, true, own, () => own);
+    const draft = await this.#internals.drafts.allocateWhenFits(asked.type, asked.length, true, own, () => own);
     if (site !== undefined) this.#callSites?.madeAt(draft.text, site);
     return asked.complete(draft);
   }
@@ -354,8 +305,8 @@ export class Store implements RefHome, Disposable {
     options: PutOptions | undefined,
     zero: boolean,
   ): Draft<never> {
-    const asked = askedDraft(this, type, length, options);
-    return asked.complete(this.#writer.allocate(asked.type, asked.length, zero, asked.options));
+    const asked = askedDraft(this.#internals, type, length, options);
+    return asked.complete(this.#internals.drafts.allocate(asked.type, asked.length, zero, asked.options));
   }
 
   /**
@@ -379,9 +330,11 @@ export class Store implements RefHome, Disposable {
         checkTimeout(options);
         checkSignal(options, this.name);
       }
-      if (Array.isArray(target)) return this.#pendingReads.getMany(target, options);
+      if (Array.isArray(target)) return this.#internals.pendingReads.getMany(target, options);
       const found = this.#resolver.resolve(target as Target, ReadMode.IN_MEMORY);
-      return "absent" in found ? this.#pendingReads.get(target as Target, options) : Promise.resolve(found.value);
+      return "absent" in found
+        ? this.#internals.pendingReads.get(target as Target, options)
+        : Promise.resolve(found.value);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -400,8 +353,8 @@ export class Store implements RefHome, Disposable {
   getSync(target: Target | readonly Target[], options?: { timeoutMs?: number }, list?: unknown): unknown {
     if (options !== undefined) checkWaitOptions(options, list, GET_OPTION_NAMES);
     return Array.isArray(target)
-      ? this.#pendingReads.getSyncMany(target, options)
-      : this.#pendingReads.getSync(target as Target, options);
+      ? this.#internals.pendingReads.getSyncMany(target, options)
+      : this.#internals.pendingReads.getSync(target as Target, options);
   }
 
   /**
@@ -426,8 +379,8 @@ export class Store implements RefHome, Disposable {
    * ```
    */
   lease<T>(target: Target<T>): Lease<T> {
-    this.#warnings.tell();
-    this.#gc.answer();
+    this.#internals.warnings.tell();
+    this.#internals.gc.answer();
     return new Lease(this.#segment, this.#resolver.resolve(target, ReadMode.LEASE));
   }
 
@@ -463,7 +416,7 @@ export class Store implements RefHome, Disposable {
   get #following(): Following {
     let following = followed.get(this);
     if (following === undefined) {
-      following = new Following(this.#segment, this.#refs, this.#waits, this.#gc, this);
+      following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc, this);
       followed.set(this, following);
     }
     return following;
@@ -486,7 +439,7 @@ export class Store implements RefHome, Disposable {
     list?: unknown,
   ): Promise<{ ready: R[]; pending: R[] }> {
     checkWaitOptions(options, list, WAIT_OPTION_NAMES);
-    return this.#pendingReads.wait(targets, options);
+    return this.#internals.pendingReads.wait(targets, options);
   }
 
   /**
@@ -520,7 +473,7 @@ export class Store implements RefHome, Disposable {
    */
   parse<T = unknown>(text: string, options?: { adopt?: boolean }): ObjectRef<T> {
     checkOptions(options, "{ adopt: true }", PARSE_OPTION_NAMES);
-    const ref = options?.adopt ? this.#exports.adopt(text) : this.#refs.bind(ObjectRef.parse(text));
+    const ref = options?.adopt ? this.#internals.exports.adopt(text) : this.#refs.bind(ObjectRef.parse(text));
     return ref as ObjectRef<T>;
   }
 
@@ -532,17 +485,7 @@ export class Store implements RefHome, Disposable {
    * @example `store.pin(ref); // the object stays after all processes have ended`
    */
   pin(target: Target): void {
-    this.#refs.call(target, this.#segment.core.plasmid_pin);
-  }
-
-  /** @internal See `ObjectRef.export`. */
-  pinFor(target: ObjectRef, options: ExportOptions): PinName {
-    return this.#exports.pin(target, options);
-  }
-
-  /** @internal See `ObjectRef.toJSON`. */
-  pinForJson(target: ObjectRef): void {
-    this.#exports.pinShared(target);
+    this.#internals.pin(target);
   }
 
   /**
@@ -556,7 +499,7 @@ export class Store implements RefHome, Disposable {
    * ```
    */
   unpin(target: Target): void {
-    this.#exports.unpin(target);
+    this.#internals.exports.unpin(target);
   }
 
   /**
@@ -647,81 +590,6 @@ export class Store implements RefHome, Disposable {
     return this.#segment;
   }
 
-  /** @internal Ways to put that not every program needs. */
-  get writer(): Writer {
-    return this.#writer;
-  }
-
-  /** @internal */
-  get server(): ServerAccess {
-    return new ServerAccess(this.#segment, this.#refs, this.#codec);
-  }
-
-  /** @internal */
-  get node(): NodeAccess {
-    let node = nodes.get(this);
-    if (node === undefined) {
-      node = new NodeAccess(this.#segment, this.#waits, this.#reclaimer, this, this.#origins);
-      nodes.set(this, node);
-    }
-    return node;
-  }
-
-  /** @internal Locks, channels and so on are made of these. */
-  get structures(): SharedStructures {
-    let own = structures.get(this);
-    if (own === undefined) {
-      own = new SharedStructures(this.#segment, this.#codec, this.#refs, this.#waits, this.#reclaimer);
-      structures.set(this, own);
-    }
-    return own;
-  }
-
-  /** @internal Objects that only their names lead to. */
-  get cachedObjects(): CachedObjects {
-    let own = cachedObjects.get(this);
-    if (own === undefined) {
-      own = new CachedObjects(this.#segment, this.#refs, this.#writer);
-      cachedObjects.set(this, own);
-    }
-    return own;
-  }
-
-  /** @internal A ref to an object that somebody is still to make: see `Refs.promise`. */
-  promise(words?: ArrayLike<number>): ObjectRef {
-    return this.#refs.promise(words);
-  }
-
-  /** @internal The number of reads and waits of this Store that have not ended. */
-  get waiting(): number {
-    return this.#waits.size;
-  }
-
-  /** @internal See `Refs.borrow`. */
-  borrow(words: readonly [number, number, number, number, number]): ObjectRef {
-    return this.#refs.borrow(words);
-  }
-
-  /** @internal As `peek`, but large arrays are copies. */
-  copyOf(ref: ObjectRef): unknown {
-    return this.#resolver.resolve(ref, ReadMode.COPY).value;
-  }
-
-  /** @internal Makes a parsed ref keep its object. */
-  bind(ref: ObjectRef): ObjectRef {
-    return this.#refs.bind(ref);
-  }
-
-  /** @internal See `ObjectRef[Symbol.dispose]`. */
-  release(target: ObjectRef): void {
-    releaseRef(this.#segment, target);
-  }
-
-  /** @internal See `ObjectRef.toString`. */
-  originOf(target: ObjectRef): Origin | undefined {
-    return this.#origins.originOf(target);
-  }
-
   /**
    * Reports the events of every process in order: seals, evictions, spills, frees, deaths of clients. It begins at once. A subscriber that
    * is too slow never delays a writer: it gets a `gap` event with the number of events that it missed. While anyone subscribes, each small
@@ -738,7 +606,7 @@ export class Store implements RefHome, Disposable {
    */
   subscribe(options?: SubscribeOptions): Subscription {
     checkOptions(options, '{ kinds: ["free"] }');
-    return new Subscription(this.#segment, this.#waits, options ?? {});
+    return new Subscription(this.#segment, this.#internals.waits, options ?? {});
   }
 
   /**
@@ -751,16 +619,6 @@ export class Store implements RefHome, Disposable {
     checkOptions(options, "{ payloads: true }", CHECK_OPTION_NAMES);
     this.#segment.check(this.#segment.core.plasmid_check(this.#segment.at));
     if (options?.payloads === true) requirePayloads(this.#segment);
-  }
-
-  /** @internal See `checkPayloads`. */
-  checkPayloads(repairs: boolean): CheckedPayloads {
-    return checkPayloads(this.#segment, repairs);
-  }
-
-  /** @internal As `check`, but leaves a fault as it is. */
-  verify(): void {
-    this.#segment.check(this.#segment.core.plasmid_verify(this.#segment.at));
   }
 
   /**
@@ -795,16 +653,7 @@ export class Store implements RefHome, Disposable {
    * @example `store.close();`
    */
   close(): void {
-    if (this.#closed) return;
-    this.#warnings.tell();
-    this.#closed = true;
-    forgetStore(this.#segment);
-    this.#writer.abortDrafts();
-    this.#waits.silence();
-    this.#segment.close(this.#codec.inUse);
-    this.#resolver.clear();
-    this.#waits.closed();
-    this.#wakeLoop.close();
+    this.#internals.close();
   }
 
   [Symbol.dispose](): void {
@@ -814,13 +663,6 @@ export class Store implements RefHome, Disposable {
   #madeAt<T>(ref: ObjectRef<T>, site: string): ObjectRef<T> {
     this.#callSites?.madeAt(localText(ref), site);
     return ref;
-  }
-
-  #ended(closed: boolean) {
-    const context = { store: this.name };
-    return closed
-      ? new StoreClosedError("the store was closed while this was awaited", context)
-      : new StoreDestroyedError("the store was destroyed while this was awaited", context);
   }
 }
 

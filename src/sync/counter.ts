@@ -67,12 +67,12 @@ export class Counter {
 
   #present(): BigInt64Array {
     // After `free`, the counter begins again.
-    if (!this.#store.structures.isThere(this.#structure)) this.#open();
+    if (!this.#store.internals.structures.isThere(this.#structure)) this.#open();
     return this.#number;
   }
 
   #open(): void {
-    this.#structure = this.#store.structures.open(StructureKind.counter, this.name, LAYOUT)!;
+    this.#structure = this.#store.internals.structures.open(StructureKind.counter, this.name, LAYOUT)!;
     this.#number = new BigInt64Array(this.#structure.buffer, 0, 1);
   }
 

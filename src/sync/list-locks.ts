@@ -39,7 +39,7 @@ export interface LockInfo {
  * @example `for (const { name, owners, waiters } of listLocks(store)) console.log(name, owners, waiters);`
  */
 export function listLocks(store: Store): LockInfo[] {
-  const { structures } = checkStore(store);
+  const { structures } = checkStore(store).internals;
   const locks: LockInfo[] = [];
   for (const { structure: found } of store.objects()) {
     if (found?.kind !== "lock" && found?.kind !== "semaphore") continue;

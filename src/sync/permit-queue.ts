@@ -159,14 +159,14 @@ export class PermitQueue {
       claim = this.#ask(request);
       return claim !== undefined;
     };
-    await this.store.structures.until(look, options, () => this.#late());
+    await this.store.internals.structures.until(look, options, () => this.#late());
     return claim!;
   }
 
   give({ claims, row, permits }: Claim): void {
     this.#claimed--;
     claims.end(row, permits);
-    if (this.#callers !== 0) this.store.structures.look();
+    if (this.#callers !== 0) this.store.internals.structures.look();
   }
 
   #ask(request: ClaimRequest): Claim | undefined {
@@ -197,7 +197,7 @@ export class PermitQueue {
   }
 
   #open(): void {
-    const { structures } = this.store;
+    const { structures } = this.store.internals;
     const structure = structures.open(this.#kind, this.name, { bytes: claimBytes(), stays: false })!;
     this.#claims = new Claims(structures, structure);
     this.#row = 0;

@@ -89,7 +89,7 @@ export class RateLimiter {
     if (typeof key !== "string") this.#refuse(`the key is ${shown(key)}`, "give a text");
     if (uses !== 1 && wholeNumber(uses, "uses") > this.limit)
       this.#refuse(`uses is ${uses}`, `the limit is ${this.limit}`);
-    const { segment } = this.#store.structures;
+    const { segment } = this.#store.internals.structures;
     let code = this.#take(key, uses);
     if (code === Code.FREED) {
       this.#open();
@@ -104,7 +104,7 @@ export class RateLimiter {
   }
 
   #take(key: string, uses: number): number {
-    const { structures } = this.#store;
+    const { structures } = this.#store.internals;
     const { core, at } = structures.segment;
     const bytes = structures.writeKey(key.length <= LONG_KEY ? key : Bun.SHA256.hash(key, "hex"));
     return core.plasmid_limit(at, this.#structure.token, bytes, uses, this.limit, this.windowMs);
@@ -114,7 +114,7 @@ export class RateLimiter {
   #open(): void {
     const settings = `${this.windowMs}/${this.#groups}`;
     const layout = { bytes: this.#groups * GROUP.bytes, stays: false, settings };
-    this.#structure = this.#store.structures.open(StructureKind.limiter, this.name, layout)!;
+    this.#structure = this.#store.internals.structures.open(StructureKind.limiter, this.name, layout)!;
   }
 
   #refuse(what: string, advice: string): never {

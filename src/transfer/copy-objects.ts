@@ -28,7 +28,7 @@ export class ObjectCopier<K> {
   /** Copies that other objects may contain. */
   readonly #copies = new Map<string, K>();
 
-  /** `store` must be one of `Store.openMessages`. */
+  /** `store` must be one of `openMessages`. */
   constructor(store: Store, copy: (object: Passing<K>) => Promise<K>) {
     this.#store = store;
     this.#copy = copy;

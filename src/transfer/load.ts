@@ -2,7 +2,7 @@ import { SNIFF_BYTES } from "../forms/file-formats.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
-import { bufferStart } from "../store/write/writer.ts";
+import { bufferStart } from "../store/write/drafts.ts";
 import type { ByteReader } from "./bytes.ts";
 import {
   Checksum,
@@ -41,7 +41,7 @@ export class SavedStore {
   }
 
   /**
-   * Puts the objects into a store, which must be one of `Store.openMessages`. Each is checked before any process can see it.
+   * Puts the objects into a store, which must be one of `openMessages`. Each is checked before any process can see it.
    *
    * @param onObject gets each ref; the store keeps the object only if it has a pin or is contained
    * @throws SaveFileError, and the errors of `Store.put`
@@ -90,7 +90,7 @@ export class SavedStore {
       await checkSum(this.#from, sum);
       ref = await store.putAsync({ inband, buffers: parts, references }, options);
     } else {
-      using draft = store.writer.allocateMessage({ inband, buffers, references }, options);
+      using draft = store.internals.drafts.allocateMessage({ inband, buffers, references }, options);
       let end = 0;
       for (const length of buffers) {
         const start = bufferStart(end);

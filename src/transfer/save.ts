@@ -25,7 +25,7 @@ export interface Saved {
 
 type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 
-/** Writes the objects of a store, with their names, pins and refs. `store` must be one of `Store.openMessages`. */
+/** Writes the objects of a store, with their names, pins and refs. `store` must be one of `openMessages`. */
 export async function saveStore(store: Store, to: ByteWriter, onObject: () => void = () => {}): Promise<Saved> {
   const saver = new Saver(store, to);
   const { capacity, maxObjects } = store.stats();

@@ -1,15 +1,15 @@
 import { expect, test } from "bun:test";
 import { ExportedObjects } from "../../../src/cluster/objects/exported-objects.ts";
 import { ObjectReader } from "../../../src/cluster/objects/object-reader.ts";
-import { Store } from "../../../src/store/store.ts";
+import { openMessages, Store } from "../../../src/store/store.ts";
 import { TestFolder } from "../../server/serve.ts";
 
-const readerOf = (store: Store) => new ObjectReader(store, new ExportedObjects(store.node));
+const readerOf = (store: Store) => new ObjectReader(store, new ExportedObjects(store.internals.node));
 
 test("an answer has a limited number of refs, and further containers follow in later answers", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
-  using messages = Store.openMessages("main", { directory: folder.path });
+  using messages = openMessages("main", { directory: folder.path });
   const reader = readerOf(messages);
   const leaves = Array.from({ length: 1000 }, (_, i) => store.put(i));
   const containers = Array.from({ length: 40 }, () => store.put(leaves));
@@ -24,9 +24,9 @@ test("an answer has a limited number of refs, and further containers follow in l
 test("a long encoded value is read in place, and its lease ends afterwards", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
-  using messages = Store.openMessages("main", { directory: folder.path });
+  using messages = openMessages("main", { directory: folder.path });
   const ref = store.put("text ".repeat(100_000));
-  const leases = () => store.server.objectInfo(ref)!.leases;
+  const leases = () => store.internals.server.objectInfo(ref)!.leases;
   await readerOf(messages).read(ref, async payload => {
     expect((payload as Uint8Array[])[0]).toHaveLength(500_005);
     expect(leases()).toBe(1);
@@ -37,7 +37,7 @@ test("a long encoded value is read in place, and its lease ends afterwards", asy
 test("a container with so many refs that it would block the server is refused", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "128MiB", maxObjects: 300_000 });
-  using messages = Store.openMessages("main", { directory: folder.path });
+  using messages = openMessages("main", { directory: folder.path });
   const { slot, a, b, c, d } = store.put(store.putMany(Array.from({ length: 262_145 }, (_, i) => i)), { pin: true });
   const { objects } = await readerOf(messages).describe(Uint32Array.of(slot, a, b, c, d));
   expect(objects).toEqual([{ state: "failed", reason: expect.stringContaining("split it") }]);

@@ -1,5 +1,5 @@
 import { ObjectRef } from "../../object/ref.ts";
-import { Store } from "../../store/store.ts";
+import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { ObjectCopier } from "../../transfer/copy-objects.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
@@ -42,8 +42,8 @@ export const cp = command("cp", {
     if (to === undefined) throw new UsageError("cp needs --to STORE");
     if (as !== undefined && names.length > 1) throw new UsageError("--as needs exactly one NAME");
     const how = { directory, mustExist: true, convert: false };
-    using from = Store.openMessages(storeNameOf(options), how);
-    using target = Store.openMessages(to, how);
+    using from = openMessages(storeNameOf(options), how);
+    using target = openMessages(to, how);
     let bytes = 0;
     using _ = new Progress(`copying to ${to}`, () => ({ bytes }));
     const made: ObjectRef[] = [];
@@ -54,7 +54,7 @@ export const cp = command("cp", {
       for (const name of names) {
         const object = parseTarget(from, name);
         const ref = typeof object === "string" ? refOf(from, object) : object;
-        const info = from.server.objectInfo(ref);
+        const info = from.internals.server.objectInfo(ref);
         if (info?.structure !== undefined)
           throw new Failure(`${titleOf(info)} belongs to its store, and cannot be copied`);
         const newName = as ?? (typeof object === "string" ? object : info?.name);

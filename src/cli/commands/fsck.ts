@@ -35,9 +35,9 @@ export const fsck = command("fsck", {
   });
 
 function examine(store: Store, { json, check }: Options): void {
-  const fault = faultOf(() => (check ? store.verify() : store.check()));
+  const fault = faultOf(() => (check ? store.internals.verify() : store.check()));
   const left = fault === null || check ? fault : faultOf(() => store.check());
-  const payloads = left === null && store.stats().checksums !== 0 ? store.checkPayloads(!check) : null;
+  const payloads = left === null && store.stats().checksums !== 0 ? store.internals.checkPayloads(!check) : null;
   const { objects, clients, quarantinedTotal } = store.stats();
   const mended = fault !== null && left === null;
   const damaged = payloads?.damaged ?? [];

@@ -6,7 +6,7 @@ import { type JsonOptions, toJson } from "../../forms/to-json.ts";
 import { writeJson } from "../../forms/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
-import { Store } from "../../store/store.ts";
+import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { command } from "../frame/command.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
@@ -57,7 +57,7 @@ for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about
 get.action(async (name: string, options: Options) => {
   const kinds = (Object.keys(KINDS) as Kind[]).filter(kind => options[kind]);
   if (kinds.length > 1) throw new UsageError("an object is printed in one form: give one of the options for it");
-  const store = Store.openMessages(storeNameOf(options), {
+  const store = openMessages(storeNameOf(options), {
     directory: options.directory,
     mustExist: true,
     convert: false,

@@ -2,7 +2,7 @@ import { StoreNotFoundError } from "../../base/errors.ts";
 import { explainFormat } from "../../forms/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { parseSize } from "../../store/size.ts";
-import { Store } from "../../store/store.ts";
+import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
 import { readingFile, useCommandFor } from "../frame/files.ts";
@@ -94,7 +94,7 @@ function openTarget(
   }
   const { maxObjects } = header;
   const size = capacity === undefined ? header.capacity : parseSize(capacity);
-  const store = Store.openMessages(name, { directory, capacity: size, maxObjects, ...(spill && { spill }) });
+  const store = openMessages(name, { directory, capacity: size, maxObjects, ...(spill && { spill }) });
   return {
     store,
     made: () => {},
@@ -108,7 +108,7 @@ function openTarget(
 
 function openExisting(name: string, directory: string | undefined): Store | undefined {
   try {
-    return Store.openMessages(name, { directory, mustExist: true, convert: false });
+    return openMessages(name, { directory, mustExist: true, convert: false });
   } catch (error) {
     if (error instanceof StoreNotFoundError) return undefined;
     throw error;

@@ -116,7 +116,7 @@ async function putBytes(
     return;
   }
   // The bytes go straight into the object.
-  using draft = await store.writer.allocateBytes(size, options);
+  using draft = await store.internals.drafts.allocateBytes(size, options);
   const length = await reader.fill(draft.view);
   if (length < size || (await reader.take(1)).length > 0)
     throw new Failure("the file changed while it was read: try again");

@@ -1,5 +1,5 @@
 import { sizeText } from "../../base/size-text.ts";
-import { Store } from "../../store/store.ts";
+import { openMessages } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
 import { writingFile } from "../frame/files.ts";
@@ -26,7 +26,7 @@ export const save = command("save", {
   .action(async (first: string | undefined, second: string | undefined, options: StoreOptions) => {
     const [name, file] = storeAnd("FILE", first, second, options);
     const { directory, json } = options;
-    using store = Store.openMessages(name, { directory, mustExist: true, convert: false });
+    using store = openMessages(name, { directory, mustExist: true, convert: false });
     const { used, diskBytes } = store.stats();
     const saved = await interruptible(signal =>
       writingFile(file, signal, async writer => {

@@ -33,7 +33,7 @@ export class ObjectReader {
   /** Whether spilled objects are intact, by their places. */
   readonly #verified = new Map<string, Promise<boolean>>();
 
-  /** `store` must be one of `Store.openMessages`. */
+  /** `store` must be one of `openMessages`. */
   constructor(store: Store, exported: ExportedObjects) {
     this.#exported = exported;
     this.#store = store;
@@ -41,7 +41,7 @@ export class ObjectReader {
 
   /** Describes objects, five words each. Small ones are complete. Those beyond the limit of an answer are "unsealed", so the asker asks again. */
   async describe(refs: Uint32Array): Promise<PackedAnswers> {
-    const access = this.#store.node;
+    const access = this.#store.internals.node;
     const small = new Int32Array(refs.length / REF_WORDS);
     let bytes = 0;
     for (let i = 0; i < small.length; i++) {
@@ -63,7 +63,7 @@ export class ObjectReader {
 
   /** Calls `work` with an object's payload, which stays until its promise is fulfilled. @throws FreedError, ObjectLostError */
   async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>): Promise<void> {
-    const isOnDisk = this.#store.server.objectInfo(ref)?.state === "spilled";
+    const isOnDisk = this.#store.internals.server.objectInfo(ref)?.state === "spilled";
     const file = isOnDisk ? await this.#openOrRestore(ref) : undefined;
     if (file !== undefined) return await work(file).finally(() => file.close());
     await this.#store.lease(ref).use(value => {
@@ -74,7 +74,7 @@ export class ObjectReader {
 
   async #describe(ref: ObjectRef, end: number): Promise<ObjectAnswer> {
     try {
-      const info = this.#store.server.objectInfo(ref);
+      const info = this.#store.internals.server.objectInfo(ref);
       if (info !== undefined && info.references > MOST_REFERENCES)
         return { state: "failed", reason: `it has over ${MOST_REFERENCES} refs: split it into several containers` };
       if (info?.state !== "spilled") return this.#describeLeased(ref);
@@ -112,7 +112,7 @@ export class ObjectReader {
 
   // Undefined: the object is in memory now. The restore of a damaged object marks it as lost, and throws.
   async #openOrRestore(ref: ObjectRef): Promise<SpilledFile | undefined> {
-    const file = await this.#store.node.openSpilled(ref);
+    const file = await this.#store.internals.node.openSpilled(ref);
     if (file !== undefined && (await this.#isIntact(ref, file))) return file;
     await file?.close();
     // A lease of an object on disk would block the event loop while it is read.
@@ -135,7 +135,7 @@ export class ObjectReader {
       state: "sealed",
       inband: inband!,
       buffers,
-      references: this.#store.node.remoteWords(references),
+      references: this.#store.internals.node.remoteWords(references),
       ...(payload !== undefined && { payload }),
     };
   }

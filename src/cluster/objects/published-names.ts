@@ -68,7 +68,7 @@ export class PublishedNames {
   // FREED or LOST for each object that has ended.
   #ended(named: readonly Named[]): (number | undefined)[] {
     const words = named.flatMap(({ ref: { slot, a, b, c, d } }) => [slot, a, b, c, d]);
-    const states = this.#store.node.states(Int32Array.from(words));
+    const states = this.#store.internals.node.states(Int32Array.from(words));
     return Array.from(states, state => (state === Code.FREED || state === Code.LOST ? state : undefined));
   }
 }

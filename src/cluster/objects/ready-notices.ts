@@ -40,7 +40,7 @@ export class ReadyNotices {
   async #wait(node: string, refs: readonly Uint32Array[]): Promise<void> {
     const { signal } = this.#stop;
     const waiting = this.#waiting.get(node)!;
-    const words = new Map(refs.map(ref => [this.#store.node.refOf(ref), ref]));
+    const words = new Map(refs.map(ref => [this.#store.internals.node.refOf(ref), ref]));
     const end = now() + WAIT_MS;
     let pending = [...words.keys()];
     try {

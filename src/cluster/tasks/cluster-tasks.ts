@@ -164,7 +164,7 @@ export class ClusterTasks implements Placement {
       return message === ASK_LOAD ? load : load.idle;
     }
     if (path === TaskPath.BYTES)
-      return checkTexts(message).map(text => bytesHere(this.#store, this.#store.server.parse(text)));
+      return checkTexts(message).map(text => bytesHere(this.#store, this.#store.internals.server.parse(text)));
     if (path === TaskPath.RUN) return this.#guests.run(peer, checkCalls(message));
     if (path === TaskPath.STATES) return this.#guests.states(peer, checkCallNumbers(message));
     if (path === TaskPath.CANCEL) this.#guests.cancel(peer, checkCallNumbers(message));
@@ -232,7 +232,10 @@ export class ClusterTasks implements Placement {
 
   // Nobody knows where a result will be before its task has ended.
   #isOpen(ref: ObjectRef): boolean {
-    return this.#store.originOf(ref)?.node === this.#node.number && this.#store.node.isPromised(wordsOf(ref));
+    return (
+      this.#store.internals.originOf(ref)?.node === this.#node.number &&
+      this.#store.internals.node.isPromised(wordsOf(ref))
+    );
   }
 
   #lineOf(owner: number): Sequencer {

@@ -15,7 +15,7 @@ export function decidingRefs({ needs = [], near }: TaskCall): readonly ObjectRef
 /** The size of an object; 0 if this node does not have its bytes. */
 export function bytesHere(store: Store, ref: ObjectRef): number {
   try {
-    const info = store.server.objectInfo(ref);
+    const info = store.internals.server.objectInfo(ref);
     return info?.state === "sealed" || info?.state === "spilled" ? info.bytes : 0;
   } catch {
     return 0;
@@ -29,7 +29,7 @@ export async function bestNodeFor(call: TaskCall, store: Store, node: NodeServic
   let most = { node: own, bytes: listBytes > SHORT_LIST_BYTES ? listBytes : 0 };
   const elsewhere = new Map<string, ObjectRef[]>();
   for (const ref of decidingRefs(call)) {
-    const home = store.originOf(ref)?.node ?? own;
+    const home = store.internals.originOf(ref)?.node ?? own;
     const here = bytesHere(store, ref);
     if (home === own || here > 0) most.bytes += here;
     else elsewhere.set(home, [...(elsewhere.get(home) ?? []), ref]);

@@ -273,7 +273,7 @@ export class RemoteDispatcher {
       away.isSent = true;
       this.#sendCancel(number);
       if (away.firstCell !== undefined)
-        this.#store.node.redirect(wordsOf(away.firstCell), { node: away.node, slot: 0 });
+        this.#store.internals.node.redirect(wordsOf(away.firstCell), { node: away.node, slot: 0 });
     }
   }
 
@@ -283,7 +283,7 @@ export class RemoteDispatcher {
     this.#away.delete(number);
     for (const [i, result] of away.results.entries()) {
       const words = wordsOf(result);
-      if (this.#store.node.redirect(words, { node, slot: slots[i] ?? 0 }))
+      if (this.#store.internals.node.redirect(words, { node, slot: slots[i] ?? 0 }))
         this.#known.set(refKey(words), { task: away.task, node });
     }
     for (const key of this.#known.keys()) {
@@ -299,8 +299,12 @@ export class RemoteDispatcher {
     const { task, node } = known;
     const message = `the result of task "${task}" was only on node ${this.#node.nameOf(node)}, which has ended`;
     // Now this process is to make the object.
-    if (!this.#store.node.redirect(words)) return false;
-    rejectResults(this.#store, [this.#store.node.refOf(words)], new Failure({ kind: "lost", message, task, pid: 0 }));
+    if (!this.#store.internals.node.redirect(words)) return false;
+    rejectResults(
+      this.#store,
+      [this.#store.internals.node.refOf(words)],
+      new Failure({ kind: "lost", message, task, pid: 0 }),
+    );
     return true;
   }
 

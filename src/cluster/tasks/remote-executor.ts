@@ -285,7 +285,7 @@ export class RemoteExecutor {
   #giveUp(guest: Guest, number: number): void {
     const results = guest.calls.get(number)?.results ?? [];
     guest.calls.delete(number);
-    const { node } = this.#store;
+    const { node } = this.#store.internals;
     for (const words of results.map(wordsOf)) if (node.isPromised(words)) node.fail(words, Code.LOST);
   }
 
@@ -302,7 +302,7 @@ export class RemoteExecutor {
       await arrived;
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
-      this.#host.callActor({ number: actor }, method, given, this.#store.promise(wordsOf(promised)));
+      this.#host.callActor({ number: actor }, method, given, this.#store.internals.refs.promise(wordsOf(promised)));
     };
     guest.lastCall = guest.lastCall
       .then(call)
@@ -316,8 +316,9 @@ export class RemoteExecutor {
   // A result keeps its id here. Somebody of this node may wait for it already.
   #promise(text: string): ObjectRef {
     const { a, b, c, d } = ObjectRef.parse(text);
-    const result = this.#store.promise([0, a, b, c, d]);
-    if (this.#store.originOf(result)?.node !== this.#node.number) this.#store.node.redirect(wordsOf(result));
+    const result = this.#store.internals.refs.promise([0, a, b, c, d]);
+    if (this.#store.internals.originOf(result)?.node !== this.#node.number)
+      this.#store.internals.node.redirect(wordsOf(result));
     return result;
   }
 

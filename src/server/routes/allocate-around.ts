@@ -12,16 +12,16 @@ import { endOf } from "./call.ts";
  */
 export function allocateAround(
   call: Call<ServerContext>,
-  { writer }: Store,
+  { internals: { drafts } }: Store,
   bytes: number,
   options: ConditionalPutOptions,
   around: (buffer: ArrayBuffer) => unknown,
 ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
-  const placeholder = writer.segment.placeholder(bytes);
+  const placeholder = drafts.segment.placeholder(bytes);
   try {
     const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
     const message = { inband, buffers: [bytes], references: [] };
-    return writer
+    return drafts
       .allocateMessageAsync(message, options, () => ({ signal: endOf(call) }))
       .then(draft => Object.assign(draft, { condition: options[CONDITION] }));
   } finally {

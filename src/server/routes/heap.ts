@@ -17,6 +17,6 @@ export const HEAP_ROUTE: Route<ServerContext> = {
   handle(call) {
     const { context, path, query } = call;
     const parts = wholeNumber(query, "parts", DEFAULT, MOST);
-    return sendReport(call, () => finishInTurns(context.stores.get(path.store!).server.heapSteps(parts)));
+    return sendReport(call, () => finishInTurns(context.stores.get(path.store!).internals.server.heapSteps(parts)));
   },
 };

@@ -7,8 +7,8 @@ import type { Validators } from "../http/preconditions.ts";
 
 /** Returns a ref that keeps nothing. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {
-  const target = parseTarget(store.server, text);
-  const ref = typeof target === "string" ? store.server.lookUp(target) : target;
+  const target = parseTarget(store.internals.server, text);
+  const ref = typeof target === "string" ? store.internals.server.lookUp(target) : target;
   if (ref !== undefined) return ref;
   throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
 }

@@ -43,7 +43,8 @@ function changeOf(call: ObjectCall, store: Store): string {
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
   // Preconditions don't apply to a request that fails anyway. In a cluster, it may succeed on another node.
-  if (isRefText(text) && call.context.node === undefined && store.server.localRef(ref) === undefined) return text;
+  if (isRefText(text) && call.context.node === undefined && store.internals.server.localRef(ref) === undefined)
+    return text;
   evaluatePreconditions(call.request, objectValidators(ref));
   return isRefText(text) ? text : ref.toString();
 }
@@ -52,7 +53,7 @@ function changeOf(call: ObjectCall, store: Store): string {
 function arrival(call: ObjectCall, store: Store, text: string): Promise<unknown> | undefined {
   if (!call.query.has("wait")) return undefined;
   const timeoutMs = seconds(call.query, "wait") * 1000;
-  const target = parseTarget(store.server, text);
+  const target = parseTarget(store.internals.server, text);
   if (timeoutMs === 0 || store.contains(target)) return undefined;
   return store.wait([target], { timeoutMs, signal: endOf(call) });
 }
@@ -62,7 +63,7 @@ const ARRIVAL_MS = 30_000;
 
 /** Whether the text is a ref, and this node of a cluster does not have the object. */
 function isElsewhere({ context }: ObjectCall, store: Store, text: string): boolean {
-  return context.node !== undefined && isRefText(text) && !store.contains(store.server.parse(text));
+  return context.node !== undefined && isRefText(text) && !store.contains(store.internals.server.parse(text));
 }
 
 /** Fetches the object of a ref from its node, and sends it. */
@@ -73,7 +74,7 @@ async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promi
     await store.wait([ref], { timeoutMs, signal: endOf(call) });
     await sendObject(call, store, localText(ref));
   } finally {
-    store.server.release([ref]);
+    store.internals.server.release([ref]);
   }
 }
 
@@ -97,7 +98,7 @@ async function write(call: ObjectCall): Promise<void> {
   const hasCondition = isConditional(request) && !onlyNew;
   const check = (owner: ObjectRef | undefined) => evaluatePreconditions(request, owner && objectValidators(owner));
   const condition = (): PutCondition => {
-    const owner = store.server.lookUp(name);
+    const owner = store.internals.server.lookUp(name);
     try {
       check(owner);
       return stillBoundTo(owner);
@@ -113,19 +114,19 @@ async function write(call: ObjectCall): Promise<void> {
     [CONDITION]: hasCondition && replace ? condition : undefined,
   };
   // This spares the client an upload that would be refused.
-  if (hasCondition) check(store.server.lookUp(name));
+  if (hasCondition) check(store.internals.server.lookUp(name));
   let ref: ObjectRef;
   try {
     ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
-    if (hasCondition && error instanceof NameTakenError) check(store.server.lookUp(name));
+    if (hasCondition && error instanceof NameTakenError) check(store.internals.server.lookUp(name));
     throw error;
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
   const location = `/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
   // Without a pin the object is a cache from now on.
-  store.server.release([ref]);
+  store.internals.server.release([ref]);
   const form = OFFERS.find(({ type }) => type === typeOf(request))!;
   sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: formTag(ref, form.name) });
 }
@@ -135,7 +136,7 @@ function remove(call: ObjectCall): void {
   const text = changeOf(call, store);
   let freed: boolean;
   try {
-    freed = store.free(parseTarget(store.server, text));
+    freed = store.free(parseTarget(store.internals.server, text));
   } catch (error) {
     if (!(error instanceof FreedError)) throw error;
     freed = false;
@@ -217,13 +218,13 @@ const FLAGS = [
 const ACTIONS: Readonly<Record<string, Action>> = {
   pin: {
     about: "Keeps an object until it is unpinned or freed.",
-    act: (store, name) => store.pin(parseTarget(store.server, name)),
+    act: (store, name) => store.pin(parseTarget(store.internals.server, name)),
   },
   // The text of an exported ref may name its pin, and the parsed ref does not.
   unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(name) },
   touch: {
     about: "Counts as a use: the object is evicted later.",
-    act: (store, name) => store.touch(parseTarget(store.server, name)),
+    act: (store, name) => store.touch(parseTarget(store.internals.server, name)),
   },
   evict: {
     about: "Moves an object out of memory: to disk, or out of the store if nobody keeps it.",

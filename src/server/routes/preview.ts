@@ -1,7 +1,7 @@
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
-import { Store } from "../../store/store.ts";
+import { openMessages, type Store } from "../../store/store.ts";
 import type { StructureName } from "../../store/structure-name.ts";
 import type { ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -26,7 +26,7 @@ export interface Related {
 
 function relatedOf(store: Store, refs: readonly ObjectRef[]): Related[] {
   return refs.slice(0, MOST_RELATED).map(ref => {
-    const info = store.server.objectInfo(ref);
+    const info = store.internals.server.objectInfo(ref);
     return { ref: ref.toString(), name: info?.name, structure: info?.structure };
   });
 }
@@ -57,15 +57,15 @@ async function describe({ context, request, path, query }: Call<ServerContext>):
   const name = query.get("name");
   if (name === null || name === "") throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: ?name=NAME");
   // A Store of its own: when it closes, the server keeps nothing of the object. Otherwise looking at objects would keep them.
-  const open = () => Store.openMessages(store.name, { directory: context.settings.directory, mustExist: true });
+  const open = () => openMessages(store.name, { directory: context.settings.directory, mustExist: true });
   const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);
   const holders = store.holders(ref);
-  const object = store.server.objectInfo(ref);
+  const object = store.internals.server.objectInfo(ref);
   if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
   // The description changes while the object does not, so it is never a 304.
   evaluatePreconditions(request, objectValidators(ref));
   if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
-  const containers = object.contained === 0 ? [] : await finishInTurns(store.server.containerSteps(ref));
+  const containers = object.contained === 0 ? [] : await finishInTurns(store.internals.server.containerSteps(ref));
   const containedIn = relatedOf(store, containers);
   if (object.structure !== undefined) {
     return { object, holders, contains: [], containedIn, value: { kind: "structure" } };

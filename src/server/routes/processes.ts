@@ -17,7 +17,7 @@ export const PROCESSES_ROUTE: Route<ServerContext> = {
 };
 
 async function processesOf({ context, path }: Call<ServerContext>): Promise<object> {
-  const { server } = context.stores.get(path.store!);
+  const { server } = context.stores.get(path.store!).internals;
   const holders = holdersOf(await finishInTurns(server.holderSteps()));
   const waits = server.waits();
   const processes = holders

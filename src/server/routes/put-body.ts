@@ -29,7 +29,7 @@ async function putOctets(
   options: ConditionalPutOptions,
 ): Promise<ObjectRef> {
   checkArrayBytes(length);
-  using draft = await store.writer.allocateBytes(length, options, () => ({ signal: endOf(call) }));
+  using draft = await store.internals.drafts.allocateBytes(length, options, () => ({ signal: endOf(call) }));
   draft.condition = options[CONDITION];
   await copyBody(call, draft.ownView);
   return draft.seal();

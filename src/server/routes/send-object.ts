@@ -65,7 +65,7 @@ function sendMade(get: Get, { ref, lease }: Leased, body: Body): Promise<void> |
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // An object that is still on disk was read into the memory of this process.
-    const copied = bytesIn(store.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
+    const copied = bytesIn(store.internals.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
     // The header of a .npy file is no reason to wait.
     const bytes = copied > SMALL ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
@@ -96,7 +96,7 @@ async function sendLater({ call, store, name }: Get, bytes: number): Promise<voi
 function leaseOf(store: Store, text: string): Leased {
   const ref = lookUp(store, text);
   try {
-    return { ref, lease: store.server.keepingTexts(() => store.lease(ref)) };
+    return { ref, lease: store.internals.server.keepingTexts(() => store.lease(ref)) };
   } catch (error) {
     if (lookUp(store, text).equals(ref)) throw error;
     return leaseOf(store, text);

@@ -47,7 +47,7 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
   },
   answer("All numbers of a store.", "stats", call => storeOf(call).stats()),
   answer("The bytes that each process keeps, and what nobody keeps.", "usage", async call => ({
-    usage: usageOf(await finishInTurns(storeOf(call).server.holderSteps())),
+    usage: usageOf(await finishInTurns(storeOf(call).internals.server.holderSteps())),
   })),
   answer("The processes that keep objects, or those that keep the object `name`.", "holders", async call => {
     const name = call.query.get("name");
@@ -55,8 +55,8 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
     return {
       holders:
         name === null
-          ? holdersOf(await finishInTurns(store.server.holderSteps()))
-          : store.holders(parseTarget(store.server, name)),
+          ? holdersOf(await finishInTurns(store.internals.server.holderSteps()))
+          : store.holders(parseTarget(store.internals.server, name)),
     };
   }),
   {

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
+import type { Refs } from "../refs.ts";
 
 /** Publishes a name in the whole cluster. @throws (rejects) NameTakenError, NodeUnavailableError, DirectoryUnavailableError */
 export type Publisher = (name: string, ref: ObjectRef, replace: boolean) => Promise<void>;
@@ -14,7 +15,7 @@ interface Publication {
 
 /** @throws InvalidArgumentError if the object has no name, or the store belongs to no cluster */
 export function publisherOf(
-  home: { readonly publisher: Publisher | undefined; readonly name: string; free(ref: ObjectRef): void },
+  home: { readonly publisher: Publisher | undefined; readonly name: string; readonly refs: Refs },
   { name, replace = false }: PutOptions,
 ): Publication {
   const { publisher, name: store } = home;
@@ -37,7 +38,7 @@ export function publisherOf(
         await publisher(name, ref, replace);
       } catch (error) {
         // The name must be free here for the next attempt.
-        if (!replace) home.free(ref);
+        if (!replace) home.refs.free(ref);
         throw error;
       }
       return ref;

@@ -7,7 +7,7 @@ export function beforeBlocking(store: Store, prepare: (missing: readonly ObjectR
   const getSync = store.getSync.bind(store) as (...args: unknown[]) => unknown;
   store.getSync = ((target: unknown, ...rest: unknown[]) => {
     const refs = [target].flat().filter(isRef);
-    const missing = refs.filter(ref => store.node.isPromised(wordsOf(ref)));
+    const missing = refs.filter(ref => store.internals.node.isPromised(wordsOf(ref)));
     if (missing.length > 0) prepare(missing);
     return getSync(target, ...rest);
   }) as Store["getSync"];

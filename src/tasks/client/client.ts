@@ -92,7 +92,7 @@ export abstract class PoolClient implements TaskPool {
     this.checkSpace();
     const list = this.#listOf(task)(args);
     const send = this.#prepare({ task, args, list, options, each: false });
-    return send(this.takesBareRefs ? this.store.writer.putBare(list) : this.store.put(list));
+    return send(this.takesBareRefs ? this.store.internals.writer.putBare(list) : this.store.put(list));
   }
 
   /** @internal See `Task.submitAsync`. */
@@ -103,7 +103,7 @@ export abstract class PoolClient implements TaskPool {
 
   // Captures the parameters before it returns. Only a call that waits, for the queue or the store, returns a promise.
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
-    const { writer } = this.store;
+    const { writer } = this.store.internals;
     if (this.isQueueFull) {
       // In the store, the parameters of waiting calls would take the space that running tasks need to finish.
       const later = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
@@ -155,8 +155,8 @@ export abstract class PoolClient implements TaskPool {
     // Its reader may have begun, and a second run would make other values.
     const rules = isStream ? { ...chosen, idempotent: false, retries: 0 } : chosen;
     const count = returns ?? (isStream ? 2 : 1);
-    const results = [this.store.promise()];
-    while (results.length < count) results.push(this.store.promise());
+    const results = [this.store.internals.refs.promise()];
+    while (results.length < count) results.push(this.store.internals.refs.promise());
     const { module } = task;
     const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
@@ -173,7 +173,7 @@ export abstract class PoolClient implements TaskPool {
         args: given,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
-        ...(needs.length > 0 && { needs: needs.map(ref => this.store.borrow(wordsOf(ref))) }),
+        ...(needs.length > 0 && { needs: needs.map(ref => this.store.internals.refs.borrow(wordsOf(ref))) }),
         ...(near !== undefined && { near }),
       });
       const [first, second] = results as [ObjectRef, ObjectRef];
@@ -194,7 +194,7 @@ export abstract class PoolClient implements TaskPool {
   callActor(actor: ActorAddress, method: string, args: readonly unknown[], token?: ObjectRef): ObjectRef {
     this.checkOpen();
     const given = this.putForActor(args);
-    const result = this.store.promise();
+    const result = this.store.internals.refs.promise();
     const key = `${actor.number} ${actor.node}`;
     const before = this.#delayed.get(key);
     if (before === undefined && !(given instanceof Promise)) {
@@ -233,7 +233,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal The parameters of an actor. */
   protected putForActor(args: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
-    return this.store.writer.putWhenFits(args, { timeoutMs: FULL_MS });
+    return this.store.internals.writer.putWhenFits(args, { timeoutMs: FULL_MS });
   }
 
   /** @internal */

@@ -21,7 +21,7 @@ export function currentPool(): OpenPool {
 
 /** The pool of a ref, or else the one with a store of this name that was opened last, or the current one. */
 export function poolWith(store: string | undefined, ref?: ObjectRef): OpenPool {
-  const own = ref && pools.findLast(pool => pool.store === ref.home);
+  const own = ref && pools.findLast(pool => pool.store.internals === ref.home);
   return own ?? pools.findLast(pool => pool.store.name === store) ?? currentPool();
 }
 

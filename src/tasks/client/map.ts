@@ -69,8 +69,8 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
     return isBusy() ? catchUp() : undefined;
   };
   const sink: ChunkSink = {
-    preserve: item => store.writer.codec.preserve(item),
-    snapshot: chunk => store.writer.codec.snapshot(pool.listOf(chunk)),
+    preserve: item => store.internals.codec.preserve(item),
+    snapshot: chunk => store.internals.codec.snapshot(pool.listOf(chunk)),
     send(chunk, snapshot) {
       const result = pool.submit(chunk, snapshot ?? pool.listOf(chunk));
       return result instanceof Promise ? result.then(track) : track(result);

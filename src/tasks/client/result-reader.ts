@@ -20,8 +20,10 @@ export class ResultReader {
     using result = ref;
     const store = this.#store;
     if (!store.contains(result)) await store.wait([result]);
-    const bytes = store.server.objectInfo(result)?.bytes ?? 0;
+    const bytes = store.internals.server.objectInfo(result)?.bytes ?? 0;
     if (bytes >= BUFFER_THRESHOLD) this.#viewBytesLeft -= bytes;
-    return bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0 ? store.copyOf(result) : await store.get(result);
+    return bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0
+      ? store.internals.copyOf(result)
+      : await store.get(result);
   }
 }

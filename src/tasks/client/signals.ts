@@ -59,6 +59,6 @@ export class Signals {
 
   #open(results: readonly RefWords[]): RefWords[] {
     const { store } = this.#pool;
-    return store.closed ? [] : results.filter(words => store.node.isPromised(words));
+    return store.closed ? [] : results.filter(words => store.internals.node.isPromised(words));
   }
 }

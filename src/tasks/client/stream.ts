@@ -56,7 +56,7 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     if (this.#isBeingRead) throw hasReader();
     this.#isBeingRead = true;
     // Its refs belong to the store of the pool, which may not be the current one any more.
-    const pool = poolWith((this.#end.home as Store | null)?.name, this.#end);
+    const pool = poolWith(this.#end.home?.name, this.#end);
     let gate: ObjectRef | undefined;
     let isDone = false;
     try {
@@ -111,13 +111,13 @@ export function refStream(end: ObjectRef<number>, first: ObjectRef<StreamCell | 
 
 /** The results of a generator, for everybody but its reader. Each cell keeps the next one, so the first one would keep all values. */
 export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]): ObjectRef[] {
-  return [end!, store.borrow(wordsOf(first!))];
+  return [end!, store.internals.refs.borrow(wordsOf(first!))];
 }
 
 /** Tells a generator at the gate whether its reader wants more. Nobody waits at the gate of a worker that has ended. */
 export function openGate(store: Store, gate: ObjectRef, goesOn: boolean): void {
   try {
-    store.writer.fulfil(store.promise(wordsOf(gate)), goesOn);
+    store.internals.writer.fulfil(store.internals.refs.promise(wordsOf(gate)), goesOn);
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }

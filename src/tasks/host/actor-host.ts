@@ -170,7 +170,7 @@ export class ActorHost {
   #died(child: ActorProcess): void {
     if (this.#store.closed) return;
     this.#unsent.length = 0;
-    const isOpen = ({ result }: Pick<Call, "result">) => this.#store.node.isPromised(wordsOf(result));
+    const isOpen = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
     const left = [...this.#calls.values()].filter(isOpen);
     this.#calls.clear();
     const mayRestart = !this.#hasEnded && this.#restarts-- > 0;
@@ -187,7 +187,7 @@ export class ActorHost {
       if (!isMade) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
       return;
     }
-    this.#child = isMade ? this.#start(this.#store.promise(), true) : this.#start(this.#made, false);
+    this.#child = isMade ? this.#start(this.#store.internals.refs.promise(), true) : this.#start(this.#made, false);
     for (const call of left) this.#calls.set(call.number, call);
     for (const call of left) if (call.isCancelled) this.#drop(call);
     this.#send(left.filter(({ isCancelled }) => !isCancelled));

@@ -139,7 +139,7 @@ export class Actors {
 
   #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
     const number = ++this.#numbers;
-    const made = this.#store.promise();
+    const made = this.#store.internals.refs.promise();
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
     host.onEnd = this.#release.bind(this, name);
     host.onResult = this.onResult;
@@ -248,7 +248,7 @@ export class Actors {
 
   #endDropped(): void {
     // A process that has ended keeps its refs until then.
-    this.#store.server.reap();
+    this.#store.internals.server.reap();
     for (const [number, row] of this.#rows) {
       const { host, token } = row;
       if (host.hasEnded) void this.end(number);
@@ -271,8 +271,8 @@ export class Actors {
 
   /** Whether more than cached objects keeps an object of another node here. */
   keeps(ref: ObjectRef): boolean {
-    this.#store.server.reap();
-    const here = this.#store.server.localRef(ref);
+    this.#store.internals.server.reap();
+    const here = this.#store.internals.server.localRef(ref);
     const needed: ObjectRef[] = [];
     return here !== undefined && (this.#keeperOf(here, needed) !== undefined || needed.length > 0);
   }
@@ -283,7 +283,7 @@ export class Actors {
 
   /** Whether a process, a pin or a name keeps an object. */
   #isKept(ref: ObjectRef | undefined): boolean {
-    const info = ref && this.#store.server.objectInfo(ref);
+    const info = ref && this.#store.internals.server.objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
     // All other nodes have one pin together.
     const pins = info.pins - Number(this.#isNeededElsewhere(ref!));
@@ -297,8 +297,8 @@ export class Actors {
   #keeperOf(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
     if (this.#isKept(ref) || depth === MOST_DEPTH) return ref;
     if (this.#isNeededElsewhere(ref)) needed.push(ref);
-    if (!this.#store.server.objectInfo(ref)?.contained) return undefined;
-    for (const steps = this.#store.server.containerSteps(ref); ; ) {
+    if (!this.#store.internals.server.objectInfo(ref)?.contained) return undefined;
+    for (const steps = this.#store.internals.server.containerSteps(ref); ; ) {
       const { done, value } = steps.next();
       if (done) return value.map(container => this.#keeperOf(container, needed, depth + 1)).find(Boolean);
     }

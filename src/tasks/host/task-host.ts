@@ -252,7 +252,7 @@ export class TaskHost {
   release(result: ObjectRef): void {
     // A failure is made later in this turn.
     if (this.#released?.push(result) === 1)
-      queueMicrotask(() => this.#store.closed || this.#store.server.release(this.#released!.splice(0)));
+      queueMicrotask(() => this.#store.closed || this.#store.internals.server.release(this.#released!.splice(0)));
   }
 
   /** Gives lines of its tasks or actors to a program. */
@@ -331,7 +331,7 @@ export class TaskHost {
     } else if ("callActor" in message) {
       const { actor, method, args, result } = message.callActor;
       this.#attempt(method, [result], ([promised]) =>
-        this.callActor(actor, method, this.#store.bind(refOf(args)), promised!),
+        this.callActor(actor, method, this.#store.internals.refs.bind(refOf(args)), promised!),
       );
       from.send({ taken: 1 });
     } else if ("createActor" in message) {
@@ -354,13 +354,13 @@ export class TaskHost {
     bundle?: string,
   ): void {
     const isTaken = this.#attempt(named.task, results, promised => {
-      const bind = (words: RefWords) => this.#store.bind(refOf(words));
+      const bind = (words: RefWords) => this.#store.internals.refs.bind(refOf(words));
       const call = {
         ...named,
         args: bind(args),
         results: named.stream ? withoutValues(this.#store, promised) : promised,
         options,
-        ...(needs !== undefined && { needs: needs.map(words => this.#store.borrow(words)) }),
+        ...(needs !== undefined && { needs: needs.map(words => this.#store.internals.refs.borrow(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
       // A bundle brings the modules of the tasks that it submits.
@@ -412,7 +412,7 @@ export class TaskHost {
     const file = job?.call.file ?? bundle;
     if (file === undefined) this.#rules?.check({ module, task: type });
     const source = { module, type, ...(file !== undefined && { file }) };
-    return await this.createActor(source, rules, this.#store.bind(refOf(args)), job?.owner ?? owner);
+    return await this.createActor(source, rules, this.#store.internals.refs.bind(refOf(args)), job?.owner ?? owner);
   }
 
   #withNode(actor: ActorId): ActorId {
@@ -428,7 +428,7 @@ export class TaskHost {
   #attempt(task: string, results: readonly RefWords[], work: (promised: ObjectRef[]) => void): boolean {
     let promised: ObjectRef[] = [];
     try {
-      promised = results.map(words => this.#store.promise(words));
+      promised = results.map(words => this.#store.internals.refs.promise(words));
       work(promised);
       return true;
     } catch (error) {
@@ -441,7 +441,7 @@ export class TaskHost {
   async #answer(words: RefWords, work: Promise<unknown>): Promise<void> {
     let answer: ObjectRef;
     try {
-      answer = this.#store.promise(words);
+      answer = this.#store.internals.refs.promise(words);
     } catch {
       work.catch(() => undefined);
       return; // The client has ended.
@@ -456,7 +456,7 @@ export class TaskHost {
     else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
     // This process has no proxy of the actor, which must not live until a garbage collection here.
     const token = (value as Partial<ActorId> | null)?.token;
-    if (!this.#store.closed) this.#store.server.release(token === undefined ? [answer] : [answer, token]);
+    if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);
   }
 
   #ended(job: Job): void {

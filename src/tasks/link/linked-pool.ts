@@ -121,7 +121,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal Sends a request, and returns the answer. `send` returns what must stay until then. */
   protected async ask(send: (answer: RefWords) => unknown): Promise<unknown> {
-    const answer = this.store.promise();
+    const answer = this.store.internals.refs.promise();
     const kept = [send(wordsOf(answer))];
     this.#answers.add(answer);
     try {

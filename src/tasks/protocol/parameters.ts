@@ -17,7 +17,7 @@ export async function resolveParameters(
 
 /** Returns the parameters that are future results. */
 export function futureRefs(store: Store, given: readonly unknown[]): ObjectRef[] {
-  return given.filter(one => one instanceof ObjectRef && store.node.isPromised(wordsOf(one))) as ObjectRef[];
+  return given.filter(one => one instanceof ObjectRef && store.internals.node.isPromised(wordsOf(one))) as ObjectRef[];
 }
 
 /** Waits for the parameters that are future results, without reading them. The signal ends the wait. */

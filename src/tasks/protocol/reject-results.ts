@@ -31,7 +31,7 @@ export function rejectResults(store: Store, results: readonly ObjectRef[], failu
 
 function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
   try {
-    if (!store.closed) store.writer.fulfil(result, failure);
+    if (!store.closed) store.internals.writer.fulfil(result, failure);
     return "done";
   } catch (error) {
     return error instanceof StoreFullError ? "full" : "refused";
@@ -40,12 +40,12 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
 
 async function giveLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
   // The next task may reuse a buffer of the error.
-  const snapshot = store.writer.codec.snapshot(failure);
+  const snapshot = store.internals.codec.snapshot(failure);
   let outcome = "full";
   for (const end = now() + FULL_MS; outcome === "full" && now() < end; ) {
     await sleep(PAUSE_MS);
     outcome = attempt(store, result, snapshot);
   }
   if (outcome !== "done" && attempt(store, result, failure.short) === "full")
-    store.node.fail(wordsOf(result), Code.LOST);
+    store.internals.node.fail(wordsOf(result), Code.LOST);
 }

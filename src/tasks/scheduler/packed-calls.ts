@@ -60,10 +60,10 @@ export class PackedCalls {
     if (!isPlain || results.length > 1 || file !== undefined || needs !== undefined || near !== undefined)
       return undefined;
     const [result] = results as [ObjectRef];
-    const argsToken = args instanceof BareRef ? args.token : this.#store.node.retain(args);
-    const resultToken = argsToken < 0 ? argsToken : this.#store.node.retain(result);
+    const argsToken = args instanceof BareRef ? args.token : this.#store.internals.node.retain(args);
+    const resultToken = argsToken < 0 ? argsToken : this.#store.internals.node.retain(result);
     if (resultToken < 0) {
-      if (argsToken >= 0 && !(args instanceof BareRef)) this.#store.node.release(argsToken);
+      if (argsToken >= 0 && !(args instanceof BareRef)) this.#store.internals.node.release(argsToken);
       return undefined;
     }
     const row = this.#free.pop() ?? this.#end++;
@@ -125,7 +125,7 @@ export class PackedCalls {
   }
 
   #refAt(at: number): ObjectRef {
-    return this.#store.node.adopt(this.#rows[at + 5]!, this.#rows, at);
+    return this.#store.internals.node.adopt(this.#rows[at + 5]!, this.#rows, at);
   }
 
   #targetOf({ module, task, code, each, consumes, options }: TaskCall): number {

@@ -548,7 +548,7 @@ export class Scheduler {
   }
 
   #isDone({ call }: Job): boolean {
-    return !this.#store.node.isPromised(wordsOf(call.results[0]!));
+    return !this.#store.internals.node.isPromised(wordsOf(call.results[0]!));
   }
 
   #replace(worker: WorkerProcess): void {
@@ -580,7 +580,7 @@ export class Scheduler {
 
   // Whether a job runs again that had begun. Its worker may have freed the parameters: see `UsedParameters`. Those of another node may be away.
   #outlivesDeath({ call: { args, options }, retries }: Job): boolean {
-    const hasArgs = () => this.#store.contains(args) || this.#store.node.isPromised(wordsOf(args));
+    const hasArgs = () => this.#store.contains(args) || this.#store.internals.node.isPromised(wordsOf(args));
     return options.idempotent && retries > 0 && hasArgs();
   }
 
@@ -606,5 +606,5 @@ export class Scheduler {
 // A job keeps its parameters for as long as it lives.
 function withOwnArgs(store: Store, call: TaskCall): TaskCall {
   const { args } = call;
-  return args instanceof BareRef ? { ...call, args: store.node.adopt(args.token, wordsOf(args), 0) } : call;
+  return args instanceof BareRef ? { ...call, args: store.internals.node.adopt(args.token, wordsOf(args), 0) } : call;
 }

@@ -79,7 +79,7 @@ export class ActorRunner {
       const object = new Type(...(await this.#resolve(args))) as Record<string, unknown>;
       if (isRestart && typeof object.onRestart === "function") await object.onRestart();
       this.#object = object;
-      this.#store.writer.fulfil(refOf(made), true);
+      this.#store.internals.writer.fulfil(refOf(made), true);
       this.#next();
     } catch (error) {
       rejectResults(this.#store, [refOf(made)], failureOf(error, { task: type, pid: process.pid }));
@@ -120,8 +120,8 @@ export class ActorRunner {
       task,
       code: false,
       defined: { run, options: {} },
-      args: this.#store.borrow(args),
-      results: [this.#store.borrow(result)],
+      args: this.#store.internals.refs.borrow(args),
+      results: [this.#store.internals.refs.borrow(result)],
       mayRetry: false,
     };
     const cancellation = new Cancellation();

@@ -68,7 +68,7 @@ export async function putWhenFits(
   used: UsedParameters,
 ): Promise<MeasuredObject | undefined> {
   try {
-    return await noticed(store, store.writer.putMeasured(value, { timeoutMs: SLOW_READER_MS, signal }), used);
+    return await noticed(store, store.internals.writer.putMeasured(value, { timeoutMs: SLOW_READER_MS, signal }), used);
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;
@@ -82,7 +82,7 @@ export function fulfilWhenFits(
   value: unknown,
   used?: UsedParameters,
 ): Promise<unknown> | undefined {
-  const done = store.writer.fulfilAsync(result, value, { timeoutMs: FULL_MS });
+  const done = store.internals.writer.fulfilAsync(result, value, { timeoutMs: FULL_MS });
   if (typeof done === "boolean") return undefined;
   unstored++;
   return noticed(store, done, used).finally(() => unstored--);

@@ -39,7 +39,7 @@ async function fulfilAll(
     const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
     if (waiting === undefined) continue;
     try {
-      rest = rest.map(value => store.writer.codec.snapshot(value));
+      rest = rest.map(value => store.internals.codec.snapshot(value));
     } finally {
       await waiting;
     }

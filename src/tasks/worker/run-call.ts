@@ -109,7 +109,7 @@ async function runEach(
   const collect = (result: unknown): Delivery | undefined => {
     if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
     // The next item may reuse this result's objects and buffers.
-    results.push(store.writer.codec.preserve(result));
+    results.push(store.internals.codec.preserve(result));
     return undefined;
   };
   for (let retries = retriesOf(options); ; ) {

@@ -103,7 +103,8 @@ export class Runner {
     for (let at = 0; at < run.length; at += PACKED_WORDS) {
       const [job, number] = [run[at]!, run[at + 1]!];
       // The host keeps these objects until it hears of the end.
-      const words = (from: number) => this.#store.borrow(run.slice(at + from, at + from + 5) as unknown as RefWords);
+      const words = (from: number) =>
+        this.#store.internals.refs.borrow(run.slice(at + from, at + from + 5) as unknown as RefWords);
       const flags = run[at + 12]!;
       const call = {
         ...this.#tasks[number]!,
@@ -212,7 +213,7 @@ export class Runner {
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       const unstored = unstoredResults();
-      const waits = this.#store.waiting - unstored + Math.min(unstored, MOST_UNSTORED);
+      const waits = this.#store.internals.waits.size - unstored + Math.min(unstored, MOST_UNSTORED);
       const blocked = Math.min(this.#running.size - this.#light, waits);
       if (blocked !== this.#blocked) {
         this.#blocked = blocked;

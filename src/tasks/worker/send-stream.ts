@@ -57,10 +57,10 @@ export async function sendStream(
       });
       if (made === undefined) break;
       const { ref: item, bytes } = made;
-      const next = store.promise();
+      const next = store.internals.refs.promise();
       const isGate = group.count === MOST_IN_GROUP || isLarge(group.bytes + bytes);
       const last = isGate ? gate : undefined;
-      if (isGate) gate = store.promise();
+      if (isGate) gate = store.internals.refs.promise();
       group = isGate ? { count: 1, bytes } : { count: group.count + 1, bytes: group.bytes + bytes };
       count++;
       await fulfilWhenFits(store, cell, { item, next, gate: isGate ? gate : undefined } satisfies StreamCell);
@@ -77,7 +77,7 @@ export async function sendStream(
     }
   }
   if (!isDone && cancellation.signal.aborted) {
-    store.node.fail(wordsOf(cell), Code.LOST);
+    store.internals.node.fail(wordsOf(cell), Code.LOST);
     return false;
   }
   await fulfilWhenFits(store, cell, null);

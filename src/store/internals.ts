@@ -1,0 +1,163 @@
+import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
+import type { Segment } from "../native/segment.ts";
+import { releaseRef } from "../object/lease-rows.ts";
+import { type CodecMode, ObjectCodec } from "../object/object-codec.ts";
+import type { ExportOptions, ObjectRef, Origin, PinName, RefHome } from "../object/ref.ts";
+import { forgetStore } from "./admin/dropped-stores.ts";
+import { type CheckedPayloads, checkPayloads } from "./admin/payloads.ts";
+import { ServerAccess } from "./admin/server-access.ts";
+import { WriteWarnings } from "./admin/write-warnings.ts";
+import { NodeAccess } from "./node/node-access.ts";
+import { PendingReads } from "./read/pending-reads.ts";
+import { ReadMode, Resolver } from "./read/resolver.ts";
+import { SpilledObjects } from "./read/spilled-objects.ts";
+import { Refs } from "./refs.ts";
+import { Origins } from "./remote/origins.ts";
+import { SharedStructures } from "./shared/structures.ts";
+import type { Target } from "./target.ts";
+import { GcTrigger } from "./wait/gc-trigger.ts";
+import { Readiness } from "./wait/readiness.ts";
+import { SpaceReclaimer } from "./wait/space-reclaimer.ts";
+import { WaitQueue } from "./wait/wait-queue.ts";
+import { WakeLoop } from "./wait/wake-loop.ts";
+import { CachedObjects } from "./write/cached-objects.ts";
+import { Drafts } from "./write/drafts.ts";
+import { Exports } from "./write/exports.ts";
+import type { Publisher } from "./write/publisher.ts";
+import { Writer } from "./write/writer.ts";
+
+export interface StoreSettings {
+  readonly mode: CodecMode;
+  readonly fullTimeoutMs: number;
+  readonly privateViews: number;
+}
+
+/** The parts of one Store, and the operations that only this package uses. */
+export class StoreInternals implements RefHome {
+  readonly name: string;
+  closed = false;
+  /** The public object. Refs reach it through this field, so it is not collected while one of them lives. */
+  readonly store: object;
+  readonly segment: Segment;
+  readonly codec: ObjectCodec;
+  readonly refs: Refs;
+  readonly resolver: Resolver;
+  readonly pendingReads: PendingReads;
+  readonly writer: Writer;
+  readonly drafts: Drafts;
+  readonly exports: Exports;
+  readonly waits: WaitQueue;
+  readonly gc: GcTrigger;
+  readonly warnings: WriteWarnings;
+  /** Publishes names in the whole cluster. Set by `connect`. */
+  publisher: Publisher | undefined;
+  readonly #wakeLoop: WakeLoop;
+  readonly #reclaimer: SpaceReclaimer;
+  readonly #origins: Origins;
+  #node: NodeAccess | undefined;
+  #structures: SharedStructures | undefined;
+
+  constructor(store: object, segment: Segment, { mode, fullTimeoutMs, privateViews }: StoreSettings) {
+    this.name = segment.name;
+    this.store = store;
+    this.segment = segment;
+    this.codec = new ObjectCodec(segment, this, mode);
+    this.refs = new Refs(segment, this);
+    this.warnings = new WriteWarnings(segment);
+    this.waits = new WaitQueue(segment.name, closed => this.#endedError(closed));
+    this.gc = new GcTrigger(segment);
+    const { codec, refs, warnings, waits, gc } = this;
+    const reclaimer = new SpaceReclaimer(segment, waits, gc, fullTimeoutMs, privateViews);
+    this.#reclaimer = reclaimer;
+    this.#origins = new Origins(segment);
+    const spilled = new SpilledObjects(segment, codec, reclaimer);
+    this.resolver = new Resolver(segment, codec, refs, warnings, this, spilled, gc);
+    this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
+    this.writer = new Writer(segment, codec, refs, reclaimer, gc);
+    this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
+    this.exports = new Exports(segment, refs, reclaimer, () => this.#origins.node);
+    this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
+      // A process warning would wait for the next turn of the event loop, and there is none at exit.
+      warnings.tell(console.error);
+      if (last) this.close();
+    });
+    waits.attach(this.#wakeLoop);
+  }
+
+  /** Operations for `plasmid serve`. */
+  get server(): ServerAccess {
+    return new ServerAccess(this.segment, this.refs, this.codec);
+  }
+
+  /** Operations for the node of a cluster. */
+  get node(): NodeAccess {
+    this.#node ??= new NodeAccess(this.segment, this.waits, this.#reclaimer, this, this.#origins);
+    return this.#node;
+  }
+
+  /** The shared memory behind locks, channels and caches. */
+  get structures(): SharedStructures {
+    this.#structures ??= new SharedStructures(this.segment, this.codec, this.refs, this.waits, this.#reclaimer);
+    return this.#structures;
+  }
+
+  /** Creates the accessor for a cache's evictable objects. */
+  cachedObjects(): CachedObjects {
+    return new CachedObjects(this.segment, this.refs, this.writer);
+  }
+
+  /** Like `Store.peek`, but copies large arrays. */
+  copyOf(ref: ObjectRef): unknown {
+    return this.resolver.resolve(ref, ReadMode.COPY).value;
+  }
+
+  /** Like `Store.check`, but does not repair what it finds. */
+  verify(): void {
+    this.segment.check(this.segment.core.plasmid_verify(this.segment.at));
+  }
+
+  /** See `checkPayloads`. */
+  checkPayloads(repairs: boolean): CheckedPayloads {
+    return checkPayloads(this.segment, repairs);
+  }
+
+  pin(target: Target): void {
+    this.refs.call(target, this.segment.core.plasmid_pin);
+  }
+
+  pinFor(target: ObjectRef, options: ExportOptions): PinName {
+    return this.exports.pin(target, options);
+  }
+
+  pinForJson(target: ObjectRef): void {
+    this.exports.pinShared(target);
+  }
+
+  release(target: ObjectRef): void {
+    releaseRef(this.segment, target);
+  }
+
+  originOf(target: ObjectRef): Origin | undefined {
+    return this.#origins.originOf(target);
+  }
+
+  close(): void {
+    if (this.closed) return;
+    this.warnings.tell();
+    this.closed = true;
+    forgetStore(this.segment);
+    this.drafts.abortAll();
+    this.waits.silence();
+    this.segment.close(this.codec.inUse);
+    this.resolver.clear();
+    this.waits.closed();
+    this.#wakeLoop.close();
+  }
+
+  #endedError(closed: boolean): StoreClosedError | StoreDestroyedError {
+    const context = { store: this.name };
+    return closed
+      ? new StoreClosedError("the store was closed while this was awaited", context)
+      : new StoreDestroyedError("the store was destroyed while this was awaited", context);
+  }
+}

@@ -1,0 +1,213 @@
+import type { Pointer } from "bun:ffi";
+import { shown } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { Code, ItemFlag } from "../../native/code.ts";
+import type { Segment } from "../../native/segment.ts";
+import { DraftItem } from "../../object/draft-item.ts";
+import { Items } from "../../object/item.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { PutOptions } from "../options.ts";
+import type { Refs } from "../refs.ts";
+import type { GcTrigger } from "../wait/gc-trigger.ts";
+import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { WaitOptions } from "../wait/wait-options.ts";
+import { Draft, type DraftHome, type View, type ViewMaker, type Views } from "./draft.ts";
+import { flagsOf, nameOf, PUT_ASYNC_TIMEOUT_MS } from "./put-options.ts";
+
+/** The longest ArrayBuffer. */
+const LARGEST_VIEW_BYTES = 2 ** 32;
+
+/** A message without the bytes of its buffers. */
+export interface MessageLayout {
+  inband: Uint8Array;
+  /** The lengths of the buffers. */
+  buffers: readonly number[];
+  references: readonly ObjectRef[];
+}
+
+/** Allocates the drafts of one Store, and tracks those that are open. */
+export class Drafts implements DraftHome {
+  readonly segment: Segment;
+  readonly #codec: ObjectCodec;
+  readonly #core: Segment["core"];
+  readonly #at: Segment["at"];
+  readonly #refs: Refs;
+  readonly #reclaimer: SpaceReclaimer;
+  readonly #gc: GcTrigger;
+  readonly #draftItem: DraftItem;
+  readonly #drafts = new Map<number, WeakRef<Draft<View | Views>>>();
+
+  constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, gc: GcTrigger) {
+    this.segment = segment;
+    this.#codec = codec;
+    this.#core = segment.core;
+    this.#at = segment.at;
+    this.#refs = refs;
+    this.#reclaimer = reclaimer;
+    this.#gc = gc;
+    this.#draftItem = new DraftItem(segment);
+  }
+
+  /** See `Store.allocate`. */
+  allocate<V extends View | Views>(type: ViewMaker<V>, length: number, zero: boolean, options?: PutOptions): Draft<V> {
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.allocate(type, length, zero, options));
+    this.#gc.answer();
+    const bytes = this.#viewBytes(type, length);
+    const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
+    if (bytes === 0) return this.#allocateNothing(type, flags, options);
+    const item = this.#draftItem;
+    item.set(type, bytes, options?.name === undefined ? 0 : this.#refs.writeName(options.name), flags);
+    const token = this.#begin(this.#core.plasmid_create(this.#at, item.at), item.at, bytes, options);
+    return this.#draftOfItem(token, type, bytes);
+  }
+
+  // The core has written to the item where the draft is.
+  #draftOfItem<V extends View | Views>(token: number, type: ViewMaker<V>, bytes: number): Draft<V> {
+    const item = this.#draftItem;
+    const buffer = this.segment.view(item.address, bytes, item.context);
+    return this.#draft(new Draft(this, token, item.refWords(), type, buffer));
+  }
+
+  /** As `allocate`, but waits for space without blocking the thread. `wait`: only called if there is none. */
+  async allocateWhenFits<V extends View | Views>(
+    type: ViewMaker<V>,
+    length: number,
+    zero: boolean,
+    options: PutOptions,
+    wait: () => WaitOptions,
+  ): Promise<Draft<V>> {
+    const bytes = this.#viewBytes(type, length);
+    if (bytes === 0 || this.#codec.busy) return this.allocate(type, length, zero, options);
+    const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
+    const item = this.#draftItem;
+    let draft: Draft<V> | undefined;
+    // Other drafts use the item between two attempts, so each attempt makes the whole draft.
+    const attempt = () => {
+      item.set(type, bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flags);
+      const token = this.#core.plasmid_create(this.#at, item.at);
+      if (token >= 0) draft = this.#draftOfItem(token, type, bytes);
+      return token;
+    };
+    if (SpaceReclaimer.isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
+    // It knows what to do about other errors.
+    return draft ?? this.allocate(type, length, zero, options);
+  }
+
+  /** Makes a draft of bytes that are no zeros, and waits for space as `putAsync` does. */
+  allocateBytes(
+    length: number,
+    options: PutOptions,
+    wait: () => WaitOptions = () => ({}),
+  ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
+    const inTime = () => ({ timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
+    return this.allocateWhenFits(Uint8Array, length, false, options, inTime);
+  }
+
+  /**
+   * Makes a draft of a message whose buffers come later. Its view has all of them, each from the next multiple of 64 bytes on. There must be
+   * at least one byte, and at most 4 GiB.
+   */
+  allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
+    this.#gc.answer();
+    const bytes = messageBytes(message);
+    const items = messageItems(message, options);
+    const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, bytes, options);
+    return this.#draftOfMessage(token, items, bytes);
+  }
+
+  /** As `allocateMessage`, but waits for space as `allocateBytes` does. */
+  async allocateMessageAsync(
+    message: MessageLayout,
+    options: PutOptions,
+    wait: () => WaitOptions,
+  ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
+    const bytes = messageBytes(message);
+    let draft: Draft<Uint8Array<ArrayBuffer>> | undefined;
+    const attempt = () => {
+      const items = messageItems(message, options);
+      const token = this.#core.plasmid_create(this.#at, items.words);
+      if (token >= 0) draft = this.#draftOfMessage(token, items, bytes);
+      return token;
+    };
+    if (SpaceReclaimer.isOutOfSpace(attempt()))
+      await this.#reclaimer.reclaimAsync(attempt, bytes, { timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
+    // It knows what to do about other errors.
+    return draft ?? this.allocateMessage(message, options);
+  }
+
+  #draftOfMessage(token: number, items: Items, bytes: number): Draft<Uint8Array<ArrayBuffer>> {
+    const { address, context } = items.reserved;
+    const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
+    return this.#draft(new Draft(this, token, words, Uint8Array, this.segment.view(address, bytes, context)));
+  }
+
+  /** Aborts the drafts that are open, as far as their views can be detached. */
+  abortAll(): void {
+    for (const draft of [...this.#drafts.values()]) draft.deref()?.[Symbol.dispose]();
+    this.#drafts.clear();
+  }
+
+  adopt(token: number): ObjectRef {
+    return this.#refs.adopt(token);
+  }
+
+  hold(words: Int32Array): ObjectRef {
+    return this.#refs.hold(words);
+  }
+
+  ended(token: number): void {
+    this.#drafts.delete(token);
+  }
+
+  #allocateNothing<V extends View | Views>(type: ViewMaker<V>, flags: number, options?: PutOptions): Draft<V> {
+    const items = new Items([this.#codec.encode(new type(0), flags, nameOf(options))]);
+    const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
+    // An empty view has no memory whose collection could end the draft. A buffer of one byte does that.
+    this.segment.check(this.#core.plasmid_attach_buffer(this.#at, token));
+    const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
+    return this.#draft(new Draft(this, token, words, type, this.segment.handle(token), new type(0)));
+  }
+
+  /** The draft's token. If `code` says that there is no space, space is reclaimed first. */
+  #begin(code: number, item: Pointer | Uint32Array, bytes: number, options?: PutOptions): number {
+    if (code >= 0) return code;
+    const attempt = () => this.#core.plasmid_create(this.#at, item);
+    // A draft that is larger than the store needs address space for its view, and cannot be a copy.
+    const found = code === Code.NO_VIEW ? this.#reclaimer.collect(attempt, code, true) : code;
+    const last = SpaceReclaimer.isOutOfSpace(found) ? this.#reclaimer.reclaim(attempt, bytes) : found;
+    return this.segment.check(last, options?.name && JSON.stringify(options.name));
+  }
+
+  #draft<V extends View | Views>(draft: Draft<V>): Draft<V> {
+    this.#drafts.set(draft.token, new WeakRef(draft as unknown as Draft<View | Views>));
+    return draft;
+  }
+
+  #viewBytes(type: ViewMaker, length: number): number {
+    if (typeof type === "function" && Number.isSafeInteger(length) && length >= 0) {
+      const bytes = length * type.BYTES_PER_ELEMENT;
+      if (bytes <= LARGEST_VIEW_BYTES) return bytes;
+    }
+    throw new InvalidArgumentError(
+      `no array can be made of ${shown(length)} elements of ${type?.name ?? typeof type}`,
+      { store: this.segment.name },
+      "give a typed array's constructor and a length of at most 4 GiB; make more objects of more",
+    );
+  }
+}
+
+/** The start of a buffer behind one that ends at `end`, in the view of `allocateMessage`. */
+export function bufferStart(end: number): number {
+  return Math.ceil(end / 64) * 64;
+}
+
+function messageBytes({ buffers }: MessageLayout): number {
+  return buffers.reduce((end, length) => bufferStart(end) + length, 0);
+}
+
+function messageItems(message: MessageLayout, options: PutOptions | undefined): Items {
+  const items = new Items([{ ...message, buffers: [], flags: flagsOf(options), name: nameOf(options) }]);
+  items.reserve(message.buffers);
+  return items;
+}

@@ -1,0 +1,28 @@
+import { shown, warnOnce } from "../../base/arguments.ts";
+import { ItemFlag } from "../../native/code.ts";
+import { checkObjectName } from "../name.ts";
+import type { PutOptions } from "../options.ts";
+
+/** So long `putAsync` and drafts wait for space, unless the program gives another time. */
+export const PUT_ASYNC_TIMEOUT_MS = 10_000;
+
+const utf8 = new TextEncoder();
+
+/** Converts options to bits of `ItemFlag`. */
+export function flagsOf(options: PutOptions | undefined): number {
+  if (options === undefined) return 0;
+  return (options.replace ? ItemFlag.REPLACE : 0) | (options.pin ? pinFlagOf(options) : 0);
+}
+
+function pinFlagOf({ pin, name }: PutOptions): number {
+  if (pin === "name" && name !== undefined) return ItemFlag.PIN_NAME;
+  if (pin !== true) {
+    const advice = 'Give true, or "name" for an object with a name.';
+    warnOnce("pin", () => `pin is ${shown(pin)}, and counts as true: the object stays until unpin(). ${advice}`);
+  }
+  return ItemFlag.PIN;
+}
+
+export function nameOf(options: PutOptions | undefined): Uint8Array | undefined {
+  return options?.name === undefined ? undefined : utf8.encode(checkObjectName(options.name));
+}
