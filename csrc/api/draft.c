@@ -186,7 +186,10 @@ static void end_promised(pm_client *client, uint32_t slot) {
 	pm_draft_lease_end(client, slot);
 }
 
-static int32_t seal(plasmid_store *store, uint32_t draft) {
+PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
+	/* The condition applies to this call only, whatever its result. */
+	const bool conditional = store->condition.given;
+	store->condition.given = false;
 	pm_client *client = store->client;
 	pm_token *at;
 	pm_name_claim claim;
@@ -209,7 +212,7 @@ static int32_t seal(plasmid_store *store, uint32_t draft) {
 		return r;
 	if (r == 0)
 		r = pm_create_may_commit(client, at->slot, at->flags, &claim);
-	if (r == 0 && store->condition.given) {
+	if (r == 0 && conditional) {
 		const pm_entry *entry = pm_entry_at(client, at->slot);
 		r = pm_check_put_condition(store, pm_name_of(client, entry), entry->name_bytes);
 	}
@@ -231,12 +234,6 @@ static int32_t seal(plasmid_store *store, uint32_t draft) {
 		}
 	}
 	pm_exit_call(store);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
-	int32_t r = seal(store, draft);
-	store->condition.given = false;
 	return r;
 }
 
