@@ -82,7 +82,7 @@ test("put and load refuse a folder and name it", async () => {
     ["put", "x", directory, "--store", store.name],
     ["load", directory],
   ])
-    expect(await run(args)).toEqual({ code: 1, out: "", err: `plasmid: ${directory} is a folder: name a file\n` });
+    expect(await run(args)).toEqual({ code: 1, out: "", err: `plasmid: ${directory} is a directory, not a file\n` });
 });
 
 test("get appends its output to a file that its shell has already written to", async () => {
@@ -106,7 +106,7 @@ test("put replaces an object, pins it or creates a store only with the option fo
   writeFileSync(file, bytes);
   const name = `made/${process.pid}`;
   const missing = await run(["put", "x", file, "--store", name]);
-  expect(missing).toMatchObject({ code: 1, out: "", err: expect.stringContaining("make it with --create") });
+  expect(missing).toMatchObject({ code: 1, out: "", err: expect.stringContaining("create it with --create") });
   await output(["put", "x", file, "--store", name, "--create", "--pin"]);
   const taken = await run(["put", "x", file, "--store", name]);
   expect(taken).toMatchObject({ code: 1, err: expect.stringContaining("Use --replace") });
@@ -306,7 +306,7 @@ test("get -o keeps links, file modes and pipes, and put is refused by a store th
   ] as const)
     expect(await run([...args, ...at], input)).toMatchObject({
       code: 1,
-      err: expect.stringContaining("1.9 MiB asked"),
+      err: expect.stringContaining("1.9 MiB requested"),
     });
   expect(store.contains("x")).toBe(false);
 });

@@ -53,7 +53,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
     expect(await run(["ping"])).toMatchObject({
       code: 1,
       out: "",
-      err: expect.stringContaining("no server listens there"),
+      err: expect.stringContaining("no server is listening there"),
     });
   });
 }

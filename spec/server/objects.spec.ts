@@ -222,8 +222,8 @@ test("the advice in errors names HTTP requests", async () => {
     "Add ?replace to rebind the name, or DELETE the other object.",
   );
   expect(await message("GET", `${OBJECTS}/none`)).toEndWith("or wait for one with ?wait=5s.");
-  expect(await message("POST", `${OBJECTS}/a/unpin`)).toEndWith("GET .../objects shows how many an object has.");
-  expect(await message("GET", "/v1/stores/none/stats")).toEndWith("GET /v1/stores lists its stores.");
+  expect(await message("POST", `${OBJECTS}/a/unpin`)).toEndWith("GET .../objects shows the pin counts.");
+  expect(await message("GET", "/v1/stores/none/stats")).toEndWith("GET /v1/stores lists the available stores.");
 });
 
 test("objects can be named, replaced, pinned and awaited over HTTP", async () => {

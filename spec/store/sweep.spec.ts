@@ -120,7 +120,7 @@ test("`plasmid sweep` removes the stores of killed programs, and reports them as
   const run = (...args: string[]) =>
     Bun.spawnSync([process.execPath, join(root, "src/cli/main.ts"), "sweep", "--directory", directory, ...args]);
   expect(JSON.parse(run("--json").stdout.toString())).toEqual({ stores: [name], spillFolders: 0 });
-  expect(run().stdout.toString()).toBe("0 stores and 0 spill folders removed\n");
+  expect(run().stdout.toString()).toBe("0 stores and 0 spill directories removed\n");
   expect(run("--spill", "relative").exitCode).toBe(2);
   expect(run("--help").stdout.toString()).toContain("--spill <DIR>");
 });

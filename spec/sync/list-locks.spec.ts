@@ -63,7 +63,7 @@ test("lists of objects, events and commands show the kind and name of a structur
 
   const at = ["--store", store.name, "--directory", directory];
   expect(await output(["ls", ...at])).toContain("counter hits\u{1f600}\n");
-  expect(await output(["holders", ...at])).toBe("nobody has a lock, or waits for one\n");
+  expect(await output(["holders", ...at])).toBe("no locks are held or awaited\n");
   const other = freshStore();
   const copied = await run(["cp", infos[0]!.ref, "--to", other.name, ...at]);
   expect(copied).toMatchObject({ code: 1, err: expect.stringContaining("counter hits") });

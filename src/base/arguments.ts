@@ -1,12 +1,12 @@
 import { type FailureContext, InvalidArgumentError } from "./errors.ts";
 import type { OptionNames } from "./option-names.ts";
 
-const LONGEST = 80;
+const MAX_SHOWN_LENGTH = 80;
 
-/** A wrong argument as messages show it. Never throws, whatever the argument is. */
+/** Formats an invalid argument for an error message. Never throws. */
 export function shown(value: unknown): string {
   try {
-    return Bun.inspect(value, { depth: 0 }).replace(/\n\s*/g, " ").slice(0, LONGEST);
+    return Bun.inspect(value, { depth: 0 }).replace(/\n\s*/g, " ").slice(0, MAX_SHOWN_LENGTH);
   } catch {
     return `a value of type ${typeof value}`;
   }
@@ -36,7 +36,7 @@ export function isCount(value: unknown): value is number {
 
 const warned = new Set<string>();
 
-/** Warns of something that cannot be an error, such as a wrong use that the first release accepted. Each `subject` warns once. */
+/** Emits a warning once per `subject`, for misuse that cannot be an error because the first release accepted it. */
 export function warnOnce(subject: string, text: () => string): void {
   if (warned.has(subject)) return;
   warned.add(subject);
@@ -44,8 +44,8 @@ export function warnOnce(subject: string, text: () => string): void {
 }
 
 /**
- * Warns of a name or a list in the place of options, which the call ignores. A number may be the index that `values.map(encode)` passes.
- * With `names`, it also warns of misspelt options.
+ * Warns if a string or array was passed instead of an options object. Numbers are allowed, because `values.map(encode)`
+ * passes the index. With `names`, also warns about misspelled options.
  */
 export function checkOptions(options: unknown, example: string, names?: OptionNames): void {
   if (options === undefined || options === null || typeof options === "number") return;
@@ -54,25 +54,25 @@ export function checkOptions(options: unknown, example: string, names?: OptionNa
 }
 
 export function warnOfOptions(options: unknown, example: string): void {
-  warnOnce(example, () => `The options are ${shown(options)}, and are ignored. Give an object, such as ${example}.`);
+  warnOnce(example, () => `The options are ${shown(options)}, and are ignored. Pass an object such as ${example}.`);
 }
 
 /**
- * As `checkOptions`, for calls that the first release did not have: it refuses anything but an object.
+ * Strict version of `checkOptions`, for APIs added after the first release: rejects anything but an object.
  *
  * @throws InvalidArgumentError
  */
 export function checkOnlyOptions(options: unknown, example: string, names?: OptionNames): void {
   if (options === undefined || options === null) return;
   if (isOptions(options)) names?.check(options);
-  else throw new InvalidArgumentError(`the options are ${shown(options)}`, {}, `give an object, such as ${example}`);
+  else throw new InvalidArgumentError(`the options are ${shown(options)}`, {}, `pass an object such as ${example}`);
 }
 
 function isOptions(options: NonNullable<unknown>): options is object {
   return typeof options === "object" && !(Symbol.iterator in options);
 }
 
-/** Refuses `new` on a class with a private constructor. Only a program without types can try it. */
+/** Throws when untyped code calls a private constructor. */
 export function refuseNew(advice: string): never {
   throw new InvalidArgumentError("the constructor is private", {}, advice);
 }

@@ -3,43 +3,47 @@ import { InvalidArgumentError } from "./errors.ts";
 
 const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Programs give the same few texts again and again, and reading one takes as long as a hit of a cache. */
-const known = new Map<string, number>();
-const MOST_KNOWN = 256;
+/** Callers pass the same few strings repeatedly, and parsing one costs as much as a whole cache hit. */
+const parsed = new Map<string, number>();
+const MAX_PARSED = 256;
 
 /**
- * A number of milliseconds, or text: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` is no limit.
+ * A number of milliseconds, or a string: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` means no limit.
  *
- * @example `const ttl: Duration = "30s"; // as 30_000`
+ * @example `const ttl: Duration = "30s"; // same as 30_000`
  */
 export type Duration = number | string;
 
 /**
- * The milliseconds of a duration.
+ * Converts a duration to milliseconds.
  *
- * @param what the name of the option, for the error
- * @throws InvalidArgumentError if it is not a duration, or negative.
+ * @param what the option name, for the error message
+ * @throws InvalidArgumentError if the duration is malformed or negative.
  */
 export function parseDuration(duration: Duration, what: string): number {
-  const ms = typeof duration === "string" ? msOf(duration) : duration;
+  const ms = typeof duration === "string" ? parseCached(duration) : duration;
   if (typeof ms === "number" && ms >= 0) return ms;
-  throw new InvalidArgumentError(`${what} is ${shown(duration)}`, {}, 'give milliseconds, or text like "30s" or "5m"');
+  throw new InvalidArgumentError(
+    `${what} is ${shown(duration)}`,
+    {},
+    'use milliseconds, or a string like "30s" or "5m"',
+  );
 }
 
-/** The milliseconds of a text from the command line, a file or a URL, where a number alone means seconds. Undefined: it is no time. */
+/** Parses a duration from the command line, a file or a URL into ms. A bare number means seconds. Undefined if invalid. */
 export function parseTime(text: string): number | undefined {
-  return msOf(/^[\d.\s]+$/.test(text) ? `${text}s` : text);
+  return parseCached(/^[\d.\s]+$/.test(text) ? `${text}s` : text);
 }
 
-function msOf(text: string): number | undefined {
-  let ms = known.get(text);
+function parseCached(text: string): number | undefined {
+  let ms = parsed.get(text);
   if (ms !== undefined) return ms;
-  ms = readMs(text);
-  if (ms !== undefined && known.size < MOST_KNOWN) known.set(text, ms);
+  ms = parseMs(text);
+  if (ms !== undefined && parsed.size < MAX_PARSED) parsed.set(text, ms);
   return ms;
 }
 
-function readMs(text: string): number | undefined {
+function parseMs(text: string): number | undefined {
   const match = /^\s*([0-9]+(?:\.[0-9]+)?)\s*([a-z]+)\s*$/.exec(text);
   return match !== null && Object.hasOwn(UNITS, match[2]!) ? Number(match[1]) * UNITS[match[2]!]! : undefined;
 }

@@ -2,27 +2,27 @@ const names = new WeakMap<object, string>();
 
 type ErrorClass = abstract new (...args: never[]) => Error;
 
-/** Gives error classes the names of their exports. A minifier renames the classes, but not the keys of an object. */
+/** Registers the exported names of error classes. Minifiers rename classes, but not object keys. */
 export function nameErrors(classes: Record<string, ErrorClass>): void {
   for (const [name, type] of Object.entries(classes)) names.set(type, name);
 }
 
-/** The exported name of an error class, or that of a class of the program's own. */
+/** Returns the registered name of an error class, or its own name for an application's subclass. */
 export function errorName(type: { readonly name: string }): string {
   return names.get(type) ?? type.name;
 }
 
-/** A method of each error class: whether this name is that of the class or of one that it extends. */
-const IS_CALLED = Symbol.for("plasmid.error");
+/** Key of a static method that tests whether the class or one of its ancestors has the given name. */
+const HAS_NAME = Symbol.for("plasmid.error");
 const instanceOf = Function.prototype[Symbol.hasInstance];
 
 /**
- * Makes `instanceof` recognize the errors of other copies of this package by their names. `bun --hot` loads a new copy, while the program may go on
- * with the stores of the earlier one. `base`: the class that all others extend.
+ * Makes `instanceof` match errors from other copies of this package by class name. `bun --hot` loads a new copy while
+ * the application may still use stores from the previous one. `base` is the root of the error hierarchy.
  */
 export function recognizeErrors(base: ErrorClass): void {
   Object.defineProperties(base, {
-    [IS_CALLED]: {
+    [HAS_NAME]: {
       value(this: ErrorClass, name: string): boolean {
         for (let type = this; type !== Error; type = Object.getPrototypeOf(type))
           if (names.get(type) === name) return true;
@@ -34,9 +34,9 @@ export function recognizeErrors(base: ErrorClass): void {
         if (instanceOf.call(base, error)) return instanceOf.call(this, error);
         const name = names.get(this);
         if (name === undefined || !(error instanceof Error)) return false;
-        // The class of another copy has that copy's method.
-        const type = error.constructor as { [IS_CALLED]?: (name: string) => boolean } | null | undefined;
-        return type?.[IS_CALLED]?.(name) === true;
+        // Ask the other copy's class, which has its own name registry.
+        const type = error.constructor as { [HAS_NAME]?: (name: string) => boolean } | null | undefined;
+        return type?.[HAS_NAME]?.(name) === true;
       },
     },
   });

@@ -4,31 +4,31 @@ import { hideOwnFrames } from "./own-frames.ts";
 import { sizeText } from "./size-text.ts";
 
 /**
- * The place of a failure. Fields are missing if they are unknown.
+ * Where an error occurred. Unknown fields are omitted.
  *
  * @example
  * ```ts
- * throw new InvalidArgumentError("rate is -1", { store: "features" }, "Give 0 or more."); // throws an InvalidArgumentError
+ * throw new InvalidArgumentError("rate is -1", { store: "features" }, "Use 0 or more."); // throws an InvalidArgumentError
  * ```
  */
 export interface FailureContext {
   /** Name of the store. */
   readonly store?: string;
-  /** The object: its name in quotes, or the text of its ref. */
+  /** The object: its name in quotes, or its ref as a string. */
   readonly object?: string;
   /** The original error, such as a system error or the reason of an abort signal. */
   readonly cause?: unknown;
 }
 
 /**
- * The objects that one process keeps in a store, or those that no process keeps.
+ * What one process holds in a store. The row with pid 0 covers objects that are held by pins and containers.
  *
  * @example `for (const { pid, leasedBytes } of store.holders()) console.log(pid, leasedBytes);`
  */
 export interface HolderSummary {
   /** The process id; 0 for pinned and contained objects, which belong to no process. */
   readonly pid: number;
-  /** The process is in another pid namespace, such as that of a container: here, its pid means another process. */
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
   readonly elsewhere?: true;
   /** Number of objects that the process has views of; for pid 0: pinned objects. */
   readonly leasedCount: number;
@@ -44,23 +44,23 @@ export interface HolderSummary {
   readonly draftBytes: number;
 }
 
-/** Reports of these errors need the whole stack. */
-const ABOUT_THE_PACKAGE: ReadonlySet<string> = new Set(["ERR_PLASMID_CORRUPT", "ERR_PLASMID_SYSTEM"]);
+/** These errors may indicate a bug in the package, so they keep the full stack for bug reports. */
+const FULL_STACK_CODES: ReadonlySet<string> = new Set(["ERR_PLASMID_CORRUPT", "ERR_PLASMID_SYSTEM"]);
 
 /**
- * The base of all errors of this package. Distinguish them by class or by `code` (`"ERR_PLASMID_<NAME>"`), which never changes.
- * The message says what happened, where, and what to do.
+ * Base class of all errors thrown by this package. Distinguish them by class or by `code` (`"ERR_PLASMID_<NAME>"`),
+ * which never changes. The message says what happened, where, and what to do.
  *
  * @example `if (error instanceof PlasmidError) console.error(error.code, error.message);`
  */
 export class PlasmidError extends Error {
-  /** The code of the class. It stays the same in all versions. */
+  /** Identifies the error class. Stable across versions. */
   readonly code: string;
 
   constructor(code: string, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;
-    if (!ABOUT_THE_PACKAGE.has(code)) hideOwnFrames(this);
+    if (!FULL_STACK_CODES.has(code)) hideOwnFrames(this);
   }
 
   /** The name of the class. */
@@ -70,39 +70,39 @@ export class PlasmidError extends Error {
 }
 
 /**
- * The base of all errors of stores.
+ * Base class of errors from store operations.
  *
  * @example `if (error instanceof StoreError) console.error(error.store, error.object);`
  */
 export abstract class StoreError extends PlasmidError {
-  /** The name of the store, if it is known. */
+  /** The name of the store, if known. */
   readonly store: string | undefined;
-  /** The object, if it is known: its name in quotes, or the text of its ref. */
+  /** The object, if known: its name in quotes, or its ref as a string. */
   readonly object: string | undefined;
 
   constructor(code: string, what: string, context: FailureContext = {}, advice = "") {
     const options = context.cause === undefined ? undefined : { cause: context.cause };
-    super(code, [placed(what, context), advice].filter(Boolean).map(sentence).join(" "), options);
+    super(code, [withLocation(what, context), advice].filter(Boolean).map(toSentence).join(" "), options);
     this.store = context.store;
     this.object = context.object;
   }
 }
 
-/** Adds the place to a text. A text about "the store" gets the store's name there. */
-function placed(what: string, { store, object }: FailureContext): string {
+/** Adds the store and object to a message. The phrase "the store" is replaced with the store's name. */
+function withLocation(what: string, { store, object }: FailureContext): string {
   if (object !== undefined) return `${what} (object ${object}${store === undefined ? "" : ` in store "${store}"`})`;
   if (store === undefined) return what;
   const named = what.replace(/\bthe store\b(?!')/, () => `store "${store}"`);
   return named === what ? `${what} (store "${store}")` : named;
 }
 
-/** The name of an option, or of a function, at the start of a text: "owner is 5", "maxClients is at most 1024". */
+/** Matches a leading option or function name, which must not be capitalized: "owner is 5", "maxClients is 0". */
 const LEADING_NAME = /^(?:(?!this|that|there|it|nothing)[a-z]+ is |[a-z]+[^a-z ,])/;
 
-/** Makes a sentence of a text that begins in lower case and has no full stop, as those of the core do. */
-function sentence(text: string): string {
-  const begun = LEADING_NAME.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
-  return /[.!?]$/.test(begun) ? begun : `${begun}.`;
+/** Capitalizes a fragment and adds a period. The C core's messages have neither. */
+function toSentence(text: string): string {
+  const capitalized = LEADING_NAME.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  return /[.!?]$/.test(capitalized) ? capitalized : `${capitalized}.`;
 }
 
 /**
@@ -142,7 +142,7 @@ export class TimedOutError extends StoreError {
   constructor(
     what: string,
     context?: FailureContext,
-    advice = "Use a longer timeoutMs, or check that the producer still runs.",
+    advice = "Use a longer timeoutMs, or check that the producer is still running.",
   ) {
     super("ERR_PLASMID_TIMED_OUT", what, context, advice);
   }
@@ -196,7 +196,7 @@ export class NotSealedError extends StoreError {
 }
 
 /**
- * The draft is sealed already.
+ * The draft is already sealed.
  *
  * @example
  * ```ts
@@ -209,12 +209,12 @@ export class AlreadySealedError extends StoreError {
   declare readonly code: "ERR_PLASMID_ALREADY_SEALED";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_ALREADY_SEALED", what, context, "A sealed object never changes: allocate another draft.");
+    super("ERR_PLASMID_ALREADY_SEALED", what, context, "Sealed objects are immutable: allocate another draft.");
   }
 }
 
 /**
- * The draft's view is in use: its buffer was transferred, or a read or write on it has not ended. The draft is unchanged.
+ * The draft's view is in use: its buffer was transferred, or I/O on it is still pending. The draft is unchanged.
  *
  * @example
  * ```ts
@@ -231,7 +231,7 @@ export class DraftBusyError extends StoreError {
       "ERR_PLASMID_DRAFT_BUSY",
       what,
       context,
-      "Await the reads and writes on the view, do not transfer its buffer, then seal the draft again.",
+      "Await pending I/O on the view and do not transfer its buffer, then seal the draft again.",
     );
   }
 }
@@ -276,7 +276,7 @@ export class ObjectLostError extends StoreError {
 }
 
 /**
- * The object does not fit, although the store has evicted, spilled and collected all that it could.
+ * The object does not fit, even after eviction, spilling and garbage collection.
  *
  * @example `store.allocate(Float64Array, 1e8); // throws a StoreFullError in a small store`
  */
@@ -287,11 +287,11 @@ export class StoreFullError extends StoreError {
   readonly bytes: number;
   /** The size of the largest object that would fit, in bytes. */
   readonly largest: number;
-  /** The objects that each process keeps. */
+  /** What each process holds in the store. */
   readonly holders: readonly HolderSummary[];
-  /** The greatest total size of the objects that this process makes, in bytes; undefined if it has no quota. */
+  /** The limit on the total size of objects created by this process, in bytes; undefined if it has no quota. */
   readonly quota: number | undefined;
-  /** Their size now, if there is a quota. */
+  /** Bytes currently charged against the quota, if there is one. */
   readonly charged: number | undefined;
 
   constructor(
@@ -304,10 +304,10 @@ export class StoreFullError extends StoreError {
   ) {
     super(
       "ERR_PLASMID_STORE_FULL",
-      // The server knows the size of an object that it cannot fetch.
-      bytes === 0 ? what : `${what}: ${sizeText(bytes)} asked, ${sizeText(largest)} is the largest free extent`,
+      // `bytes` is 0 for a failed fetch, where only the server knows the object's size.
+      bytes === 0 ? what : `${what}: ${sizeText(bytes)} requested, ${sizeText(largest)} is the largest free extent`,
       context,
-      `${breakdown(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
+      `${describeHolders(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
     );
     this.bytes = bytes;
     this.largest = largest;
@@ -318,33 +318,35 @@ export class StoreFullError extends StoreError {
 }
 
 /**
- * The store has its maximum number of objects, and cannot evict any.
+ * The store has reached its object limit, and nothing can be evicted.
  *
  * @example `if (error instanceof TableFullError) console.table(error.holders);`
  */
 export class TableFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_TABLE_FULL";
 
-  /** The objects that each process keeps. */
+  /** What each process holds in the store. */
   readonly holders: readonly HolderSummary[];
 
   constructor(what: string, context: FailureContext = {}, holders: readonly HolderSummary[] = []) {
-    super("ERR_PLASMID_TABLE_FULL", what, context, `${breakdown(holders)}${ADVICE.ERR_PLASMID_TABLE_FULL.api}`);
+    super("ERR_PLASMID_TABLE_FULL", what, context, `${describeHolders(holders)}${ADVICE.ERR_PLASMID_TABLE_FULL.api}`);
     this.holders = holders;
   }
 }
 
-/** A message names this many processes: those that keep the most. */
-const NAMED_HOLDERS = 8;
+/** An error message lists only this many of the largest holders. */
+const MAX_LISTED_HOLDERS = 8;
 
-function kept(row: HolderSummary): number {
+function heldBytes(row: HolderSummary): number {
   return row.leasedBytes + row.handledBytes + row.draftBytes;
 }
 
-/** A sentence on what keeps the objects of a store, or nothing. */
-function breakdown(holders: readonly HolderSummary[]): string {
-  const processes = holders.filter(row => row.pid !== 0 && kept(row) > 0).sort((a, b) => kept(b) - kept(a));
-  const named = [...holders.filter(row => row.pid === 0), ...processes.slice(0, NAMED_HOLDERS)];
+/** Summarizes who holds the objects in a store. Empty if none are held. */
+function describeHolders(holders: readonly HolderSummary[]): string {
+  const processes = holders
+    .filter(row => row.pid !== 0 && heldBytes(row) > 0)
+    .sort((a, b) => heldBytes(b) - heldBytes(a));
+  const named = [...holders.filter(row => row.pid === 0), ...processes.slice(0, MAX_LISTED_HOLDERS)];
   const parts: string[] = [];
   for (const row of named) {
     const [leased, handled] = row.pid === 0 ? ["pinned", "contained"] : ["leased", "by refs"];
@@ -353,17 +355,17 @@ function breakdown(holders: readonly HolderSummary[]): string {
       row.handledCount > 0 && `${handled} ${row.handledCount} (${sizeText(row.handledBytes)})`,
       row.draftCount > 0 && `drafts ${row.draftCount} (${sizeText(row.draftBytes)})`,
     ].filter(Boolean);
-    const process = row.pid === 0 ? "" : `pid ${row.pid}${row.elsewhere ? " of another pid namespace" : ""} `;
+    const process = row.pid === 0 ? "" : `pid ${row.pid}${row.elsewhere ? " in another pid namespace" : ""} `;
     if (held.length > 0) parts.push(`${process}${held.join(", ")}`);
   }
-  if (processes.length > NAMED_HOLDERS) parts.push(`and ${processes.length - NAMED_HOLDERS} more processes`);
-  return parts.length === 0 ? "" : `Kept objects: ${parts.join("; ")}. `;
+  if (processes.length > MAX_LISTED_HOLDERS) parts.push(`and ${processes.length - MAX_LISTED_HOLDERS} more processes`);
+  return parts.length === 0 ? "" : `Held objects: ${parts.join("; ")}. `;
 }
 
 /**
- * The store has its maximum number of clients.
+ * The store has reached its client limit.
  *
- * @example `if (error instanceof ClientsFullError) console.error("Close a process, or make the store with a larger maxClients.");`
+ * @example `if (error instanceof ClientsFullError) console.error("Close a process, or create the store with a larger maxClients.");`
  */
 export class ClientsFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_CLIENTS_FULL";
@@ -381,22 +383,22 @@ export class ClientsFullError extends StoreError {
 /**
  * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`.
  *
- * @example `if (error instanceof LockTimeoutError) console.error("Continue or end the stopped process:", error.message);`
+ * @example `if (error instanceof LockTimeoutError) console.error("Resume or kill the stopped process:", error.message);`
  */
 export class LockTimeoutError extends StoreError {
   declare readonly code: "ERR_PLASMID_LOCK_TIMEOUT";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_LOCK_TIMEOUT", what, context, "Continue or end that process, then repeat the call.");
+    super("ERR_PLASMID_LOCK_TIMEOUT", what, context, "Resume or kill that process, then retry.");
   }
 }
 
 /**
- * The call would wait for the caller itself: it asks for a lock that it has, or for a value that it is computing.
+ * The caller would wait for itself: it requested a lock that it holds, or a value that it is computing.
  *
  * @example
  * ```ts
- * const error = new DeadlockError('the lock "migrate" is taken by this function', { store: "features" }, "Pass the lock on.");
+ * const error = new DeadlockError('the lock "migrate" is already held by this function', { store: "features" }, "Pass the held lock to the callee.");
  * ```
  */
 export class DeadlockError extends StoreError {
@@ -408,7 +410,7 @@ export class DeadlockError extends StoreError {
 }
 
 /**
- * The file is not a valid store, or its owner, mode or folder is unsafe.
+ * The file is not a valid store, or its owner, mode or directory is unsafe.
  *
  * @example `if (error instanceof BadSegmentError) console.error("Move this file away:", error.message);`
  */
@@ -421,9 +423,10 @@ export class BadSegmentError extends StoreError {
 }
 
 /**
- * An incompatible version of plasmid created the store or a record in it, has the store open, or is the other side of a task pool.
+ * An incompatible version of plasmid created the store or a record in it, has the store open, or runs at the
+ * other end of a task pool connection.
  *
- * @example `if (error instanceof VersionError) console.error("Stop the process that the message names:", error.message);`
+ * @example `if (error instanceof VersionError) console.error("Stop the process named in the message:", error.message);`
  */
 export class VersionError extends StoreError {
   declare readonly code: "ERR_PLASMID_VERSION";
@@ -431,7 +434,7 @@ export class VersionError extends StoreError {
   constructor(
     what: string,
     context?: FailureContext,
-    advice: string = "Use one version of plasmid everywhere. A newer version converts the store when no older one has it open.",
+    advice: string = "Use the same version of plasmid everywhere. A newer version converts the store once no older one has it open.",
   ) {
     super("ERR_PLASMID_VERSION", what, context, advice);
   }
@@ -484,7 +487,7 @@ export class StoreClosedError extends StoreError {
 /**
  * The platform does not support the call, or the built library is missing.
  *
- * @example `if (error instanceof PlatformError) console.error("No store on this machine:", error.message);`
+ * @example `if (error instanceof PlatformError) console.error("Stores are unavailable on this machine:", error.message);`
  */
 export class PlatformError extends StoreError {
   declare readonly code: "ERR_PLASMID_PLATFORM";
@@ -495,7 +498,7 @@ export class PlatformError extends StoreError {
 }
 
 /**
- * The file system of the store is full.
+ * The store's file system is full.
  *
  * @example `if (error instanceof NoSpaceError) console.error("Free space in /dev/shm:", error.message);`
  */
@@ -505,7 +508,7 @@ export class NoSpaceError extends StoreError {
   constructor(
     what: string,
     context?: FailureContext,
-    advice = "Free space there, use a smaller capacity, or mount a larger file system (a container's /dev/shm often has 64 MB: --shm-size).",
+    advice = "Free space there, use a smaller capacity, or mount a larger file system (a container's /dev/shm is often only 64 MB: see --shm-size).",
   ) {
     super("ERR_PLASMID_NO_SPACE", what, context, advice);
   }
@@ -525,7 +528,7 @@ export class SystemError extends StoreError {
 }
 
 /**
- * The store exists with another capacity, or cannot get the capacity that `Store.resize` asks for.
+ * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one.
  *
  * @example `Store.open(store.name, { capacity: "2GiB" }); // throws a CapacityError`
  */
@@ -538,7 +541,7 @@ export class CapacityError extends StoreError {
 }
 
 /**
- * The store exists with other spill folders or limits.
+ * The store already exists with different spill directories or limits.
  *
  * @example `Store.open(store.name, { spill: "/var/tmp" }); // throws a SpillOptionsError if the store does not spill there`
  */
@@ -551,20 +554,20 @@ export class SpillOptionsError extends StoreError {
 }
 
 /**
- * An object could not be written to disk or read back. No object is lost, and the call can be repeated.
+ * An object could not be written to disk or read back. No object is lost, and the call can be retried.
  *
- * @example `if (error instanceof SpillError) console.error("The disk is full or fails:", error.cause);`
+ * @example `if (error instanceof SpillError) console.error("The disk is full or failing:", error.cause);`
  */
 export class SpillError extends StoreError {
   declare readonly code: "ERR_PLASMID_SPILL";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_SPILL", what, context, "Check the disk to which the store spills.");
+    super("ERR_PLASMID_SPILL", what, context, "Check the disk that holds the spill directory.");
   }
 }
 
 /**
- * The Store has its maximum number of subscriptions.
+ * This `Store` has reached its subscription limit.
  *
  * @example `if (error instanceof SubscriptionsFullError) console.error("Let all readers share one subscription.");`
  */
@@ -572,12 +575,17 @@ export class SubscriptionsFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_SUBSCRIPTIONS_FULL";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_SUBSCRIPTIONS_FULL", what, context, "End some of them: leave their loops, or call return().");
+    super(
+      "ERR_PLASMID_SUBSCRIPTIONS_FULL",
+      what,
+      context,
+      "Close some subscriptions: break out of their loops, or call return().",
+    );
   }
 }
 
 /**
- * Another node of the cluster has the object, and cannot be reached, or the server of this store does not run.
+ * The cluster node that holds the object is unreachable, or this store's server is not running.
  *
  * @example `if (error instanceof NodeUnavailableError) console.error("Start plasmid serve:", error.message);`
  */
@@ -589,13 +597,13 @@ export class NodeUnavailableError extends StoreError {
       "ERR_PLASMID_NODE_UNAVAILABLE",
       what,
       context,
-      advice ?? "Check that plasmid serve runs on both machines, and repeat the call.",
+      advice ?? "Check that plasmid serve is running on both machines, then retry.",
     );
   }
 }
 
 /**
- * The directory of the cluster, which knows its nodes and names, cannot be reached.
+ * The cluster directory, which tracks nodes and published names, is unreachable.
  *
  * @example `if (error instanceof DirectoryUnavailableError) console.error("Is Redis or Valkey running?", error.message);`
  */
@@ -607,7 +615,7 @@ export class DirectoryUnavailableError extends StoreError {
       "ERR_PLASMID_DIRECTORY_UNAVAILABLE",
       what,
       context,
-      advice ?? "Check the Redis or Valkey server that the nodes share, and repeat the call.",
+      advice ?? "Check the Redis or Valkey server that the nodes share, then retry.",
     );
   }
 }
@@ -626,7 +634,7 @@ export class StoreNotFoundError extends StoreError {
 }
 
 /**
- * The name of a store or object is not allowed.
+ * A store or object name is invalid.
  *
  * @example `store.put(1, { name: "" }); // throws a BadNameError`
  */
@@ -652,23 +660,23 @@ export class ForkedError extends StoreError {
 }
 
 /**
- * An object whose bytes changed in memory after its seal.
+ * An object whose bytes changed in memory after it was sealed.
  *
  * @example `const isLost = ({ recovered }: DamagedObject) => !recovered; // it must be put again`
  */
 export interface DamagedObject {
-  /** The text of its ref. */
+  /** Its ref as a string. */
   readonly ref: string;
   /** The name that was bound to it. */
   readonly name: string | undefined;
-  /** Bytes of payload. */
+  /** Payload size in bytes. */
   readonly bytes: number;
-  /** Whether its bytes are still on disk or on another node, from where the next read fetches them. Otherwise the object is lost. */
+  /** Whether an intact copy exists on disk or on another node for the next read to fetch. If not, the object is lost. */
   readonly recovered: boolean;
 }
 
 /**
- * The store's tables are damaged, or the bytes of objects in it.
+ * The store's tables or object payloads are damaged.
  *
  * @example `if (error instanceof CorruptError) console.error("Run: plasmid fsck", error.store);`
  */
@@ -678,23 +686,23 @@ export class CorruptError extends StoreError {
   readonly damaged: readonly DamagedObject[];
 
   constructor(what: string, context?: FailureContext, damaged: readonly DamagedObject[] = []) {
-    super("ERR_PLASMID_CORRUPT", what, context, repairOf(damaged));
+    super("ERR_PLASMID_CORRUPT", what, context, repairAdvice(damaged));
     this.damaged = damaged;
   }
 }
 
-function repairOf(damaged: readonly DamagedObject[]): string {
+function repairAdvice(damaged: readonly DamagedObject[]): string {
   if (damaged.length === 0) return ADVICE.ERR_PLASMID_CORRUPT.api;
   const lost = damaged.filter(({ recovered }) => !recovered).length;
-  if (lost === 0) return "The next read takes the bytes from disk or from another node.";
-  if (lost < damaged.length) return "Put those again that were not recovered.";
+  if (lost === 0) return "The next read restores the bytes from disk or from another node.";
+  if (lost < damaged.length) return "Put the unrecovered objects again.";
   return lost === 1 ? "It is quarantined: put it again." : "They are quarantined: put them again.";
 }
 
 /**
  * This process is out of memory.
  *
- * @example `if (error instanceof OutOfMemoryError) store.close(); // gives memory back`
+ * @example `if (error instanceof OutOfMemoryError) store.close(); // releases memory`
  */
 export class OutOfMemoryError extends StoreError {
   declare readonly code: "ERR_PLASMID_NO_MEMORY";

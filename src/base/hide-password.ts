@@ -1,8 +1,8 @@
 /**
  * Returns a URL with `***` in place of its password and its query, which may contain one.
  *
- * A URL parser is of no use here. If a password has an unescaped `@`, `/`, `?` or `#`, the parser fails, or takes a part of the password for the
- * host or the path. So everything before the last `@` counts as credentials.
+ * A URL parser would not work: with an unescaped `@`, `/`, `?` or `#` in the password, it fails or mistakes part of the
+ * password for the host or path. So everything before the last `@` is treated as credentials.
  */
 export function hidePassword(url: string): string {
   const scheme = /^(?:[a-z][a-z\d+.-]*:\/\/)?/i.exec(url)![0];
@@ -21,7 +21,7 @@ export function hidePassword(url: string): string {
 /** The scheme of a cluster directory's URL, which is the only kind of setting that contains a secret. */
 const REDIS_SCHEME = /(?:redis|valkey)s?(?:\+\w{1,8})?:/i;
 
-/** As `hidePassword`, for an argument or a setting that may end in a Redis URL: `--clustr=redis://:secret@host`. */
+/** Like `hidePassword`, for an argument or a setting that may end in a Redis URL: `--clustr=redis://:secret@host`. */
 export function hideRedisPassword(text: string): string {
   const start = text.search(REDIS_SCHEME);
   return start < 0 ? text : text.slice(0, start) + hidePassword(text.slice(start));

@@ -1,10 +1,10 @@
-/** So many calls are checked; later on, one of so many. Looking at the names takes a few percent of a small put. */
-const CHECKED = 64;
+/** This many initial calls are checked, then one in this many. Checking costs a few percent of a small put. */
+const SAMPLE_INTERVAL = 64;
 
-/** A name with more wrong characters is no typing error. */
-const MOST_WRONG = 2;
+/** Maximum edit distance at which a name still counts as a typo. */
+const MAX_EDIT_DISTANCE = 2;
 
-/** The options of a call. It warns of a misspelt one, once. An error would break programs that pass more than the call reads. */
+/** Warns once about each misspelled option of a function. Throwing would break callers that pass extra properties. */
 export class OptionNames<Options extends object = object> {
   readonly #call: string;
   readonly #names: ReadonlySet<string>;
@@ -12,19 +12,22 @@ export class OptionNames<Options extends object = object> {
   readonly #checked: number;
   #calls = 0;
 
-  /** `names` has a property for each option, so that the compiler finds a missing one. The first calls, `checked` in number, are all checked. */
-  constructor(call: string, names: Record<keyof Options, 1>, checked = CHECKED) {
+  /**
+   * @param names one property per option, so that the compiler reports a missing one
+   * @param checked how many initial calls are checked before sampling starts
+   */
+  constructor(call: string, names: Record<keyof Options, 1>, checked = SAMPLE_INTERVAL) {
     this.#call = call;
     this.#checked = checked;
     this.#names = new Set(Object.keys(names));
   }
 
   check(options: object): void {
-    if (this.#calls++ >= this.#checked && this.#calls % CHECKED !== 0) return;
+    if (this.#calls++ >= this.#checked && this.#calls % SAMPLE_INTERVAL !== 0) return;
     for (const name in options) if (!this.#names.has(name)) this.#warn(name);
   }
 
-  /** Warns of a wrong use of the option, unless it has warned of that option. */
+  /** Emits a warning, at most once per option. */
   warnOnce(name: string, text: string): void {
     if (this.#warned.has(name)) return;
     this.#warned.add(name);
@@ -32,19 +35,19 @@ export class OptionNames<Options extends object = object> {
   }
 
   #warn(name: string): void {
-    const meant = [...this.#names].find(known => isMisspelt(name, known));
+    const meant = [...this.#names].find(known => isMisspelled(name, known));
     if (meant !== undefined) this.warnOnce(name, `${this.#call} has no option "${name}". Did you mean "${meant}"?`);
   }
 }
 
-/** A time without its unit counts, however short its name is. */
-function isMisspelt(name: string, known: string): boolean {
-  return known === `${name}Ms` || differences(name, known) <= Math.min(MOST_WRONG, known.length / 3);
+/** A missing `Ms` suffix always counts as a typo, even in a short name. */
+function isMisspelled(name: string, known: string): boolean {
+  return known === `${name}Ms` || editDistance(name, known) <= Math.min(MAX_EDIT_DISTANCE, known.length / 3);
 }
 
-/** The number of characters to insert, remove, replace or swap between two texts. */
-function differences(a: string, b: string): number {
-  if (Math.abs(a.length - b.length) > MOST_WRONG) return Infinity;
+/** Counts the insertions, deletions, substitutions and adjacent swaps that turn `a` into `b`. */
+function editDistance(a: string, b: string): number {
+  if (Math.abs(a.length - b.length) > MAX_EDIT_DISTANCE) return Infinity;
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, j) => j)];
   for (let i = 1; i <= a.length; i++) {
     const row = [i];

@@ -7,13 +7,13 @@ const SOURCES = dirname(import.meta.dir);
 const INSTALLED = SOURCES.includes("/node_modules/") && SOURCES.endsWith("/src") ? `${SOURCES}/` : undefined;
 
 /**
- * Takes the functions of this package from the stack of an error. Bun prints the code around the first function, which then is the program's own
- * call.
+ * Removes this package's frames from an error's stack. Bun prints the source around the top frame, which is then the
+ * application's own call.
  */
 export function hideOwnFrames(error: Error): void {
   if (INSTALLED === undefined) return;
   const lines = error.stack?.split("\n") ?? [];
   const others = lines.filter(line => !line.includes(INSTALLED));
-  // After an await there may be no other function.
+  // After an await, the stack may contain no application frames; keep it unchanged then.
   if (others.some(line => /^\s+at /.test(line))) error.stack = others.join("\n");
 }

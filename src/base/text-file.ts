@@ -1,6 +1,6 @@
 /**
- * Decodes a text that a person saved: UTF-8, or UTF-16 with a byte-order mark. The result has neither the mark nor carriage returns before
- * line feeds, so the same text gives the same value whatever program saved it.
+ * Decodes a text file in UTF-8, or in UTF-16 with a byte-order mark. Strips the mark and converts CRLF to LF, so the
+ * result does not depend on the editor that saved the file.
  *
  * @throws TypeError if the bytes are not valid text
  */
@@ -14,12 +14,12 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** The encoding that the byte-order mark names, or else UTF-8. */
+/** Detects the encoding from the byte-order mark. Defaults to UTF-8. */
 export function encodingOf([a, b]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   return a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : "utf-8";
 }
 
-/** Its mark in one byte order begins as that of UTF-16 does. */
+/** Check this first: the UTF-32LE byte-order mark starts with the UTF-16LE one. */
 function isUtf32([a, b, c, d]: Uint8Array): boolean {
   return (a === 0xff && b === 0xfe && c === 0 && d === 0) || (a === 0 && b === 0 && c === 0xfe && d === 0xff);
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-/** The commands in the order of the help. Only the one that runs is loaded, because some need the core and others the server. */
+/** All commands, in help order. Loaded lazily, because some pull in the native core and others the server. */
 export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   ls: async () => (await import("./commands/ls.ts")).ls,
   get: async () => (await import("./commands/get.ts")).get,
@@ -24,7 +24,7 @@ export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   inspect: async () => (await import("./commands/inspect.ts")).inspect,
   bench: async () => (await import("./commands/bench.ts")).bench,
   serve: async () => {
-    // By default, SIGHUP ends the process. While the modules load it has no effect, because the server reads its settings later.
+    // SIGHUP would kill the process while the modules load. Ignoring it is safe: the settings are read afterwards.
     process.on("SIGHUP", () => {});
     return (await import("./commands/serve.ts")).serve;
   },

@@ -21,26 +21,26 @@ async function run(line: string[]): Promise<number> {
   const name = args[0] ?? "";
   const isKnown = Object.hasOwn(COMMANDS, name);
   try {
-    // The completion is about all commands.
-    const isAlone = isKnown && name !== "completion";
-    const plasmid = await program(isAlone ? [name] : /^(-v|--version)$/.test(name) ? [] : undefined);
+    // `completion` needs the definitions of all commands.
+    const loadsOnlyOne = isKnown && name !== "completion";
+    const plasmid = await program(loadsOnlyOne ? [name] : /^(-v|--version)$/.test(name) ? [] : undefined);
     if (args.length === 0) throw new UsageError("a command is missing: see plasmid --help");
-    // The help of a misspelt command is its error, which has the right name.
+    // Drop the arguments of an unknown command, so that even with --help it fails and suggests the right name.
     await plasmid.parseAsync(isKnown || name.startsWith("-") ? args : [name], { from: "user" });
     return Number(process.exitCode ?? 0);
   } catch (error) {
-    return failed(error);
+    return handleError(error);
   }
 }
 
-/** Moves options behind the command that people know from other tools in front of it: `plasmid --store main ls`. */
+/** Moves leading options after the command name, so that `plasmid --store main ls` works as in other tools. */
 function commandFirst(line: readonly string[]): string[] {
   let at = 0;
   while (/^--(store|directory|json)(=|$)/.test(line[at] ?? "")) at += /^--(store|directory)$/.test(line[at]!) ? 2 : 1;
   return at < line.length ? [line[at]!, ...line.slice(0, at), ...line.slice(at + 1)] : [...line];
 }
 
-function failed(error: unknown): number {
+function handleError(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
   if (isClosedPipe(error)) return 0;
   if (error instanceof Interrupted) error.exit();

@@ -5,13 +5,13 @@ import { COMMANDS } from "./commands.ts";
 import { write } from "./frame/output.ts";
 import { writeError } from "./frame/report.ts";
 
-/** The program with these commands; by default with all. */
+/** Builds the CLI with the named commands, or with all of them by default. */
 export async function program(names: readonly string[] = Object.keys(COMMANDS)): Promise<Command> {
   const plasmid = new Command("plasmid")
     .usage("COMMAND")
     .description("Immutable objects in shared memory.")
     .version(packageJson.version, "-v, --version", "print the version")
-    .helpOption("-h, --help", "print this text")
+    .helpOption("-h, --help", "print this help")
     .helpCommand(false)
     .configureHelp({
       subcommandTerm: command => `plasmid ${command.name()} ${command.usage()}`.trimEnd(),
@@ -28,11 +28,11 @@ export async function program(names: readonly string[] = Object.keys(COMMANDS)):
     })
     .addHelpText(
       "after",
-      "\n`plasmid COMMAND --help` describes a command. The exit code is 0 after success, 1 after a failure, and 2 if the command line is wrong.",
+      "\n`plasmid COMMAND --help` describes a command. The exit code is 0 on success, 1 on failure, and 2 on a usage error.",
     );
   for (const name of names) {
     const command = await COMMANDS[name]!();
-    command.copyInheritedSettings(plasmid).helpOption("-h, --help", "print this text");
+    command.copyInheritedSettings(plasmid).helpOption("-h, --help", "print this help");
     plasmid.addCommand(command.showHelpAfterError(`See plasmid ${name} --help.`));
   }
   return plasmid;

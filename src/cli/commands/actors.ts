@@ -6,8 +6,8 @@ import { tableText } from "../frame/text.ts";
 export const actors = withTaskOptions(
   command("actors", {
     usage: "[OPTION...]",
-    summary: "list the actors of this machine's server",
-    about: "Lists the living actors of `plasmid serve --workers N`, and their calls that have no result yet.",
+    summary: "list the actors on the local server",
+    about: "Lists the live actors of `plasmid serve --workers N`, with the number of pending calls for each.",
     examples: ["plasmid actors", "plasmid actors --json | jq -r .name"],
   }),
 ).action(async (options: TaskOptions) => {

@@ -10,17 +10,17 @@ interface Options {
   answer?: string;
 }
 
-/** All measurements together take two seconds. */
-const SHARE_MS = 400;
-/** Calls between two looks at the clock. */
-const CALLS = 100;
+/** Duration of each of the five measurements. */
+const MEASURE_MS = 400;
+/** Calls per clock reading. */
+const BATCH_SIZE = 100;
 
 export const bench = command("bench", {
   usage: "[OPTION...]",
   summary: "measure put, get and wake on this machine",
   about:
-    "Measures for two seconds how long a put, a get and the wake of another process take, in a store of its own that is removed afterwards. " +
-    "Other programs make the figures worse.",
+    "Measures the latency of a put, a get and waking another process. Runs for two seconds in a temporary " +
+    "store. Other load on the machine affects the results.",
   examples: ["plasmid bench"],
 })
   .option(...DIRECTORY_OPTION)
@@ -37,33 +37,33 @@ async function measure({ directory, json }: Options): Promise<void> {
   const small = { id: 1, name: "small", tags: ["a", "b"] };
   const large = new Uint8Array(1024 * 1024).fill(1);
   const [smallRef, largeRef] = [store.put(small), store.put(large)];
-  const figures = {
+  const results = {
     putSmallNs: timePerCall(() => store.put(small)),
     getSmallNs: timePerCall(() => store.peek(smallRef)),
     putMiBNs: timePerCall(() => store.free(store.put(large)), 1),
     getMiBNs: timePerCall(() => store.peek(largeRef)),
-    wakeNs: await timeOfWake(store, directory),
+    wakeNs: await wakeLatency(store, directory),
   };
   if (json) {
-    printJson(figures);
+    printJson(results);
     return;
   }
-  const { putSmallNs, getSmallNs, putMiBNs, getMiBNs, wakeNs } = figures;
+  const { putSmallNs, getSmallNs, putMiBNs, getMiBNs, wakeNs } = results;
   print(
     [
       `put of a small object     ${timeText(putSmallNs)}`,
       `get of a small object     ${timeText(getSmallNs)}`,
       `put of 1 MiB              ${timeText(putMiBNs)}   ${(2 ** 20 / putMiBNs).toFixed(1)} GB/s`,
       `get of 1 MiB, in place    ${timeText(getMiBNs)}`,
-      `wake of another process   ${timeText(wakeNs)}`,
+      `waking another process    ${timeText(wakeNs)}`,
     ].join("\n"),
   );
 }
 
-/** The time of a call in nanoseconds: the median of many batches, because other programs interrupt some of them. */
-function timePerCall(call: () => unknown, calls = CALLS): number {
+/** Returns nanoseconds per call. Uses the median batch, because other processes preempt some batches. */
+function timePerCall(call: () => unknown, calls = BATCH_SIZE): number {
   const times: number[] = [];
-  const end = now() + SHARE_MS;
+  const end = now() + MEASURE_MS;
   for (let start = now(); start < end; start = now()) {
     for (let i = 0; i < calls; i++) call();
     times.push(now() - start);
@@ -72,11 +72,11 @@ function timePerCall(call: () => unknown, calls = CALLS): number {
   return Math.round((median / calls) * 1e6);
 }
 
-/** Half of the time in which another process answers a put with a put. */
-async function timeOfWake(store: Store, directory: string | undefined): Promise<number> {
+/** Returns half the round-trip time, in ns, of a put that another process answers with a put. */
+async function wakeLatency(store: Store, directory: string | undefined): Promise<number> {
   const self = Bun.main.startsWith("/$bunfs/") ? [process.execPath] : [process.execPath, Bun.main];
   const args = ["bench", "--answer", store.name, ...(directory === undefined ? [] : ["--directory", directory])];
-  // A second debugger would fail on this one's port.
+  // The child's debugger would conflict with this process's debugger port.
   const env = { ...process.env, BUN_INSPECT: undefined };
   await using other = Bun.spawn([...self, ...args], { env, stdin: "ignore", stdout: "ignore", stderr: "inherit" });
   const ask = async (i: number) => {
@@ -86,7 +86,7 @@ async function timeOfWake(store: Store, directory: string | undefined): Promise<
   await ask(0);
   const start = now();
   let asked = 0;
-  while (now() - start < SHARE_MS) await ask(++asked);
+  while (now() - start < MEASURE_MS) await ask(++asked);
   const ns = Math.round(((now() - start) / asked / 2) * 1e6);
   store.put("end", { name: `ask/${asked + 1}` });
   await other.exited;

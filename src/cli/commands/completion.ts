@@ -5,8 +5,8 @@ import { print, printJson } from "../frame/output.ts";
 
 export const completion = command("completion", {
   usage: "bash|zsh|fish",
-  summary: "print the completion of commands and options for a shell",
-  about: "Prints a script that completes commands and options. Your shell must read it at its start.",
+  summary: "print a shell completion script",
+  about: "Prints a script that completes commands and options. Load it from the startup file of your shell.",
   examples: [
     "plasmid completion bash >> ~/.bashrc",
     "plasmid completion zsh >> ~/.zshrc",
@@ -18,7 +18,7 @@ export const completion = command("completion", {
   .action((shell: string, { json }: { json?: true }) => {
     const scripts: Record<string, (commands: readonly Command[]) => string> = { bash, zsh, fish };
     if (!Object.hasOwn(scripts, shell))
-      throw new UsageError(`there is a completion for bash, zsh and fish, not for "${shell}"`);
+      throw new UsageError(`completion is available for bash, zsh and fish, not for "${shell}"`);
     const script = scripts[shell]!(completion.parent!.commands);
     if (json) printJson({ shell, script });
     else print(script);

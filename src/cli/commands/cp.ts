@@ -23,7 +23,7 @@ interface Options {
 export const cp = command("cp", {
   usage: "NAME... --to STORE",
   summary: "copy objects to another store",
-  about: "Copies objects, with the objects that they contain, from one store to another. The pins are not copied.",
+  about: "Copies objects, and the objects they contain, from one store to another. Pins are not copied.",
   examples: [
     "plasmid cp models/latest --store main --to backup --pin",
     "plasmid cp config --store main --to main --as config/old",
@@ -32,8 +32,8 @@ export const cp = command("cp", {
   .argument("<name...>")
   .option("--store <NAME>", "the store to copy from (default: PLASMID_STORE)")
   .option("--to <STORE>", "the store to copy to, which must exist")
-  .option("--as <NAME>", "the name of the copy, if there is one object (default: that of the object)")
-  .option("--replace", "give the name to the copy if another object has it")
+  .option("--as <NAME>", "the name of the copy, when copying one object (default: the same name)")
+  .option("--replace", "rebind the name if it is already taken")
   .option("--pin", "keep the copies until they are unpinned or removed")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
@@ -41,15 +41,15 @@ export const cp = command("cp", {
     const { directory, to, as, replace, pin } = options;
     if (to === undefined) throw new UsageError("cp needs --to STORE");
     if (as !== undefined && names.length > 1) throw new UsageError("--as needs exactly one NAME");
-    const how = { directory, mustExist: true, convert: false };
-    using from = openMessages(storeNameOf(options), how);
-    using target = openMessages(to, how);
+    const openOptions = { directory, mustExist: true, convert: false };
+    using from = openMessages(storeNameOf(options), openOptions);
+    using target = openMessages(to, openOptions);
     let bytes = 0;
     using _ = new Progress(`copying to ${to}`, () => ({ bytes }));
-    const made: ObjectRef[] = [];
+    const created: ObjectRef[] = [];
     await interruptible(async signal => {
       signal.addEventListener("abort", () => {
-        for (const ref of made) target.free(ref);
+        for (const ref of created) target.free(ref);
       });
       for (const name of names) {
         const object = parseTarget(from, name);
@@ -66,8 +66,8 @@ export const cp = command("cp", {
           return target.putAsync({ inband, buffers, references: contained }, binding);
         });
         const copy = await copier.copy(ref, false);
-        // A copy that has replaced an object stays, because that one cannot come back.
-        if (!replace) made.push(ObjectRef.parse(copy.toString()));
+        // With --replace, copies survive an interrupt, because the objects they replaced cannot be restored.
+        if (!replace) created.push(ObjectRef.parse(copy.toString()));
         if (options.json) printJson({ name: newName, ref: copy.toString() });
       }
     });

@@ -6,17 +6,18 @@ import { type StoreOptions, storeNamesOf } from "../frame/store-options.ts";
 
 export const destroy = command("destroy", {
   usage: "STORE...",
-  summary: "remove whole stores",
+  summary: "delete entire stores",
   about:
-    "Removes stores with all their objects. Programs that have one open get an error at their next call; their views stay good.",
+    "Deletes stores and all their objects. Clients that have one open get an error on their next call, but " +
+    "their views remain valid.",
   examples: ["plasmid destroy scratch"],
 })
   .argument("[store...]")
-  .option("--store <NAME>", "the store, instead of a STORE; PLASMID_STORE does not count here")
+  .option("--store <NAME>", "alternative to STORE; PLASMID_STORE is ignored")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action((given: string[], { store, directory, json }: StoreOptions) => {
-    const names = storeNamesOf(given, { store });
+  .action((args: string[], { store, directory, json }: StoreOptions) => {
+    const names = storeNamesOf(args, { store });
     if (names.length === 0) throw new UsageError("name the store: plasmid destroy STORE");
     for (const name of names) {
       Store.destroy(name, { directory });

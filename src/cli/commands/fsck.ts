@@ -15,20 +15,21 @@ interface Options {
 
 export const fsck = command("fsck", {
   usage: "[NAME...]",
-  summary: "check a store, and repair it",
+  summary: "check and repair a store",
   about:
-    "Checks whole stores. It reports the first fault, and rebuilds damaged tables from the records of the objects. Objects with a wrong " +
-    "checksum are quarantined. Other processes cannot use a store during its check. In a store with the option `checksum`, it then also verifies " +
-    "the bytes of all objects in memory, while others use the store. Exits with 1 if a store has a fault or cannot be opened.",
+    "Checks stores, reports the first fault, and rebuilds damaged tables from the object records. Objects with " +
+    "a bad checksum are quarantined. Other processes are blocked during the check. If the store has the " +
+    "`checksum` option, the payloads of all objects in memory are then verified without blocking other " +
+    "processes. Exits with 1 if a store has a fault or cannot be opened.",
   examples: ["plasmid fsck main", "plasmid fsck main --check"],
 })
   .argument("[name...]")
-  .option("--check", "only report a fault, and repair nothing")
+  .option("--check", "report faults without repairing them")
   .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action((given: string[], options: Options) => {
-    const names = storeNamesOf(given, options);
+  .action((args: string[], options: Options) => {
+    const names = storeNamesOf(args, options);
     withEachStore(names.length > 0 ? names : [storeNameOf(options)], options.directory, store =>
       examine(store, options),
     );
@@ -36,10 +37,10 @@ export const fsck = command("fsck", {
 
 function examine(store: Store, { json, check }: Options): void {
   const fault = faultOf(() => (check ? store.internals.verify() : store.check()));
-  const left = fault === null || check ? fault : faultOf(() => store.check());
-  const payloads = left === null && store.stats().checksums !== 0 ? store.internals.checkPayloads(!check) : null;
+  const remaining = fault === null || check ? fault : faultOf(() => store.check());
+  const payloads = remaining === null && store.stats().checksums !== 0 ? store.internals.checkPayloads(!check) : null;
   const { objects, clients, quarantinedTotal } = store.stats();
-  const mended = fault !== null && left === null;
+  const mended = fault !== null && remaining === null;
   const damaged = payloads?.damaged ?? [];
   const clean = fault === null && damaged.length === 0;
   if (!clean) process.exitCode = 1;
@@ -47,15 +48,19 @@ function examine(store: Store, { json, check }: Options): void {
     printJson({ name: store.name, clean, fault, mended, objects, clients, quarantinedTotal, payloads });
     return;
   }
-  const state = clean ? "clean" : fault === null ? `${damaged.length} damaged` : stateOf(fault, left, check === true);
-  const aside = quarantinedTotal === 0 ? "" : `, ${quarantinedTotal} quarantined since the store was made`;
+  const state = clean
+    ? "clean"
+    : fault === null
+      ? `${damaged.length} damaged`
+      : stateOf(fault, remaining, check === true);
+  const quarantined = quarantinedTotal === 0 ? "" : `, ${quarantinedTotal} quarantined since the store was created`;
   const verified = payloads === null ? "" : `, ${verifiedText(payloads)}`;
-  print(printable(`${store.name}: ${state}; ${objects} objects, ${clients} clients${verified}${aside}`));
+  print(printable(`${store.name}: ${state}; ${objects} objects, ${clients} clients${verified}${quarantined}`));
   for (const object of damaged) print(printable(`  ${damageText(object, check === true)}`));
 }
 
-function stateOf(fault: string, left: string | null, isCheck: boolean): string {
-  return left === null ? `repaired: ${fault}` : `${isCheck ? "" : "still "}damaged: ${left}`;
+function stateOf(fault: string, remaining: string | null, isCheck: boolean): string {
+  return remaining === null ? `repaired: ${fault}` : `${isCheck ? "" : "still "}damaged: ${remaining}`;
 }
 
 function verifiedText({ verified, unchecked }: CheckedPayloads): string {
@@ -66,11 +71,12 @@ function damageText({ ref, name, recovered }: DamagedObject, isCheck: boolean): 
   const object = name === undefined ? ref : `${JSON.stringify(name)} (${ref})`;
   if (isCheck)
     return `${object}: its bytes changed in memory. Run fsck without --check to quarantine it, then put it again`;
-  if (recovered) return `${object}: its bytes changed in memory. The next read takes them from disk or from their node`;
+  if (recovered)
+    return `${object}: its bytes changed in memory. The next read restores them from disk or from their node`;
   return `${object}: its bytes changed in memory. It is quarantined: put it again`;
 }
 
-// The core rebuilds the derived tables in the call after one that finds a fault.
+// After a check finds a fault, the core rebuilds the derived tables on the next call.
 function faultOf(check: () => void): string | null {
   try {
     check();

@@ -21,11 +21,11 @@ import { type StoreOptions, storeNameOf, withStoreName } from "../frame/store-op
 import { count } from "../frame/values.ts";
 
 const KINDS = {
-  json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become the nearest that JSON has",
-  raw: "the bytes of an array, or a text as it is",
-  npy: "an array or Tensor as a .npy file of numpy",
-  arrow: "a table as an IPC stream of Arrow",
-  encoded: "as encode() gives it, for every value",
+  json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",
+  raw: "the bytes of an array, or a string unchanged",
+  npy: "an array or Tensor as a NumPy .npy file",
+  arrow: "a table as an Arrow IPC stream",
+  encoded: "the output of encode(); works for any value",
 } as const;
 type Kind = keyof typeof KINDS;
 
@@ -39,9 +39,10 @@ export const get = withStoreName(
     usage: "NAME",
     summary: "print an object, or write it to a file",
     about:
-      "Prints an object as a readable tree or table on a terminal. A file gets the format of its extension: .json, .jsonl, .npy, .arrow, " +
-      ".feather or .arrows. A pipe, or a file with an unknown extension, gets the form that the value has by itself: bytes, text, JSON, .npy " +
-      "or Arrow. An option for a format overrides both. It runs no code of the value, and needs none of its classes.",
+      "On a terminal, prints an object as a tree or table. When writing a file, the extension selects the format: " +
+      ".json, .jsonl, .npy, .arrow, .feather or .arrows. For a pipe or an unknown extension, the value's default " +
+      "format is used: bytes, text, JSON, .npy or Arrow. A format option overrides both. Never runs code from the " +
+      "value, and does not need its classes.",
     examples: [
       "plasmid get config --store main",
       "plasmid get features --json --store main | jq .",
@@ -52,11 +53,11 @@ export const get = withStoreName(
 )
   .argument("<name>")
   .option("-o, --output <FILE>", "write to this file")
-  .option("--depth <N>", "levels of a readable tree", count("--depth"), 8);
+  .option("--depth <N>", "depth of the printed tree", count("--depth"), 8);
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
 get.action(async (name: string, options: Options) => {
   const kinds = (Object.keys(KINDS) as Kind[]).filter(kind => options[kind]);
-  if (kinds.length > 1) throw new UsageError("an object is printed in one form: give one of the options for it");
+  if (kinds.length > 1) throw new UsageError("specify only one format option");
   const store = openMessages(storeNameOf(options), {
     directory: options.directory,
     mustExist: true,
@@ -64,7 +65,7 @@ get.action(async (name: string, options: Options) => {
   });
   using _ = store;
   const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
-  // A large value takes long to become text. A handler of Ctrl-C could not run meanwhile, so there is none.
+  // No Ctrl-C handler from here on: formatting a large value blocks the event loop, so it could not run.
   await lease.use(async message => {
     const value = await decodeObject(message as EncodedValue);
     if (options.output === undefined && process.stdout.isTTY && (kinds[0] === undefined || kinds[0] === "json")) {
@@ -72,7 +73,7 @@ get.action(async (name: string, options: Options) => {
       return;
     }
     if (options.output === undefined && process.stdout.isTTY)
-      throw new Failure(`--${kinds[0]} is not for a terminal: write it to a file with -o, or to a pipe`);
+      throw new Failure(`--${kinds[0]} cannot be printed on a terminal: write it to a file with -o, or to a pipe`);
     const bytes = await bytesOf(value, kinds[0], options.output ?? "");
     await interruptible(signal =>
       writingFile(options.output ?? "-", signal, async writer => {
@@ -83,7 +84,7 @@ get.action(async (name: string, options: Options) => {
   });
 });
 
-/** Leases the object. That of a ref may still have to come from another node. */
+/** Leases the object. For a ref, may first wait for a fetch from another node. */
 async function leaseOf(store: Store, target: Target, signal: AbortSignal): Promise<Lease<unknown>> {
   try {
     return store.lease(target);
@@ -108,9 +109,9 @@ function asJson(write: () => string): string {
   }
 }
 
-/** @throws Failure if the value does not have the form that the option or the file asks for, or none by itself */
+/** @throws Failure if the value cannot be written in the requested format, or has no default format */
 function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8Array | Promise<Uint8Array> {
-  // Feather is Arrow, but no reader of it accepts a stream.
+  // Feather is Arrow, but its readers accept only the file format, not a stream.
   const isFeather = option === "arrow" && extensionOf(file) === ".feather";
   const kind: Kind | FileFormat | undefined = isFeather ? "arrowFile" : (option ?? formatOfFile(file, value));
   if (kind === "json" || kind === "jsonLines") {
@@ -124,22 +125,23 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Uint8A
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
   const form = forms.find(isWanted);
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
-  // The value may have Blobs.
+  // Async, because the value may contain Blobs.
   if (form?.name === "encoded") return encodeAsync(value);
   if (form !== undefined) return form.write(source);
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];
   const wanted = option === undefined ? `a ${extensionOf(file)} file` : `--${option}`;
-  const what = kind === undefined ? "the value has no form of a file by itself" : `the value has no form for ${wanted}`;
+  const what =
+    kind === undefined ? "the value has no default file format" : `the value cannot be converted for ${wanted}`;
   throw new Failure(`${what}: use ${options.map(name => `--${name}`).join(" or ")}`);
 }
 
 /**
- * Decodes an object without the classes of the program that made it, and runs no code of it. Its arrays are views on the store.
+ * Decodes an object without needing its classes or running its code. Arrays in the result are views into the store.
  *
  * @throws DecodeError
  */
 async function decodeObject({ inband, buffers, references }: EncodedValue): Promise<unknown> {
-  // The library takes longer to load than all else, and few objects need it.
+  // Load Arrow only on demand: it dominates startup time, and few objects need it.
   if (Buffer.from(inband.buffer, inband.byteOffset, inband.length).includes("plasmid-store/arrow")) await loadArrow();
   const noLimit = Number.POSITIVE_INFINITY;
   return new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit }).decode(

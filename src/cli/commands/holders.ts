@@ -14,9 +14,9 @@ export const holders = withStoreOptions(
     usage: "[NAME]",
     summary: "show the holders of an object, or the owners of locks",
     about:
-      "Shows which processes keep an object by a lease (views), a handle (refs) or a draft, and its pins and containers. Without a NAME, it " +
-      "shows the owners of the locks and semaphores of the store, since when they have them, and the waiting processes, the next one first. `plasmid top` shows how much " +
-      "each process keeps in all.",
+      "Shows which processes hold an object through a lease (views), a handle (refs) or a draft, and its pins and " +
+      "containers. Without NAME, shows who owns each lock and semaphore in the store and for how long, followed " +
+      "by the waiting processes in queue order. `plasmid top` shows the total that each process holds.",
     examples: ["plasmid holders models/latest --store main", "plasmid holders --store main"],
   }),
 )
@@ -33,7 +33,7 @@ function showHolders(store: Store, name: string, { json }: StoreOptions): void {
     .filter(({ pid }) => pid !== process.pid)
     .map(row => ({ ...row, command: row.pid === 0 || row.elsewhere ? null : commandOf(row.pid) }));
   if (json) printJson({ name, holders: rows });
-  else print(rows.length === 0 ? "nothing keeps it: the store may drop it for space" : rows.map(line).join("\n"));
+  else print(rows.length === 0 ? "no holders: the object can be evicted" : rows.map(line).join("\n"));
 }
 
 function line({ pid, elsewhere, kind, count, command }: Holder & { command: string | null }): string {
@@ -44,7 +44,7 @@ function line({ pid, elsewhere, kind, count, command }: Holder & { command: stri
 function showLocks(store: Store, { json }: StoreOptions): void {
   const locks = listLocks(store);
   if (json) for (const lock of locks) printJson(lock);
-  else print(locks.length === 0 ? "nobody has a lock, or waits for one" : locks.flatMap(lockLines).join("\n"));
+  else print(locks.length === 0 ? "no locks are held or awaited" : locks.flatMap(lockLines).join("\n"));
 }
 
 function lockLines({ kind, name, owners, waiters }: LockInfo): string[] {

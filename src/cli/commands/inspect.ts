@@ -21,15 +21,16 @@ export const inspect = command("inspect", {
   usage: "FILE",
   summary: "print an encoded value as a tree",
   about:
-    "Prints the parts of an encoded value and their sizes in bytes. It runs no code of the value, and needs none of its classes. FILE " +
-    "contains the result of encode(); - reads the standard input. Exits with 1 if the file cannot be read, or is not a valid message.",
+    "Prints the parts of an encoded value and their sizes in bytes. Never runs code from the value, and does " +
+    "not need its classes. FILE contains the output of encode(); - reads standard input. Exits with 1 if the " +
+    "file cannot be read or is not a valid message.",
   examples: ["plasmid inspect value.plasmid --depth 2", "plasmid get config --encoded | plasmid inspect -"],
 })
   .argument("<file>")
   .option("--depth <N>", "number of levels to print", count("--depth"), 5)
   .option("--items <N>", "number of parts to print per level", count("--items"), 10)
   .option("--lines <N>", "total number of lines to print", count("--lines"), 500)
-  .option("--json", "print the tree as one value of JSON, whatever --lines says")
+  .option("--json", "print the tree as one JSON value, ignoring --lines")
   .action((file: string, options: Options) => {
     print(treeOf(file, options).join("\n"));
   });

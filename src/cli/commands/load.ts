@@ -24,11 +24,12 @@ interface Options {
 
 export const load = command("load", {
   usage: "FILE [STORE]",
-  summary: "make a store of a saved file",
+  summary: "restore a store from a saved file",
   about:
-    "Puts the objects of a file from `plasmid save` into a store, with their names, pins and refs. STORE is by default the name of the saved one. A " +
-    "missing store is made with the saved capacity. Each object is checked before any program can see it. If the load fails, its objects are " +
-    "removed again. With --replace they stay, because what they replaced is gone.",
+    "Loads a file written by `plasmid save` into a store, with the names, pins and refs of its objects. STORE " +
+    "defaults to the name of the saved store, and is created with the saved capacity if it does not exist. Each " +
+    "object is verified before clients can see it. If the load fails, the loaded objects are removed, except " +
+    "with --replace, because the objects they replaced are already gone.",
   examples: ["plasmid load main.save", "zstd -dc main.save.zst | plasmid load - copy --capacity 2GiB"],
 })
   .argument("<file>")
@@ -36,11 +37,11 @@ export const load = command("load", {
   .option("--capacity <SIZE>", "size of a new store, such as 2GiB")
   .option(
     "--spill <DIR>",
-    "folder on disk for objects of a new store that do not fit into memory; can be repeated",
+    "spill directory for a new store, for objects that do not fit in memory; can be repeated",
     collect,
   )
-  .option("--replace", "replace objects that have a saved name")
-  .option("--store <NAME>", "the store, instead of STORE")
+  .option("--replace", "replace existing objects that have the same name")
+  .option("--store <NAME>", "alternative to STORE")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action(async (file: string, name: string | undefined, options: Options) => {
@@ -51,7 +52,7 @@ export const load = command("load", {
         signal.addEventListener("abort", () => target.undo());
         using _ = new Progress(`loading ${target.store.name}`, () => ({ bytes: reader.position }));
         try {
-          const objects = await saved.load(target.store, options.replace === true, ref => target.made(ref));
+          const objects = await saved.load(target.store, options.replace === true, ref => target.onLoaded(ref));
           const { name } = target.store;
           target.store.close();
           return { name, objects };
@@ -65,10 +66,10 @@ export const load = command("load", {
     else print(`${printable(loaded.name)}: ${countOf(loaded.objects)} loaded`);
   });
 
-/** A store that is being filled. */
+/** The store being loaded into. */
 interface LoadTarget {
   store: Store;
-  made(ref: ObjectRef): void;
+  onLoaded(ref: ObjectRef): void;
   /** Removes the loaded objects, or the store if it is new. */
   undo(): void;
 }
@@ -80,14 +81,15 @@ function openTarget(
 ): LoadTarget {
   const existing = openExisting(name, directory);
   if (existing !== undefined) {
-    const made: string[] = [];
+    const loaded: string[] = [];
     return {
       store: existing,
-      made: ref => made.push(ref.toString()),
+      onLoaded: ref => loaded.push(ref.toString()),
       undo() {
         if (existing.closed) return;
-        // An object that was dropped for space is gone already. One that replaced another is the only version left, and may contain the others.
-        if (!replace) for (const text of made) existing.free(ObjectRef.parse(text));
+        // Evicted objects are already gone. With --replace, keep everything: a replacement is the only version left,
+        // and may contain other loaded objects.
+        if (!replace) for (const text of loaded) existing.free(ObjectRef.parse(text));
         existing.close();
       },
     };
@@ -97,7 +99,7 @@ function openTarget(
   const store = openMessages(name, { directory, capacity: size, maxObjects, ...(spill && { spill }) });
   return {
     store,
-    made: () => {},
+    onLoaded: () => {},
     undo() {
       if (store.closed) return;
       store.close();

@@ -9,15 +9,17 @@ export const locate = withClusterOptions(
   command("locate", {
     usage: "REF",
     summary: "show which nodes have an object",
-    about: "Shows the nodes that have an object, its home first. REF is the text of a ref, as `ref.export()` gives it.",
+    about:
+      "Shows the nodes that hold an object, starting with its home node. REF is a string returned by " +
+      "`ref.export()`.",
     examples: ["plasmid locate plasmid:0123456789abcdef0123456789abcdef@17/fedcba9876543210"],
   }),
 )
   .argument("<ref>")
   .action(async (ref: string, options: ClusterOptions) => {
-    if (!isRefText(ref)) throw new UsageError(`"${ref}" is no ref: give the text of ref.export()`);
+    if (!isRefText(ref)) throw new UsageError(`"${ref}" is not a ref: pass the string returned by ref.export()`);
     const found = await serverOf(options).ask<NodeInfo[]>("GET", `/v1/cluster/objects?ref=${encodeURIComponent(ref)}`);
     if (options.json) for (const node of found) printJson(node);
     else if (found.length > 0) print(nodesText(found));
-    else throw new Failure("no living node has the object");
+    else throw new Failure("no live node has the object");
   });

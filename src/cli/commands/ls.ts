@@ -26,15 +26,15 @@ export const ls = withStoreOptions(
     usage: "[STORE]",
     summary: "list stores, or the objects of a store",
     about:
-      "Lists the objects of a store, or all stores if none is named. HELD is the number of processes that have views of the object or refs to " +
-      "it. An object without pins and holders is a cache: the store drops it when it needs space.",
+      "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
+      "of the object or refs to it. An object with no pins or holders is evicted when the store needs space.",
     examples: ["plasmid ls", "plasmid ls main --prefix models/ --sort size", "plasmid ls main --json"],
   }),
 )
   .argument("[store]")
   .option("--stores", "list the stores, even if PLASMID_STORE is set")
-  .option("--prefix <TEXT>", "only objects whose names begin with it")
-  .option("--sort <KEY>", "name, size (the largest first) or age (the oldest first)")
+  .option("--prefix <TEXT>", "list only objects whose names start with TEXT")
+  .option("--sort <KEY>", "name, size (largest first) or age (oldest first)")
   .action((name: string | undefined, options: Options) => {
     const store = name ?? options.store ?? process.env.PLASMID_STORE;
     if (options.sort !== undefined && !Object.hasOwn(ORDERS, options.sort))

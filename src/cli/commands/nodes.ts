@@ -7,7 +7,7 @@ export const nodes = withClusterOptions(
   command("nodes", {
     usage: "[OPTION...]",
     summary: "list the nodes of the cluster",
-    about: "Lists the living nodes of the cluster to which this machine's server belongs. The star marks this machine.",
+    about: "Lists the live nodes in the local server's cluster. An asterisk marks this machine.",
     examples: ["plasmid nodes", "plasmid nodes --json | jq -r .address"],
   }),
 ).action(async (options: ClusterOptions) => {

@@ -5,7 +5,9 @@ export const pin = withStoreOptions(
   command("pin", {
     usage: "NAME...",
     summary: "keep objects until they are unpinned",
-    about: "Adds a pin to each object. The store keeps it until it was unpinned as often, or is removed.",
+    about:
+      "Adds a pin to each object. The object stays in the store until every pin is removed, or the object itself " +
+      "is.",
     examples: ["plasmid pin models/latest --store main"],
   }),
 )

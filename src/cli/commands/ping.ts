@@ -21,29 +21,30 @@ interface Options {
 
 export const ping = command("ping", {
   usage: "[OPTION...]",
-  summary: "ask a server whether it is ready",
+  summary: "check whether a server is ready",
   about:
-    "Asks a server whether it takes requests: a health check for containers and scripts. Exits with 1 if it does not.",
+    "Checks whether a server accepts requests, and exits with 1 if not. Useful as a health check in containers " +
+    "and scripts.",
   examples: ["plasmid ping", "plasmid ping --url http://127.0.0.1:8080 --token-file tokens"],
 })
-  .option("--socket <PATH>", "Unix socket of the server (default: serve.sock in the folder of the stores)")
+  .option("--socket <PATH>", "Unix socket of the server (default: serve.sock in the store directory)")
   .option("--url <URL>", "address of the server, if it listens on TCP")
-  .option("--token-file <FILE>", "file with a token: the server's own file, or just the token")
-  .option("--timeout <TIME>", "how long to wait for the answer (default: 5s)", time("--timeout"))
+  .option("--token-file <FILE>", "the server's token file, or a file containing just a token")
+  .option("--timeout <TIME>", "how long to wait for a response (default: 5s)", time("--timeout"))
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action(async (options: Options) => {
     const since = now();
-    const { address, status } = await ask(options);
+    const { address, status } = await probe(options);
     const ready = status === 200;
     const ms = Math.round(now() - since);
     if (options.json) printJson({ ready, address, ms });
     else if (ready) print(`${printable(address)} is ready (${ms} ms)`);
-    else throw new Failure(`${address} is not ready: it answers with status ${status}`);
+    else throw new Failure(`${address} is not ready: it responded with status ${status}`);
     if (!ready) process.exitCode = 1;
   });
 
-async function ask({
+async function probe({
   socket,
   url,
   tokenFile,
@@ -55,10 +56,10 @@ async function ask({
     throw new UsageError(`--url needs an address such as http://127.0.0.1:8080, not "${hidePassword(url)}"`);
   const unix = url === undefined ? (socket ?? join(directoryOf({ directory }), "serve.sock")) : undefined;
   const address = url === undefined ? `unix:${unix}` : hidePassword(url);
-  const headers = tokenFile === undefined ? undefined : { authorization: `Bearer ${tokenIn(tokenFile)}` };
+  const headers = tokenFile === undefined ? undefined : { authorization: `Bearer ${readToken(tokenFile)}` };
   try {
     const signal = timeoutSignal(timeout);
-    // A route that needs no token only tells that the server runs; with a token, this checks the token, too.
+    // With a token, use an authenticated route so that the token is verified too.
     const path = headers === undefined ? "/readyz" : "/v1/stores";
     const { status } = await fetch(new URL(path, url ?? "http://localhost"), {
       unix,
@@ -73,18 +74,18 @@ async function ask({
 }
 
 function reasonOf({ name, code, message }: NodeJS.ErrnoException): string {
-  if (name === "TimeoutError") return "the time is over; --timeout gives it more";
-  // The messages of fetch are about URLs.
+  if (name === "TimeoutError") return "timed out; use a longer --timeout";
+  // fetch's own messages blame the URL, which is misleading here.
   const isClosed = ["ENOENT", "ECONNREFUSED", "ConnectionRefused", "FailedToOpenSocket"].includes(code ?? "");
-  return isClosed ? "no server listens there. `plasmid serve STORE` starts one" : message;
+  return isClosed ? "no server is listening there. `plasmid serve STORE` starts one" : message;
 }
 
-/** The first token of a file. */
-function tokenIn(file: string): string {
+/** Returns the first token in a token file. */
+function readToken(file: string): string {
   for (const line of decodeText(readFileSync(file)).split("\n")) {
     const match = /^\s*(?:(?:read|write)\s+)?([^\s#]\S*)\s*$/.exec(line);
     if (match === null) continue;
-    // The error of fetch would quote the token.
+    // Check here, because fetch's error would leak the token.
     if (/[^!-\xff]/.test(match[1]!)) throw new Failure(`the token in ${file} has a character that HTTP does not allow`);
     return match[1]!;
   }

@@ -16,15 +16,15 @@ import { interruptible } from "../frame/interrupt.ts";
 import { Progress } from "../frame/progress.ts";
 import { openStore, type StoreOptions, storeNameOf, withStoreName } from "../frame/store-options.ts";
 
-const LARGEST_VIEW = 2 ** 32;
+const MAX_VIEW_BYTES = 2 ** 32;
 
 const KINDS = {
   json: "the file is JSON: put its value",
   jsonLines: "the file is JSON Lines: put an array of its values",
   text: "the file is text: put a string",
-  npy: "the file is an array of numpy: put a Tensor",
-  arrow: "the file is a table of Arrow (IPC stream or file): put a table",
-  encoded: "the file has the result of encode(): put its value",
+  npy: "the file is a NumPy array: put a Tensor",
+  arrow: "the file is an Arrow table (IPC stream or file): put a table",
+  encoded: "the file is the output of encode(): put its value",
 } as const;
 type Kind = keyof typeof KINDS;
 
@@ -38,13 +38,14 @@ interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>
 export const put = withStoreName(
   command("put", {
     usage: "NAME [FILE]",
-    summary: "put a file or the standard input into a store",
+    summary: "put a file or standard input into a store",
     about:
-      "Puts the bytes of a file, or the value in it, under a name. Without FILE, or with -, it reads the standard input. Text and JSON may have a " +
-      "byte-order mark, be in UTF-16, or have the line ends of Windows. An object without --pin is a cache: the store may drop it when it needs " +
-      "space, and drops it at once if it is larger than the store. " +
-      `JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold become BigInts, with up to ${MAX_JSON_DIGITS} digits. For a ` +
-      "file in another format, such as Parquet, CSV or gzip, the error has a command that converts it.",
+      "Stores the bytes of a file, or the value it contains, under a name. Without FILE, or with -, reads " +
+      "standard input. Text and JSON may have a byte-order mark, UTF-16 encoding or Windows line endings. Without " +
+      "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
+      `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold ` +
+      `become BigInts of up to ${MAX_JSON_DIGITS} digits. For other formats, such as Parquet, CSV or gzip, the ` +
+      "error message suggests a conversion command.",
     examples: [
       "plasmid put photo photo.jpg --store main --create --pin",
       "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
@@ -55,22 +56,22 @@ export const put = withStoreName(
   .argument("[file]");
 for (const [kind, about] of Object.entries(KINDS)) put.addOption(new Option(optionOf(kind as Kind), about));
 put
-  .option("--replace", "give the name to the new object if another one has it")
+  .option("--replace", "rebind the name if it is already taken")
   .option("--pin", "keep the object until it is unpinned or removed")
-  .option("--pin-name", "keep the object as long as it has the name")
-  .option("--create", "make the store if it does not exist")
+  .option("--pin-name", "keep the object as long as the name is bound to it")
+  .option("--create", "create the store if it does not exist")
   .action(async (name: string, file = "-", options: Options) => {
     const kinds = (Object.keys(KINDS) as Kind[]).filter(kind => options[kind]);
-    if (kinds.length > 1) throw new UsageError("the file has one form: give one of the options for it");
+    if (kinds.length > 1) throw new UsageError("specify only one format option");
     const { store, isNew } = openTarget(options);
     using _ = store;
-    const how: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
+    const putOptions: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
     const putting = interruptible(() =>
       readingFile(file, async (reader, fd) => {
         const of = sizeOf(fd);
         using _ = new Progress(name, () => ({ bytes: reader.position, of }));
-        if (kinds[0] === undefined) await putBytes(store, reader, of, how);
-        else await store.putAsync(await parse(kinds[0], await readAll(reader), file), how);
+        if (kinds[0] === undefined) await putBytes(store, reader, of, putOptions);
+        else await store.putAsync(await parse(kinds[0], await readAll(reader), file), putOptions);
       }),
     );
     await putting.catch(error => {
@@ -88,18 +89,18 @@ function openTarget(options: Options): { store: Store; isNew: boolean } {
       const store = Store.open(storeNameOf(options), { directory: options.directory, convert: false });
       return { store, isNew: true };
     }
-    throw new Failure(`there is no store "${storeNameOf(options)}": make it with --create, or name another --store`);
+    throw new Failure(`there is no store "${storeNameOf(options)}": create it with --create, or name another --store`);
   }
 }
 
-/** Removes a store that this command has made, unless another process uses it already. */
+/** Destroys a store that this command created, unless another process is already using it. */
 function destroyUnused(store: Store, { directory }: Options): void {
   const { clients, sealedTotal } = store.stats();
   store.close();
   if (clients === 1 && sealedTotal === 0) Store.destroy(store.name, { directory });
 }
 
-/** The size of a regular file. Files of /proc say 0. */
+/** Returns the size of a regular file, or undefined if unknown. Files in /proc report 0. */
 function sizeOf(fd: number): number | undefined {
   const info = fstatSync(fd);
   return info.isFile() && info.size > 0 ? info.size : undefined;
@@ -111,7 +112,7 @@ async function putBytes(
   size: number | undefined,
   options: PutOptions,
 ): Promise<void> {
-  if (size === undefined || size >= LARGEST_VIEW) {
+  if (size === undefined || size >= MAX_VIEW_BYTES) {
     await store.putAsync(await readAll(reader), options);
     return;
   }
@@ -119,13 +120,13 @@ async function putBytes(
   using draft = await store.internals.drafts.allocateBytes(size, options);
   const length = await reader.fill(draft.view);
   if (length < size || (await reader.take(1)).length > 0)
-    throw new Failure("the file changed while it was read: try again");
+    throw new Failure("the file changed while it was being read: try again");
   draft.seal();
 }
 
 async function readAll(reader: ByteReader): Promise<Uint8Array> {
-  const bytes = await reader.take(LARGEST_VIEW);
-  if (bytes.length === LARGEST_VIEW) throw new Failure("an object of a pipe has less than 4 GiB");
+  const bytes = await reader.take(MAX_VIEW_BYTES);
+  if (bytes.length === MAX_VIEW_BYTES) throw new Failure("the input must be smaller than 4 GiB");
   return bytes;
 }
 

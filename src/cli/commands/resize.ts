@@ -9,8 +9,8 @@ export const resize = command("resize", {
   usage: "[STORE] SIZE",
   summary: "raise the capacity of a store that is in use",
   about:
-    "Raises the capacity of a store. The programs that have it open go on using it, and those that wait for space continue. A store can grow " +
-    "to 16 times its first capacity, and in any case to 8 GiB, but it cannot shrink.",
+    "Raises the capacity of a store. Clients keep running, and those waiting for space resume. A store can grow " +
+    "to 16 times its initial capacity or to 8 GiB, whichever is larger. It cannot shrink.",
   examples: ["plasmid resize main 2GiB"],
 })
   .argument("[store]")

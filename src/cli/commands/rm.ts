@@ -7,8 +7,8 @@ export const rm = withStoreOptions(
     usage: "NAME...",
     summary: "remove objects",
     about:
-      "Removes objects, even if they are pinned or in use. Programs that have views of one can still read them. A name may also be the text of a " +
-      "ref, as `plasmid ls` shows it.",
+      "Removes objects, even if they are pinned or in use. Existing views remain readable. NAME may also be a " +
+      "ref, as shown by `plasmid ls`.",
     examples: ["plasmid rm results/old --store main"],
   }),
 )

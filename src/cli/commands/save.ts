@@ -11,11 +11,12 @@ import { countOf } from "../frame/text.ts";
 
 export const save = command("save", {
   usage: "[STORE] FILE",
-  summary: "write a store to a file, which survives a restart",
+  summary: "write a store to a file that survives a reboot",
   about:
-    "Writes all objects that have a name or a pin, and those that they contain. `plasmid load` makes a store of the file. Objects of which only " +
-    "running programs have refs are left out, because nobody could find them later. FILE may be - for the standard output. Programs may use the " +
-    "store meanwhile; each object is saved as it is when its turn comes.",
+    "Writes all named or pinned objects, and the objects they contain, to a file that `plasmid load` can " +
+    "restore. Objects reachable only through refs in running processes are skipped, because they could not be " +
+    "found later. FILE may be - for standard output. Clients may use the store during the save, so the file is " +
+    "not a point-in-time snapshot.",
   examples: ["plasmid save main main.save", "plasmid save main - | zstd > main.save.zst"],
 })
   .argument("[store]")
@@ -34,7 +35,7 @@ export const save = command("save", {
         return await saveStore(store, writer);
       }),
     );
-    // The standard output may be the file.
+    // Print the summary to standard error, because standard output may be the saved file.
     const { objects, bytes, left } = saved;
     const others = left === 0 ? "" : `, without ${left} that have no name`;
     const text = json ? jsonText(saved) : `${printable(name)}: ${countOf(objects)} saved, ${sizeText(bytes)}${others}`;

@@ -20,11 +20,13 @@ import { collect } from "../frame/values.ts";
 
 export const serve = command("serve", {
   usage: "NAME...",
-  summary: "offer stores by HTTP, and keep them in order",
+  summary: "serve stores over HTTP and maintain them",
   about:
-    "Offers stores by HTTP, makes space in them ahead of need, and cleans up after dead processes. Missing stores are made. Options can also " +
-    "be in a TOML file, under the same names, and in variables such as PLASMID_CAPACITY. The command line wins over variables, and these over " +
-    "the file. SIGTERM and SIGINT end the server after its running requests; SIGHUP reloads tokens, certificates and some options.",
+    "Serves stores over HTTP, frees space in them in the background, and cleans up after dead processes. " +
+    "Missing stores are created. Options can also be set in a TOML file under the same names, or in environment " +
+    "variables such as PLASMID_CAPACITY. The command line overrides variables, which override the file. SIGTERM " +
+    "and SIGINT stop the server once running requests finish; SIGHUP reloads tokens, certificates and some " +
+    "options.",
   examples: [
     "plasmid serve main --capacity 8GiB",
     "plasmid serve main --listen 127.0.0.1:8080 --token-file tokens",
@@ -69,21 +71,21 @@ function aboutOf({ about, usual }: Setting): string {
   return typeof usual === "string" ? `${about} (default: ${usual})` : about;
 }
 
-/** Starts the server, and resolves when a signal has ended it. `read` reads the settings again. */
+/** Starts the server, and resolves once a signal has stopped it. `read` reloads the settings. */
 async function run(start: () => Promise<PlasmidServer>, log: Log, read: () => ServeSettings): Promise<void> {
-  // Without a listener, a log that nobody reads any more makes the exit code 1.
+  // Without a listener, writing to a closed log pipe would set the exit code to 1.
   process.stderr.on("error", () => {});
   const signal = Promise.withResolvers<string>();
-  // A second signal ends the process at once.
+  // A second signal kills the process immediately.
   for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => signal.resolve(name));
   const supervisor = new Supervisor();
-  // Signals during the start wait for its end. They would otherwise end the process with its socket in place.
+  // Signals are deferred until startup completes. Otherwise the process would exit and leave its socket behind.
   const starting = start();
   const reload = async () => {
     supervisor.reloading();
     try {
-      const others = await (await starting).reload(read());
-      log.write("reloaded", others.length > 0 ? { unchangedUntilRestart: others } : {});
+      const needRestart = await (await starting).reload(read());
+      log.write("reloaded", needRestart.length > 0 ? { unchangedUntilRestart: needRestart } : {});
     } catch (error) {
       log.write("not reloaded", { reason: (error as Error).message });
     }

@@ -21,8 +21,8 @@ const BYTES = new Set<keyof StoreStats>([
 export const stat = withStoreOptions(
   command("stat", {
     usage: "[STORE]",
-    summary: "print all numbers of a store",
-    about: "Prints the numbers that `store.stats()` returns. This command is one of the clients.",
+    summary: "print a store's statistics",
+    about: "Prints the statistics that `store.stats()` returns. The client count includes this command.",
     examples: ["plasmid stat main", "plasmid stat main --json | jq .used"],
   }),
 )

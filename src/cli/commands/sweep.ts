@@ -14,20 +14,22 @@ interface Options {
 
 export const sweep = command("sweep", {
   usage: "[OPTION...]",
-  summary: "remove the files that killed programs left",
+  summary: "remove files left behind by killed processes",
   about:
-    'Removes the files that killed programs of this user left: stores with the lifetime "last-close" that no process has open, and the ' +
-    "folders of their spilled objects. It keeps all other stores, and all files that a process has open. Each open of a store does a part of " +
-    "this work, too.",
+    'Removes files left behind by killed processes of this user: "last-close" stores that no process has open, ' +
+    "and their spill directories. Other stores and open files are left alone. Opening a store also does part of " +
+    "this cleanup.",
   examples: ["plasmid sweep", "plasmid sweep --spill /var/tmp/spill"],
 })
   .option(...DIRECTORY_OPTION)
-  .option("--spill <DIR>", "another folder to which stores spilled objects; can be repeated", collect)
+  .option("--spill <DIR>", "an additional spill directory to clean; can be repeated", collect)
   .option(...JSON_OPTION)
   .action(({ directory, spill = [], json }: Options) => {
-    const relative = spill.find(folder => !isAbsolute(folder));
+    const relative = spill.find(path => !isAbsolute(path));
     if (relative !== undefined) throw new UsageError(`--spill needs an absolute path, not "${relative}"`);
     const { stores, spillFolders } = sweepStores({ directory, spill });
     if (json) return printJson({ stores, spillFolders });
-    print([...stores.map(printable), `${stores.length} stores and ${spillFolders} spill folders removed`].join("\n"));
+    print(
+      [...stores.map(printable), `${stores.length} stores and ${spillFolders} spill directories removed`].join("\n"),
+    );
   });

@@ -7,8 +7,8 @@ import { tableText } from "../frame/text.ts";
 export const tasks = withTaskOptions(
   command("tasks", {
     usage: "[OPTION...]",
-    summary: "list the tasks of this machine's server",
-    about: "Lists the workers of `plasmid serve --workers N`, and the tasks that are not done.",
+    summary: "list the tasks on the local server",
+    about: "Lists the workers of `plasmid serve --workers N` and the unfinished tasks.",
     examples: ["plasmid tasks", "plasmid tasks --json | jq .workers"],
   }),
 ).action(async (options: TaskOptions) => {

@@ -34,29 +34,30 @@ const ORDERS: Record<string, (a: Usage, b: Usage) => number> = {
 };
 
 const CLEAR = "\x1b[H\x1b[J";
-const ENTER = "\x1b[?1049h\x1b[?25l";
-const LEAVE = "\x1b[?25h\x1b[?1049l";
+const ENTER_ALT_SCREEN = "\x1b[?1049h\x1b[?25l";
+const LEAVE_ALT_SCREEN = "\x1b[?25h\x1b[?1049l";
 
 export const top = command("top", {
   usage: "[NAME...]",
-  summary: "show which processes keep how much of a store",
+  summary: "show store usage by process",
   about:
-    "Shows how much of each store is kept, by process and by kind; without a NAME, it shows all stores. A process keeps an object by a lease " +
-    "(it has views), a handle (it has refs) or a draft (it is building the object). Pins, containers and cache belong to no process (pid 0 in " +
-    "JSON, - otherwise); cache is evicted when space is short. One object can be in several rows.",
+    "Shows how much of each store is held, by process and by kind. Without NAME, shows all stores. A process " +
+    "holds an object through a lease (views), a handle (refs) or a draft (an object being built). Pins, " +
+    "containers and cache belong to no process (pid 0 in JSON, - otherwise); cache means objects that can be " +
+    "evicted. An object may be counted in several rows.",
   examples: ["plasmid top", "plasmid top main --live --sort age", "plasmid top main --json"],
 })
   .argument("[name...]")
   .option("--cluster", "show the nodes of the cluster and how full their stores are")
-  .option("--cache", "show caches, and how often each process found a value; a NAME is that of a cache")
-  .option("--live", "show it again and again, until Ctrl-C")
-  .option("--every <TIME>", "the time between two looks with --live (default: 1s)", time("--every"))
+  .option("--cache", "show caches, with hit counts per process; NAME is then a cache name")
+  .option("--live", "refresh until Ctrl-C")
+  .option("--every <TIME>", "refresh interval for --live (default: 1s)", time("--every"))
   .option("--sort <KEY>", "bytes, count, age or pid", "bytes")
-  .option("--store <NAME>", "the store, instead of a NAME")
+  .option("--store <NAME>", "alternative to NAME")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
-  .action(async (given: string[], options: Options) => {
-    const names = storeNamesOf(given, options);
+  .action(async (args: string[], options: Options) => {
+    const names = storeNamesOf(args, options);
     if (!Object.hasOwn(ORDERS, options.sort))
       throw new UsageError(`--sort needs ${Object.keys(ORDERS).join(", ")}, not "${options.sort}"`);
     if (options.live) {
@@ -68,13 +69,13 @@ export const top = command("top", {
     else if (!options.cluster && Store.list(options).length === 0) explainEmpty(noStores(options.directory));
   });
 
-const SHORTEST_MS = 50;
+const MIN_INTERVAL_MS = 50;
 
 async function follow(names: string[], options: Options): Promise<void> {
   const isScreen = process.stdout.isTTY && !options.json;
-  // Each look takes the locks of the stores.
-  const every = Math.max(SHORTEST_MS, options.every ?? 1000);
-  if (isScreen) write(Buffer.from(ENTER));
+  // Limit the rate, because each refresh locks the stores.
+  const every = Math.max(MIN_INTERVAL_MS, options.every ?? 1000);
+  if (isScreen) write(Buffer.from(ENTER_ALT_SCREEN));
   try {
     await interruptible(async signal => {
       while (!signal.aborted) {
@@ -93,7 +94,7 @@ async function follow(names: string[], options: Options): Promise<void> {
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
   } finally {
-    if (isScreen) write(Buffer.from(LEAVE));
+    if (isScreen) write(Buffer.from(LEAVE_ALT_SCREEN));
   }
 }
 
@@ -116,8 +117,8 @@ function linesOf(store: Store, { json, sort }: Options): string[] {
   const { used, capacity, objects, clients, diskBytes } = store.stats();
   const usage = store.usage().sort(ORDERS[sort]);
   if (json) return [jsonText({ name: store.name, used, capacity, objects, clients, diskBytes, usage })];
-  // This process is a client, too.
   const disk = diskBytes === 0 ? "" : `, ${sizeText(diskBytes)} on disk`;
+  // Exclude this process from the client count.
   const what = `${sizeText(used)} of ${sizeText(capacity)}, ${objects} objects, ${clients - 1} clients${disk}`;
   return [`${printable(store.name)}: ${what}`, ...usage.map(line)];
 }

@@ -4,9 +4,10 @@ import { forEachTarget, type StoreOptions, withStoreOptions } from "../frame/sto
 export const touch = withStoreOptions(
   command("touch", {
     usage: "NAME...",
-    summary: "make objects the last to be dropped",
+    summary: "mark objects as recently used",
     about:
-      "Counts as a use of each object, without reading it. A full store drops the objects first that were not used for long.",
+      "Marks each object as recently used, without reading it. A full store evicts the least recently used " +
+      "objects first.",
     examples: ["plasmid touch models/latest --store main"],
   }),
 )

@@ -4,13 +4,13 @@ import { forEachTarget, type StoreOptions, withStoreOptions } from "../frame/sto
 export const unpin = withStoreOptions(
   command("unpin", {
     usage: "NAME...",
-    summary: "remove a pin of objects",
-    about: "Removes a pin of each object. The store may drop an object without pins when it needs space.",
+    summary: "remove a pin from objects",
+    about: "Removes one pin from each object. An object with no pins may be evicted when the store needs space.",
     examples: ["plasmid unpin models/latest --store main"],
   }),
 )
   .argument("<name...>")
   .action((names: string[], options: StoreOptions) => {
-    // The text of an exported ref may name its pin, and the parsed ref does not.
+    // Pass the original string: an exported ref may identify its pin, which parsing discards.
     forEachTarget(options, names, (store, _, text) => store.unpin(text));
   });

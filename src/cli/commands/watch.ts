@@ -15,15 +15,16 @@ interface Options extends StoreOptions {
 export const watch = withStoreOptions(
   command("watch", {
     usage: "[STORE]",
-    summary: "print what happens in a store",
+    summary: "stream a store's events",
     about:
-      "Prints a line for each object that is put, evicted, spilled, restored, freed or lost, and for each process that died. Ctrl-C ends it.",
+      "Prints a line for each object that is put, evicted, spilled, restored, freed or lost, and for each process " +
+      "that dies. Runs until Ctrl-C.",
     examples: ["plasmid watch main", "plasmid watch main --kind seal --json"],
   }),
 )
   .argument("[store]")
   .option("--kind <KIND>", "only seal, evict, spill, restore, free, lost or death; can be repeated", collect)
-  .option("--existing", "begin with the objects that are there")
+  .option("--existing", "list existing objects first")
   .action(async (name: string | undefined, options: Options) => {
     using store = openStore({ ...options, store: name ?? options.store });
     const { kind: kinds, existing } = options as {
@@ -44,7 +45,7 @@ export const watch = withStoreOptions(
   });
 
 function lineOf(event: StoreEvent): string {
-  if (event.kind === "gap") return `gap: ${event.missed} events came too fast`;
+  if (event.kind === "gap") return `gap: ${event.missed} events were dropped`;
   const start = `${event.time.toISOString()} ${event.kind.padEnd(8)} ${String(event.pid).padStart(8)}`;
   if (event.kind === "death") return start;
   return `${start} ${sizeText(event.bytes).padStart(10)}  ${titleOf(event)}`;

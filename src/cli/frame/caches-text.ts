@@ -6,9 +6,9 @@ import { jsonText, printable } from "./printable.ts";
 import { withEachStore } from "./store-options.ts";
 import { tableText } from "./text.ts";
 
-const FIGURES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
+const COUNTERS = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
-/** The figures of these caches, or of all, as tables or as one JSON object a line. A cache can also be named by its store. */
+/** Formats the statistics of the named caches (default: all) as tables or JSON Lines. Also accepts their store names. */
 export function cachesText(names: readonly string[], options: { directory?: string; json?: true }): string {
   const stores =
     names.length > 0
@@ -29,10 +29,10 @@ function cacheText(store: Store, json: true | undefined): string | undefined {
   const name = cacheNameOf(store.name)!;
   const { total, processes, evicted, bytes, capacity } = stats;
   if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
-  const row = (what: string, figures: CacheFigures) => [what, ...FIGURES.map(figure => String(figures[figure]))];
-  const rows = [...processes].map(([pid, figures]) => row(String(pid), figures));
+  const row = (what: string, counters: CacheFigures) => [what, ...COUNTERS.map(counter => String(counters[counter]))];
+  const rows = [...processes].map(([pid, counters]) => row(String(pid), counters));
   const table = tableText(
-    ["  process", ...FIGURES],
+    ["  process", ...COUNTERS],
     [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),
   );
   return `${printable(name)}: ${sizeText(bytes)} of ${sizeText(capacity)}, ${evicted} values evicted\n${table}`;

@@ -10,10 +10,10 @@ export interface ClusterOptions {
   json?: true;
 }
 
-/** Adds the options of commands that ask this machine's server about its cluster. */
+/** Adds the options of commands that query the local server about its cluster. */
 export function withClusterOptions(command: Command): Command {
   return command
-    .option("--socket <PATH>", "Unix socket of the server (default: serve.sock in the folder of the stores)")
+    .option("--socket <PATH>", "Unix socket of the server (default: serve.sock in the store directory)")
     .option(...DIRECTORY_OPTION)
     .option(...JSON_OPTION);
 }
@@ -25,7 +25,7 @@ export function serverOf({ socket, directory }: ClusterOptions): LocalServer {
   });
 }
 
-/** A table of nodes. */
+/** Formats a table of nodes. An asterisk marks the local one. */
 export function nodesText(nodes: readonly NodeInfo[]): string {
   const rows = nodes.map(({ id, name, address, used, capacity, isSelf }) => [
     `${isSelf ? "*" : " "} ${name}`,

@@ -1,17 +1,17 @@
 import { Command } from "commander";
 
 interface Description {
-  /** The arguments in the help, such as `NAME...`. */
+  /** The argument synopsis, such as `NAME...`. */
   usage: string;
   /** One line for the list of commands. */
   summary: string;
-  /** The whole text, if the summary does not say all. */
+  /** The full description. Defaults to the summary. */
   about?: string;
-  /** Command lines that work as they are. */
+  /** Complete command lines that can be run verbatim. */
   examples: readonly string[];
 }
 
-/** Makes a command with its help. The caller adds arguments, options and the action. */
+/** Creates a command with its help text. The caller adds arguments, options and the action. */
 export function command(name: string, { usage, summary, about, examples }: Description): Command {
   return new Command(name)
     .usage(usage)
@@ -24,5 +24,5 @@ export const JSON_OPTION = ["--json", "print JSON, one value per line"] as const
 export const STORE_OPTION = ["--store <NAME>", "the store (default: PLASMID_STORE)"] as const;
 export const DIRECTORY_OPTION = [
   "--directory <DIR>",
-  "the folder of the stores (default: PLASMID_DIRECTORY, or the user's folder in /dev/shm)",
+  "the store directory (default: PLASMID_DIRECTORY, or a per-user directory in /dev/shm)",
 ] as const;

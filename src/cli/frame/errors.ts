@@ -1,5 +1,5 @@
-/** The command line is wrong: exit code 2. */
+/** Invalid command line: exit code 2. */
 export class UsageError extends Error {}
 
-/** The command failed for a reason that the message tells: exit code 1. */
+/** An expected failure, printed without a stack trace: exit code 1. */
 export class Failure extends Error {}

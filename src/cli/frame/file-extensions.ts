@@ -8,10 +8,10 @@ import { report } from "./report.ts";
 export type FileFormat = "json" | "jsonLines" | "npy" | "arrow" | "arrowFile";
 
 interface Extension {
-  /** Absent if values cannot be converted to it. */
+  /** The format to convert values to. Absent if no conversion exists. */
   readonly format?: FileFormat;
   readonly isText?: true;
-  /** The first bytes of such a file, read as Latin-1. */
+  /** Matches the first bytes of such a file, read as Latin-1. */
   readonly start?: RegExp;
 }
 
@@ -38,9 +38,10 @@ export function extensionOf(file: string): string {
 }
 
 /**
- * The format to convert the value to, or undefined for its own form. Bytes and strings that already are such a file stay as they are.
+ * Returns the format to convert the value to, or undefined for its default format. Bytes and strings that already hold
+ * the contents of such a file are not converted.
  *
- * @throws Failure if the file would get another format than its extension says
+ * @throws Failure if the value cannot be written in the format that the extension implies
  */
 export function formatOfFile(file: string, value: unknown): FileFormat | undefined {
   const name = extensionOf(file);
@@ -57,17 +58,17 @@ export function formatOfFile(file: string, value: unknown): FileFormat | undefin
   );
 }
 
-/** The bytes of a value that can be the contents of a file, unlike an array of wider numbers. */
+/** Returns the bytes of a value that could be file contents. Typed arrays with wider elements do not qualify. */
 export function plainBytes(value: unknown): Buffer | undefined {
   if (value instanceof ArrayBuffer) return Buffer.from(value);
   const isBytes = value instanceof Uint8Array || value instanceof DataView;
   return isBytes ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined;
 }
 
-/** Bytes are converted, as an array of numbers, only if they cannot be a file of the format. */
+/** Converts bytes (as an array of numbers) only if they cannot already be a file in that format. */
 function formatOfBytes(bytes: Buffer, name: string, { format, isText, start }: Extension): FileFormat | undefined {
   const head = bytes.toString("latin1", 0, 1024);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they tell binary data from text
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they distinguish binary data from text
   const isBinary = /[\x00-\x08\x0e-\x19]/.test(head) && !/^(?:\xff\xfe|\xfe\xff|\x00\x00\xfe\xff)/.test(head);
   if (!(isText && isBinary) && (start?.test(head) ?? true)) return undefined;
   if (format === "npy" || (format !== undefined && isText && isBinary)) return format;

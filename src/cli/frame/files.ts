@@ -4,11 +4,11 @@ import type { OwnFormat } from "../../forms/file-formats.ts";
 import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
 import { Failure } from "./errors.ts";
 
-/** Opens a file for reading; `-` is the standard input. */
+/** Opens a file for reading; `-` is standard input. */
 export async function readingFile<T>(file: string, work: (reader: ByteReader, fd: number) => Promise<T>): Promise<T> {
   const fd = file === "-" ? 0 : openSync(file, "r");
   try {
-    if (fstatSync(fd).isDirectory()) throw new Failure(`${file} is a folder: name a file`);
+    if (fstatSync(fd).isDirectory()) throw new Failure(`${file} is a directory, not a file`);
     return await work(new ByteReader(fd), fd);
   } finally {
     if (fd !== 0) closeSync(fd);
@@ -16,15 +16,15 @@ export async function readingFile<T>(file: string, work: (reader: ByteReader, fd
 }
 
 /**
- * Opens a file for writing; `-` is the standard output. The file appears when it is complete. It replaces an older one, and keeps its mode and
- * the links to it. A device or pipe is written in place.
+ * Opens a file for writing; `-` is standard output. The file is renamed into place once complete, preserving the mode
+ * of an existing file and symlinks to it. Devices and pipes are written directly.
  */
 export async function writingFile<T>(
   file: string,
   signal: AbortSignal,
   work: (writer: ByteWriter) => Promise<T>,
 ): Promise<T> {
-  const stream = streamOf(file);
+  const stream = descriptorOf(file);
   if (stream !== undefined) return await writeAndFlush(stream, work);
   const existing = statSync(file, { throwIfNoEntry: false });
   if (existing !== undefined && !existing.isFile()) {
@@ -39,7 +39,7 @@ export async function writingFile<T>(
   const partial = join(dirname(target), `.${process.pid}.${Date.now()}.partial`);
   const fd = create(partial, file, "wx", existing?.mode);
   const remove = () => rmSync(partial, { force: true });
-  // The process ends as soon as the signal is handled.
+  // Clean up synchronously: the process exits right after the signal is handled.
   signal.addEventListener("abort", remove);
   try {
     const result = await writeAndFlush(fd, work);
@@ -56,8 +56,8 @@ export async function writingFile<T>(
   }
 }
 
-/** The open file that a path names, such as /dev/stdout. It may have the output of other programs, so it is not replaced. */
-function streamOf(file: string): number | undefined {
+/** Returns the descriptor for a path such as /dev/stdout. Other processes may write to it, so it must not be replaced. */
+function descriptorOf(file: string): number | undefined {
   if (file === "-" || file === "/dev/stdout") return 1;
   if (file === "/dev/stderr") return 2;
   const fd = /^\/dev\/fd\/(\d+)$/.exec(file)?.[1];
@@ -84,7 +84,7 @@ export function optionOf(format: Exclude<OwnFormat, "save">): string {
   return format === "jsonLines" ? "--json-lines" : `--${format}`;
 }
 
-/** Names the command that reads a format, for the errors of other commands. */
+/** Returns an error hint that names the command that reads `format`. */
 export function useCommandFor(format: OwnFormat): string {
   return format === "save" ? "use plasmid load" : `use plasmid put ${optionOf(format)}`;
 }

@@ -1,18 +1,17 @@
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 
-/** The signals by which people and systems end a program. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Ctrl-C, or a request to end. */
+/** Thrown on Ctrl-C or another termination signal. */
 export class Interrupted extends Error {
   constructor(readonly signal: (typeof SIGNALS)[number]) {
     super("interrupted");
   }
 
   /**
-   * Ends the process after its exit handlers, by the signal itself. A shell then knows that Ctrl-C ended the program, and ends its script or
-   * loop, too. It shows the exit code 128 and the number.
+   * Runs the exit handlers, then re-raises the signal. The shell then sees that the command was interrupted, aborts its
+   * script or loop, and reports exit code 128 plus the signal number.
    */
   exit(): never {
     process.on("exit", () => {
@@ -23,14 +22,15 @@ export class Interrupted extends Error {
   }
 }
 
-/** Whether the program was started to ignore the signal, as `nohup` does. A handler would end that. */
+/** Whether the signal was inherited as ignored, as under `nohup`. Installing a handler would undo that. */
 function isIgnored(signal: number): boolean {
   const mask = /^SigIgn:\s*([0-9a-f]+)$/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0";
   return ((BigInt(`0x${mask}`) >> BigInt(signal - 1)) & 1n) === 1n;
 }
 
 /**
- * Calls `work` with a signal that Ctrl-C aborts, so that it can clean up. Then it fails at once, because a read of a pipe may never end.
+ * Calls `work` with a signal that aborts on Ctrl-C, so that it can clean up. Rejects without waiting for `work`,
+ * because a read from a pipe may block forever.
  *
  * @throws Interrupted, after which the process must exit
  */

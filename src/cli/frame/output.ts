@@ -4,14 +4,14 @@ import { jsonText } from "./printable.ts";
 
 const STDOUT = 1;
 
-/** Writes bytes to the standard output. They have left this process when it returns, so an exit loses none. */
+/** Writes to standard output synchronously, so nothing is lost on exit. */
 export function write(bytes: Uint8Array): void {
   let at = 0;
   while (at < bytes.length) {
     try {
       at += writeSync(STDOUT, bytes, at);
     } catch (error) {
-      // Another program may have made the pipe non-blocking.
+      // Another process may have made the pipe non-blocking.
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
       Bun.sleepSync(1);
     }
@@ -28,7 +28,7 @@ export function printJson(value: unknown): void {
   print(jsonText(value));
 }
 
-/** Whether the error says that the reader of the standard output has closed it, as `head` does. */
+/** Whether the error means that the reader closed the pipe, as `head` does. */
 export function isClosedPipe(error: unknown): boolean {
   const { code, syscall } = error as NodeJS.ErrnoException;
   return code === "EPIPE" && syscall === "write";
@@ -39,7 +39,7 @@ export function heading(text: string): string {
   return styleText("bold", text, { stream: process.stdout });
 }
 
-const LINES = 1000;
+const LINES_PER_WRITE = 1000;
 
 /** Prints many lines with few system calls. */
 export function printLines(lines: Iterable<string>): void {
@@ -50,7 +50,7 @@ export function printLines(lines: Iterable<string>): void {
   };
   for (const line of lines) {
     batch.push(line);
-    if (batch.length === LINES) flush();
+    if (batch.length === LINES_PER_WRITE) flush();
   }
   flush();
 }

@@ -1,24 +1,22 @@
-/**
- * Control characters, and those that reorder text. A terminal obeys them, and names and values are anybody's.
- */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for these
+/** Control and bidirectional formatting characters. Terminals interpret them, and names and values are untrusted. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose
 const CONTROLS = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 
-/** A text on one line, with control characters as escapes such as `\u001b`. */
+/** Escapes control characters, including line breaks, in the form `\u001b`. */
 export function printable(text: string): string {
   return text.replace(CONTROLS, escaped);
 }
 
-/** As `printable`, with its line breaks and tabs. */
+/** Like `printable`, but preserves line breaks and tabs. */
 export function printableLines(text: string): string {
   return text.replace(CONTROLS, character =>
     character === "\n" || character === "\t" ? character : escaped(character),
   );
 }
 
-/** JSON that is safe on a terminal: its strings have escapes for all control characters, and mean the same. */
+/** Serializes to JSON with all control characters escaped, so that it is safe to print on a terminal. */
 export function jsonText(value: unknown): string {
   return printable(JSON.stringify(value));
 }

@@ -2,11 +2,11 @@ import { ProgressLine } from "../../base/progress-line.ts";
 import { sizeText } from "../../base/size-text.ts";
 import { printable } from "./printable.ts";
 
-/** Work that takes less time shows nothing. */
+/** Delay before progress is shown, so that quick commands print nothing. */
 const QUIET_MS = 500;
-const EVERY_MS = 100;
+const REDRAW_MS = 100;
 
-/** Shows the progress of long work on a terminal, in one line that disappears at the end. */
+/** Shows bytes transferred and throughput on a terminal. The line is erased on dispose. */
 export class Progress implements Disposable {
   readonly #what: string;
   readonly #read: () => { bytes: number; of?: number };
@@ -14,11 +14,11 @@ export class Progress implements Disposable {
   readonly #since = performance.now();
   readonly #line = new ProgressLine();
 
-  /** `read` returns the bytes done, and their total if it is known. */
+  /** `read` returns the bytes transferred so far, and the total if known. */
   constructor(what: string, read: () => { bytes: number; of?: number }) {
     this.#what = printable(what);
     this.#read = read;
-    if (process.stderr.isTTY) this.#timer = setInterval(() => this.#show(), EVERY_MS);
+    if (process.stderr.isTTY) this.#timer = setInterval(() => this.#show(), REDRAW_MS);
   }
 
   #show(): void {

@@ -8,11 +8,11 @@ import { cellText, elementAt, isTemporal, primitiveText } from "../../forms/valu
 import { Tensor } from "../../tensor/index.ts";
 import { printable, printableLines } from "./printable.ts";
 
-const MOST_ROWS = 20;
-const MOST_ELEMENTS = 1000;
+const MAX_ROWS = 20;
+const MAX_ELEMENTS = 1000;
 const MAX_CELL_LENGTH = 1000;
 
-/** Shows a value to people, as a tree or a table. Nothing in it can control the terminal. */
+/** Formats a value as a tree or table, with terminal control characters escaped. */
 export function readable(value: unknown, depth: number): string {
   return printableLines(textOf(value, depth)).trimEnd();
 }
@@ -30,17 +30,17 @@ function textOf(value: unknown, depth: number): string {
   }
 }
 
-/** Spells the escapes in quoted strings as `printable` does. */
+/** Rewrites `\xNN` escapes in quoted strings to the `\uNNNN` form that `printable` uses. */
 function stylize(text: string, style: string): string {
   if (style !== "string") return text;
   return text.replace(/\\(?:\\|x(\w\w))/g, (all, hex?: string) => (hex ? `\\u00${hex.toLowerCase()}` : all));
 }
 
-/** Returns the object itself to get the default format. */
+/** Custom `inspect` hook. Returning `this` selects the default format. */
 function inspectPart(this: object, depth: number, options: InspectOptions): unknown {
   if (isTable(this)) {
     const rows = rowsOf(this);
-    return frame(this.names.map(String), rows.length, row => {
+    return drawTable(this.names.map(String), rows.length, row => {
       const { length, at } = rows.at(row) as Group;
       return Array.from({ length }, (_, column) => cellText(at(column), MAX_CELL_LENGTH));
     });
@@ -60,17 +60,17 @@ function tensorText(tensor: Tensor): string {
   const title = `${dtype} [${shape.join(", ")}]`;
   if (size === 0) return title;
   const options = { depth: null, maxArrayLength: null };
-  if (size <= MOST_ELEMENTS) return `${title}\n${inspect(tensor.toArray(), options)}`;
-  const first = Array.from({ length: MOST_ELEMENTS }, (_, i) => elementAt(tensor, i));
+  if (size <= MAX_ELEMENTS) return `${title}\n${inspect(tensor.toArray(), options)}`;
+  const first = Array.from({ length: MAX_ELEMENTS }, (_, i) => elementAt(tensor, i));
   return `${title}\n${inspect(first, options)}\n… and ${size - first.length} more elements`;
 }
 
-/** Whether it is a list of plain objects without further levels. */
+/** Whether the value is an array of flat plain objects, which can be shown as a table. */
 function isRows(value: unknown): value is Record<string, unknown>[] {
   return (
     Array.isArray(value) &&
     value.length > 1 &&
-    Array.from(value.slice(0, MOST_ROWS)).every(
+    Array.from(value.slice(0, MAX_ROWS)).every(
       row =>
         typeof row === "object" &&
         row !== null &&
@@ -81,15 +81,15 @@ function isRows(value: unknown): value is Record<string, unknown>[] {
 }
 
 function objectsText(rows: readonly Record<string, unknown>[]): string {
-  const keys = [...new Set(rows.slice(0, MOST_ROWS).flatMap(Object.keys))];
+  const keys = [...new Set(rows.slice(0, MAX_ROWS).flatMap(Object.keys))];
   const text = (cell: unknown) => (typeof cell === "string" ? cellText(cell, MAX_CELL_LENGTH) : primitiveText(cell));
-  return frame(keys, rows.length, i => keys.map(key => (Object.hasOwn(rows[i]!, key) ? text(rows[i]![key]) : "")));
+  return drawTable(keys, rows.length, i => keys.map(key => (Object.hasOwn(rows[i]!, key) ? text(rows[i]![key]) : "")));
 }
 
-/** Draws the first rows. Bun.inspect.table takes objects, so it would merge and reorder columns. */
-function frame(names: readonly string[], count: number, cellsOf: (row: number) => string[]): string {
-  const shown = Array.from({ length: Math.min(count, MOST_ROWS) }, (_, row) => [String(row), ...cellsOf(row)]);
-  // Cells with line breaks or escapes would break the frame.
+/** Draws the first rows as a boxed table. Bun.inspect.table takes objects, so it would merge and reorder columns. */
+function drawTable(names: readonly string[], count: number, cellsOf: (row: number) => string[]): string {
+  const shown = Array.from({ length: Math.min(count, MAX_ROWS) }, (_, row) => [String(row), ...cellsOf(row)]);
+  // Cells with line breaks or escapes would break the borders.
   const rows = padCells([["", ...names], ...shown].map(cells => cells.map(printable)));
   const [head, ...body] = rows.map(cells => `│ ${cells.join(" │ ")} │`);
   const rule = (joint: string) => rows[0]!.map(cell => "─".repeat(Bun.stringWidth(cell) + 2)).join(joint);

@@ -2,22 +2,22 @@ import { messageFor } from "../../base/advice.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
 import { printableLines } from "./printable.ts";
 
-/** Tells a person why a list is empty. A script only gets the empty list. */
+/** Explains an empty listing, but only on a terminal. */
 export function explainEmpty(reason: string): void {
   if (process.stdout.isTTY) writeError(`${reason}\n`);
 }
 
-/** Prints the reason of a failure to the standard error. */
+/** Prints an error or warning to standard error. */
 export function report(problem: Error | string): void {
   writeError(`plasmid: ${typeof problem === "string" ? problem : messageFor(problem, "cli")}\n`);
 }
 
-/** Writes to the standard error. The text may echo arguments, files or replies. */
+/** Writes to standard error. Sanitizes the text, which may echo arguments, files or replies. */
 export function writeError(text: string): void {
   process.stderr.write(sanitized(text));
 }
 
-/** Returns a diagnostic without control characters, and without passwords from the command line. */
+/** Escapes control characters and masks passwords that were passed on the command line. */
 export function sanitized(text: string): string {
   const hide = (text: string, argument: string) => text.replaceAll(argument, () => hideRedisPassword(argument));
   return printableLines(process.argv.reduce(hide, text));

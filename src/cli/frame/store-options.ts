@@ -8,7 +8,7 @@ import { UsageError } from "./errors.ts";
 import { printJson } from "./output.ts";
 import { report } from "./report.ts";
 
-/** The options of commands about one store. */
+/** Options shared by commands that operate on one store. */
 export interface StoreOptions {
   store?: string;
   directory?: string;
@@ -20,14 +20,14 @@ export function withStoreOptions(command: Command): Command {
   return withStoreName(command).option(...JSON_OPTION);
 }
 
-/** Adds `--store` and `--directory`, for commands where `--json` is the form of a file. */
+/** Adds `--store` and `--directory`, for commands where `--json` selects a file format. */
 export function withStoreName(command: Command): Command {
   return command.option(...STORE_OPTION).option(...DIRECTORY_OPTION);
 }
 
-/** Why a list of stores is empty. People also look as another user, such as with sudo. */
+/** Explains an empty list of stores. A common cause is running as another user, such as with sudo. */
 export function noStores(directory: string | undefined): string {
-  return `There are no stores in ${directoryOf({ directory })}. Each user has a folder of their own.`;
+  return `There are no stores in ${directoryOf({ directory })}. Each user has a separate directory.`;
 }
 
 /** @throws UsageError if no store is named */
@@ -37,17 +37,17 @@ export function storeNameOf({ store, directory }: StoreOptions): string {
   const names = Store.list({ directory });
   const known =
     names.length === 0
-      ? "there is none yet, and `plasmid put` makes one with --create"
+      ? "there is none yet; `plasmid put --create` creates one"
       : `existing stores: ${names.slice(0, 10).join(", ")}`;
   throw new UsageError(`name the store: --store NAME, or PLASMID_STORE; ${known}`);
 }
 
-/** The stores that the arguments name, or else the one of `--store`. */
+/** Returns the stores named as arguments, falling back to `--store`. */
 export function storeNamesOf(names: string[], { store }: StoreOptions): string[] {
   return names.length > 0 || store === undefined ? names : [store];
 }
 
-/** Reads the arguments `[STORE] WHAT`. @throws UsageError if one of them is missing */
+/** Parses the arguments `[STORE] WHAT`. @throws UsageError if one of them is missing */
 export function storeAnd(
   what: string,
   first: string | undefined,
@@ -56,19 +56,19 @@ export function storeAnd(
 ): [store: string, other: string] {
   if (first !== undefined && second !== undefined) return [first, second];
   const store = options.store ?? process.env.PLASMID_STORE;
-  // The name of the store alone means that the other argument is forgotten.
+  // A lone argument that equals the store's name means that the other argument was forgotten.
   if (first !== undefined && store && first !== store) return [store, first];
-  throw new UsageError(`an argument is missing: give STORE and ${what}, or ${what} and --store NAME`);
+  throw new UsageError(`an argument is missing: specify STORE and ${what}, or ${what} and --store NAME`);
 }
 
-/** Opens the store of the options, which must exist. It is not converted, because programs of an older version may want to open it. */
+/** Opens an existing store without converting its layout, because clients of an older version may still need it. */
 export function openStore(options: StoreOptions): Store {
   return Store.open(storeNameOf(options), { directory: options.directory, mustExist: true, convert: false });
 }
 
 /**
- * Calls `work` for each object. A failure is printed, the next object has its turn, and the exit code becomes 1. With --json, the others are
- * printed, except those for which `work` returns false.
+ * Calls `work` for each named object. On failure, prints the error, sets exit code 1 and continues. With --json, prints
+ * each name that succeeded, unless `work` returned false.
  */
 export function forEachTarget(
   options: StoreOptions,
@@ -88,10 +88,9 @@ export function forEachTarget(
 }
 
 /**
- * Opens existing stores one after the other, and does `work` with each. A failure is printed, the next store has its turn, and the exit code
- * becomes 1.
- * The call is a client of the store like any other: a "last-close" store stays if another process has it open.
- * The call does not convert the store of an older version, because that version may still want to open it.
+ * Opens each existing store in turn and calls `work`. On failure, prints the error, sets exit code 1 and continues.
+ * This process counts as an ordinary client: a "last-close" store survives only if another process has it open.
+ * Stores are not converted, because clients of an older version may still need them.
  */
 export function withEachStore(
   names: readonly string[],

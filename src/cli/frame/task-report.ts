@@ -7,12 +7,12 @@ export interface TaskOptions extends ClusterOptions {
   store?: string;
 }
 
-/** Adds the options of commands that ask this machine's server about its tasks. */
+/** Adds the options of commands that query the local server about its tasks. */
 export function withTaskOptions(command: Command): Command {
   return withClusterOptions(command.option("--store <NAME>", "the store (default: PLASMID_STORE, or the first one)"));
 }
 
-/** Asks the server for its tasks and actors. @throws NodeUnavailableError, and the errors of the server */
+/** Asks the server for its tasks and actors. @throws NodeUnavailableError, or an error from the server */
 export async function reportOf(options: TaskOptions): Promise<HostReport> {
   const server = serverOf(options);
   const { stores } = await server.ask<{ stores: { name: string }[] }>("GET", "/v1/stores").catch(explain);
@@ -20,10 +20,10 @@ export async function reportOf(options: TaskOptions): Promise<HostReport> {
   return await server.ask<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
 }
 
-// The user may look for the pool of a program, which no server knows.
+// The user may expect to see an application's own pool, which the server knows nothing about.
 function explain(error: unknown): never {
   if (!(error instanceof NodeUnavailableError)) throw error;
   const advice =
-    "This command shows only the pool of `plasmid serve --workers N`. After Pool.open, use pool.progress().";
+    "This command shows only the pool of `plasmid serve --workers N`. For a pool from Pool.open, use pool.progress().";
   throw new NodeUnavailableError(error.message, { cause: error.cause }, advice);
 }

@@ -2,7 +2,7 @@ import { formatTable } from "../../base/table.ts";
 import type { StructureName } from "../../store/structure-name.ts";
 import { printable } from "./printable.ts";
 
-/** Formats a time for people: `90 s`, `5 min`, `7 h`. */
+/** Formats a duration in a single unit: `90 s`, `5 min`, `7 h`. */
 export function ageText(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 120) return `${seconds} s`;
@@ -15,10 +15,10 @@ export function countOf(objects: number): string {
   return `${objects} ${objects === 1 ? "object" : "objects"}`;
 }
 
-/** Stands for the command of a process whose pid means another process here. */
+/** Shown instead of the command line of a process whose pid is not valid in this namespace. */
 export const ELSEWHERE = "(in another pid namespace)";
 
-/** How a line names an object: by its name, as the structure that it is, or by its ref. */
+/** Labels an object by its name, by the structure it implements (such as a lock), or by its ref. */
 export function titleOf(object: {
   name: string | undefined;
   structure: StructureName | undefined;
@@ -28,7 +28,7 @@ export function titleOf(object: {
   return printable(structure === undefined ? (name ?? ref) : `${structure.kind} ${structure.name}`);
 }
 
-/** Rows of texts below their headings, as columns. */
+/** Formats a table, escaping control characters in the cells. */
 export function tableText(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   return formatTable(
     headings,

@@ -1,7 +1,7 @@
 import { parseTime } from "../../base/duration.ts";
 import { UsageError } from "./errors.ts";
 
-/** Reads a whole number, as an option's value. */
+/** Returns a parser for a non-negative integer option. */
 export function count(option: string): (text: string) => number {
   return text => {
     if (/^\d{1,9}$/.test(text)) return Number(text);
@@ -10,11 +10,11 @@ export function count(option: string): (text: string) => number {
 }
 
 /** Collects the values of an option that can be repeated. */
-export function collect(value: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), value];
+export function collect(value: string, previous: readonly string[] | undefined): string[] {
+  return [...(previous ?? []), value];
 }
 
-/** Reads a time such as `5`, `5s`, `200ms` or `2m`, and returns milliseconds. */
+/** Returns a parser that converts a duration such as `5`, `5s`, `200ms` or `2m` to milliseconds. */
 export function time(option: string): (text: string) => number {
   return text => {
     const ms = parseTime(text);
