@@ -1,11 +1,12 @@
 import { checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
-import { inNextTurn, MAX_TIMER_MS, startUserTimeout } from "../base/clock.ts";
+import { nextTurn } from "../base/clock.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { Store } from "../store/store.ts";
-import { aborted, checkSignal, whenAborted } from "../store/wait/wait-options.ts";
+import { aborted, checkSignal } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
 import { decodedBytesOf, Entries, storeNameOf } from "./entries.ts";
 import type { Entry } from "./entry.ts";
@@ -511,26 +512,17 @@ function settled(result: Promise<unknown>): Promise<Arrived> {
   );
 }
 
-/** Waits for an outcome, at most for so long. 0: until all functions have ended that need no turn of the event loop. */
-function within(outcome: Promise<Arrived>, ms: number): Promise<Arrived | undefined> {
-  if (ms > MAX_TIMER_MS) return outcome;
-  return new Promise(resolve => {
-    const late = () => resolve(undefined);
-    const timer = ms === 0 ? undefined : startUserTimeout(late, ms);
-    if (timer === undefined) inNextTurn(late);
-    else timer.unref();
-    void outcome.then(result => {
-      timer?.cancel();
-      resolve(result);
-    });
-  });
+/** Waits at most `timeoutMs`. With 0, only a computation that finishes without yielding to the event loop is in time. */
+function within(outcome: Promise<Arrived>, timeoutMs: number): Promise<Arrived | undefined> {
+  if (timeoutMs > 0) return race(outcome, { timeoutMs, unref: true });
+  return Promise.race([outcome, nextTurn().then(() => undefined)]);
 }
 
 /** Waits for a result, at most until the signal is aborted. */
 function until<R>(result: Promise<R>, signal: AbortSignal | undefined, store: string): Promise<R> {
   if (signal === undefined) return result;
-  return new Promise((resolve, reject) => {
-    const forget = whenAborted(signal, () => reject(aborted(signal, store)));
-    result.then(resolve, reject).finally(forget);
-  });
+  const onAbort = () => {
+    throw aborted(signal, store);
+  };
+  return race(result, { signal, onAbort });
 }

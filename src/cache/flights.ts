@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { MAX_TIMER_MS, startTimeout, startUserTimeout, type Timeout } from "../base/clock.ts";
 import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
+import { race } from "../base/race.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { Dependencies, type Wanted } from "./dependencies.ts";
@@ -231,13 +232,11 @@ export class Flights {
       isOver: false,
     };
     const { signal } = abort;
-    // A function may ignore its signal. The next one must not wait for it.
-    const aborted = new Promise<never>((_, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-    });
     try {
       signal.throwIfAborted();
-      return await Promise.race([computing.run(own, () => job.run(signal, () => flight.callers > 1)), aborted]);
+      const result = computing.run(own, () => job.run(signal, () => flight.callers > 1));
+      // The function may ignore its signal, and the next computation must not wait for it.
+      return await race(result, { signal });
     } catch (error) {
       // If nobody waits any more, another caller may compute the value.
       if (!signal.aborted || signal.reason instanceof TimedOutError) job.fail(error);

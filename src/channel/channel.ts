@@ -3,10 +3,11 @@ import { checkInteger, checkOnlyOptions, refuseNew, shown } from "../base/argume
 import { startUserTimeout } from "../base/clock.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { whenAborted } from "../base/race.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
-import { checkSignal, type WaitOptions, whenAborted } from "../store/wait/wait-options.ts";
+import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { Inbox, type Received } from "./inbox.ts";

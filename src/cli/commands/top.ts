@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from "node:timers/promises";
+import { race } from "../../base/race.ts";
 import { sizeText } from "../../base/size-text.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
@@ -88,7 +88,7 @@ async function follow(names: string[], options: Options): Promise<void> {
               .join("\n")
           : text;
         print(isScreen ? `${CLEAR}${shown}` : shown);
-        await sleep(every, undefined, { signal });
+        await race(new Promise(() => {}), { timeoutMs: every, signal });
       }
     });
   } catch (error) {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
+import { race } from "../../base/race.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -41,11 +42,8 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
     process.on(name, handler);
     return [name, handler] as const;
   });
-  const aborted = new Promise<never>((_, reject) => {
-    controller.signal.addEventListener("abort", () => reject(controller.signal.reason));
-  });
   try {
-    return await Promise.race([work(controller.signal), aborted]);
+    return await race(work(controller.signal), { signal: controller.signal });
   } finally {
     // After an interrupt the process cleans up and exits, which a second Ctrl-C must not cut short.
     if (!controller.signal.aborted) for (const [name, handler] of handlers) process.off(name, handler);

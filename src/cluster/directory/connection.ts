@@ -1,7 +1,8 @@
 import { RedisClient } from "bun";
-import { now, startTimeout } from "../../base/clock.ts";
+import { now } from "../../base/clock.ts";
 import { DirectoryUnavailableError, InvalidArgumentError } from "../../base/errors.ts";
 import { hidePassword } from "../../base/hide-password.ts";
+import { race } from "../../base/race.ts";
 import { directoryError, replyCode } from "./failure.ts";
 
 /** The server has to reply within this time. Bun's client itself would wait forever. */
@@ -121,19 +122,13 @@ export class Connection {
 
   /** @throws DirectoryUnavailableError if there is no reply in time */
   async #inTime<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
-    const { promise, reject } = Promise.withResolvers<never>();
-    const end = () => reject(new DirectoryUnavailableError(`the directory at ${this.#place} does not reply`));
+    const fail = () => {
+      throw new DirectoryUnavailableError(`the directory at ${this.#place} does not reply`);
+    };
     const due = now() + timeoutMs;
-    let timer = startTimeout(() => {
-      // If this process itself was busy, the reply may be here, but unread.
-      if (now() - due < STALL_MS) end();
-      else timer = startTimeout(end, STALL_MS);
-    }, timeoutMs);
-    try {
-      return await Promise.race([reply, promise]);
-    } finally {
-      timer.cancel();
-    }
+    // If this process was busy, the reply may have arrived but not been read yet.
+    const onTimeout = () => (now() - due < STALL_MS ? fail() : race(reply, { timeoutMs: STALL_MS, onTimeout: fail }));
+    return await race(reply, { timeoutMs, onTimeout });
   }
 }
 

@@ -1,5 +1,6 @@
-import { sleep, startTimeout } from "../../base/clock.ts";
+import { sleep } from "../../base/clock.ts";
 import { AbortedError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
 import { checkObjectName } from "../../store/name.ts";
 import type { DirectoryAddress } from "./connection.ts";
 import { Entries } from "./entries.ts";
@@ -161,17 +162,12 @@ export class Directory {
     for (;;) {
       if (signal?.aborted) throw new AbortedError("the wait was aborted by its signal", { cause: signal.reason });
       const { promise, resolve } = Promise.withResolvers<void>();
-      const wake = () => resolve();
-      const forget = this.#publications.watch(objectField(name), wake);
-      signal?.addEventListener("abort", wake);
-      const timer = startTimeout(wake, LOOK_MS);
+      const forget = this.#publications.watch(objectField(name), () => resolve());
       try {
         const ref = await this.lookUp(name);
         if (ref !== undefined) return ref;
-        await promise;
+        await race(promise, { timeoutMs: LOOK_MS, signal, onAbort: () => {} });
       } finally {
-        timer.cancel();
-        signal?.removeEventListener("abort", wake);
         forget();
       }
     }

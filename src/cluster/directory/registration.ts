@@ -1,5 +1,6 @@
-import { now, sleep, startTimeout } from "../../base/clock.ts";
+import { now, sleep } from "../../base/clock.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
 import { Connection, type DirectoryAddress, REPLY_MS, type Script } from "./connection.ts";
 import type { Entries } from "./entries.ts";
 import { LIFE_MS, type Members, RENEWAL_MS, RETRY_MS, SETTLE_MS } from "./members.ts";
@@ -85,7 +86,7 @@ export class Registration {
       const left = (this.isAvailable ? start : this.#answered) + REPLY_MS - now();
       if (left <= 0) throw this.#failure ?? new DirectoryUnavailableError("the directory cannot be reached");
       if (!this.isAvailable) {
-        await Promise.race([this.#registered?.promise ?? sleep(1), sleep(left)]);
+        await race(this.#registered?.promise ?? sleep(1), { timeoutMs: left });
         continue;
       }
       const connection = this.#connection!;
@@ -153,10 +154,8 @@ export class Registration {
 
   async #pause(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = startTimeout(resolve, ms);
     this.#wake = resolve;
-    await promise;
-    timer.cancel();
+    await race(promise, { timeoutMs: ms });
   }
 
   #unregister(): void {

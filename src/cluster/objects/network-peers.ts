@@ -1,5 +1,6 @@
-import { now, sleep, startTimeout } from "../../base/clock.ts";
+import { now } from "../../base/clock.ts";
 import { AbortedError, NodeUnavailableError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import type { Directory } from "../directory/directory.ts";
@@ -85,22 +86,16 @@ export class NetworkPeers implements Peers {
   ): Promise<unknown> {
     const link = this.#linkTo(node);
     const { timeoutMs = ANSWER_MS, signal } = options;
-    const { promise, reject } = Promise.withResolvers<never>();
-    const late = () => {
+    const onTimeout = () => {
       // The connection may be dead, although nobody has ended it.
       if (this.#links.get(node)?.client === link) this.#links.delete(node);
       link.close();
-      reject(new NodeUnavailableError(`the node ${node} does not answer in time`));
+      throw new NodeUnavailableError(`the node ${node} does not answer in time`);
     };
-    const abort = () => reject(new AbortedError("the request to another node was aborted", { cause: signal?.reason }));
-    const timer = startTimeout(late, timeoutMs);
-    signal?.addEventListener("abort", abort);
-    try {
-      return await Promise.race([link.send(path, body), promise]);
-    } finally {
-      timer.cancel();
-      signal?.removeEventListener("abort", abort);
-    }
+    const onAbort = () => {
+      throw new AbortedError("the request to another node was aborted", { cause: signal?.reason });
+    };
+    return await race(link.send(path, body), { timeoutMs, onTimeout, signal, onAbort });
   }
 
   async download(node: string, download: Download, signal: AbortSignal): Promise<number> {
@@ -123,8 +118,7 @@ export class NetworkPeers implements Peers {
   async holders(id: string): Promise<string[]> {
     try {
       // Without the directory, the home is the better choice.
-      const late = sleep(HOLDERS_MS).then(() => undefined);
-      const nodes = (await Promise.race([this.#directory?.holders(id), late])) ?? [];
+      const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDERS_MS })) ?? [];
       return nodes.map(node => node.id).filter(node => node !== this.#access.number);
     } catch {
       return [];

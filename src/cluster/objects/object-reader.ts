@@ -1,5 +1,6 @@
 import { now, startTimeout } from "../../base/clock.ts";
 import { FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { SpilledFile } from "../../store/node/spilled-file.ts";
@@ -79,7 +80,7 @@ export class ObjectReader {
         return { state: "failed", reason: `it has over ${MOST_REFERENCES} refs: split it into several containers` };
       if (info?.state !== "spilled") return this.#describeLeased(ref);
       // The asker asks again for what is not read from disk in time.
-      const answer = now() < end ? await resultBy(this.#describeSpilled(ref), end) : undefined;
+      const answer = now() < end ? await race(this.#describeSpilled(ref), { timeoutMs: end - now() }) : undefined;
       return answer ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };
@@ -143,16 +144,4 @@ export class ObjectReader {
 
 function isInline(lengths: readonly number[]): boolean {
   return lengths.reduce((sum, length) => sum + length) <= INLINE_BYTES;
-}
-
-/** Undefined if `work` is not done at that time. It goes on, and its result counts for nobody. */
-async function resultBy<R>(work: Promise<R>, end: number): Promise<R | undefined> {
-  work.catch(() => undefined);
-  const timer = Promise.withResolvers<undefined>();
-  const timeout = startTimeout(() => timer.resolve(undefined), Math.max(0, end - now()));
-  try {
-    return await Promise.race([work, timer.promise]);
-  } finally {
-    timeout.cancel();
-  }
 }

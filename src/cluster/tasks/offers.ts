@@ -1,4 +1,5 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { race } from "../../base/race.ts";
 import type { Job } from "../../tasks/scheduler/job.ts";
 import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
 import type { NodeService } from "../node-service.ts";
@@ -140,9 +141,7 @@ export class Offers {
       const queued = isOwn ? [] : this.#takeQueued(node, load.idle - jobs.length);
       if (isOwn) this.#keep(jobs);
       else await this.#send(node, jobs, queued);
-      const timer = startTimeout(resolve, isOwn ? IDLE_MS : PAUSE_MS);
-      await promise;
-      timer.cancel();
+      await race(promise, { timeoutMs: isOwn ? IDLE_MS : PAUSE_MS });
     }
     this.#targets.delete(node);
     this.#keep(target.take(Number.POSITIVE_INFINITY));

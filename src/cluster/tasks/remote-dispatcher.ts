@@ -1,4 +1,5 @@
-import { now, sleep } from "../../base/clock.ts";
+import { now } from "../../base/clock.ts";
+import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -348,7 +349,7 @@ export class RemoteDispatcher {
     const open = this.#resending.get(node) ?? { count: 0, end: Promise.withResolvers<void>() };
     this.#resending.set(node, open);
     open.count++;
-    void Promise.race([Promise.allSettled([sending]), sleep(timeouts.taskOrderMs)]).then(() => {
+    void race(Promise.allSettled([sending]), { timeoutMs: timeouts.taskOrderMs }).then(() => {
       if (--open.count > 0) return;
       this.#resending.delete(node);
       open.end.resolve();

@@ -1,7 +1,8 @@
 import { checkOptions, shown, warnOfOptions, warnOnce } from "../../base/arguments.ts";
-import { MAX_TIMER_MS, now, startUserTimeout } from "../../base/clock.ts";
+import { now } from "../../base/clock.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
 import type { OptionNames } from "../../base/option-names.ts";
+import { race } from "../../base/race.ts";
 
 /**
  * How long a call waits.
@@ -64,42 +65,6 @@ export function checkSignal(options: { signal?: AbortSignal } | undefined, store
   return signal;
 }
 
-interface Aborting {
-  readonly callbacks: Set<() => void>;
-  readonly listener: () => void;
-}
-
-const aborting = new WeakMap<AbortSignal, Aborting>();
-
-/**
- * Calls `onAbort` when the signal is aborted, until the returned function is called. All waits with one signal share a listener, because the
- * engine searches all listeners of a signal to add or remove one.
- */
-export function whenAborted(signal: AbortSignal, onAbort: () => void): () => void {
-  let shared = aborting.get(signal);
-  if (shared === undefined) {
-    shared = newAborting();
-    aborting.set(signal, shared);
-  }
-  const { callbacks, listener } = shared;
-  if (callbacks.size === 0) signal.addEventListener("abort", listener, { once: true });
-  callbacks.add(onAbort);
-  return () => {
-    // A signal with a listener is not collected as long as it can still be aborted.
-    if (callbacks.delete(onAbort) && callbacks.size === 0) signal.removeEventListener("abort", listener);
-  };
-}
-
-// A function of its own, because a closure keeps all variables around it that any closure uses. In `whenAborted`, the listener would keep the first
-// wait, with its value, as long as the signal lives.
-function newAborting(): Aborting {
-  const callbacks = new Set<() => void>();
-  const listener = () => {
-    for (const callback of callbacks) callback();
-  };
-  return { callbacks, listener };
-}
-
 /** The error of a wait that its signal ended. */
 export function aborted(signal: AbortSignal, store: string): AbortedError {
   return new AbortedError("the wait was aborted by its signal", { store, cause: signal.reason });
@@ -117,20 +82,14 @@ export function within<T>(
   deadline: number,
   store: string,
 ): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = () => finish(() => reject(aborted(signal!, store)));
-    const onTimeout = () => finish(() => reject(new TimedOutError(`${what} takes longer than timeoutMs`, { store })));
-    const leftMs = Math.max(0, Math.ceil(deadline - now()));
-    const timer = leftMs <= MAX_TIMER_MS ? startUserTimeout(onTimeout, leftMs) : undefined;
-    const finish = (end: () => void) => {
-      timer?.cancel();
-      forgetSignal?.();
-      end();
-    };
-    const forgetSignal = signal && whenAborted(signal, onAbort);
-    work.then(
-      value => finish(() => resolve(value)),
-      error => finish(() => reject(error)),
-    );
+  return race(work, {
+    timeoutMs: Math.ceil(deadline - now()),
+    onTimeout: (): never => {
+      throw new TimedOutError(`${what} takes longer than timeoutMs`, { store });
+    },
+    signal,
+    onAbort: (signal): never => {
+      throw aborted(signal, store);
+    },
   });
 }

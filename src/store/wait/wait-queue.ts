@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
-import { aborted, checkSignal, timeoutOf, type WaitOptions, whenAborted } from "./wait-options.ts";
+import { whenAborted } from "../../base/race.ts";
+import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
 /** So many awaited objects need no pause between two looks. */
