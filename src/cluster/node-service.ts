@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
-import { now, sleep, startInterval, startTimeout, type Timeout } from "../base/clock.ts";
+import { now, startInterval, startTimeout, type Timeout } from "../base/clock.ts";
 import { timeouts } from "../base/timeouts.ts";
+import { WaitGroup } from "../base/wait-group.ts";
 import { ObjectRef, parsedOriginOf } from "../object/ref.ts";
 import { decodeMessage } from "../rpc/encoding.ts";
 import { openMessages, type Store } from "../store/store.ts";
@@ -70,7 +71,7 @@ export class NodeService {
   readonly #log: Report;
   #directory!: Directory;
   #timer: Timeout | undefined;
-  #isUpdating = false;
+  readonly #updating = new WaitGroup();
   #isStopped = false;
   /** When this node was last asked for a collection, or has asked others. */
   #collectedAt = Number.NEGATIVE_INFINITY;
@@ -314,7 +315,7 @@ export class NodeService {
     this.#timer?.cancel();
     this.#ready.stop();
     await this.#fetcher.stop();
-    while (this.#isUpdating) await sleep(1);
+    await this.#updating.wait();
     this.#peers.close();
     await this.#directory.close().catch(() => undefined);
     this.#store.internals.node.leave();
@@ -397,8 +398,8 @@ export class NodeService {
   }
 
   async #update(): Promise<void> {
-    if (this.#isUpdating) return;
-    this.#isUpdating = true;
+    if (this.#updating.count > 0) return;
+    this.#updating.add();
     try {
       const { used, freedTotal, evictedTotal } = this.#store.stats();
       this.#directory.update({ used });
@@ -411,7 +412,7 @@ export class NodeService {
     } catch (error) {
       this.#log("the refs of other nodes cannot be updated", error);
     } finally {
-      this.#isUpdating = false;
+      this.#updating.done();
     }
   }
 

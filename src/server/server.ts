@@ -1,7 +1,8 @@
 import type { RequestListener } from "node:http";
 import packageJson from "../../package.json" with { type: "json" };
 import { messageFor } from "../base/advice.ts";
-import { now, sleep } from "../base/clock.ts";
+import { now } from "../base/clock.ts";
+import { WaitGroup } from "../base/wait-group.ts";
 import { loadArrow } from "../forms/arrow.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext } from "./context.ts";
@@ -69,7 +70,7 @@ export class PlasmidServer {
   readonly #context: ServerContext;
   readonly #locks: LockWatch;
   readonly #listeners: Listener[] = [];
-  #running = 0;
+  readonly #running = new WaitGroup();
   readonly #stopping = new AbortController();
 
   private constructor(settings: ServeSettings, log: Log, routes: readonly Route<ServerContext>[]) {
@@ -142,7 +143,7 @@ export class PlasmidServer {
     this.#stopping.abort();
     const end = now() + STOP_MS;
     await this.#context.tasks.stop(STOP_MS);
-    while (this.#running > 0 && now() < end) await sleep(20);
+    await this.#running.wait(end - now());
     await this.#context.node?.stop();
     this.#close();
   }
@@ -160,8 +161,8 @@ export class PlasmidServer {
     return async (request, response) => {
       // A client may send thousands of requests at once and read nothing. Their responses would pile up in memory.
       if (response.socket === null) await new Promise(resolve => response.once("socket", resolve));
-      this.#running++;
-      response.once("close", () => this.#running--);
+      this.#running.add();
+      response.once("close", () => this.#running.done());
       response.setHeader("x-content-type-options", "nosniff");
       // A name may get another object at any time, so caches must not guess how long a response is fresh.
       response.setHeader("cache-control", "no-cache");

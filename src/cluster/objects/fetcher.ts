@@ -11,6 +11,7 @@ import {
   TableFullError,
 } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { WaitGroup } from "../../base/wait-group.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
@@ -100,7 +101,7 @@ export class Fetcher {
   readonly #copies: Copies;
   readonly #capacity: () => number;
   #payloadBytes = 0;
-  #running = 0;
+  readonly #running = new WaitGroup();
   #fetched = 0;
   #fetchedBytes = 0;
   #failed = 0;
@@ -133,7 +134,7 @@ export class Fetcher {
   get stats(): FetcherStats {
     return {
       waiting: this.#queues.values().reduce((sum, queue) => sum + queue.length, 0),
-      running: this.#running,
+      running: this.#running.count,
       bytesRunning: this.#admission.used,
       fetched: this.#fetched,
       fetchedBytes: this.#fetchedBytes,
@@ -179,7 +180,7 @@ export class Fetcher {
   /** Ends all transfers. Their drafts are aborted when it resolves. */
   async stop(): Promise<void> {
     this.#stop.abort();
-    while (this.#running > 0) await sleep(1);
+    await this.#running.wait();
   }
 
   #enqueue(wanted: Wanted): void {
@@ -203,7 +204,7 @@ export class Fetcher {
     const batch = queue.splice(0, BATCH);
     if (queue.length === 0) this.#queues.delete(home);
     this.#messages.set(home, messages + 1);
-    this.#running += batch.length;
+    this.#running.add(batch.length);
     void this.#ask(home, batch).finally(() => {
       this.#messages.set(home, this.#messages.get(home)! - 1);
       this.#next(home);
@@ -281,7 +282,7 @@ export class Fetcher {
         bytes += small[i]!;
       } else if (!ENDED.has(code)) left.push(i);
     });
-    this.#running -= batch.length - left.length;
+    this.#running.done(batch.length - left.length);
     this.#fetchedBytes += bytes;
     this.#traffic.addReceived(home, bytes);
     return left;
@@ -293,7 +294,7 @@ export class Fetcher {
     } catch (error) {
       this.#fail(wanted, error);
     } finally {
-      this.#running--;
+      this.#running.done();
     }
   }
 

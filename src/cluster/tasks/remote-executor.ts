@@ -1,5 +1,6 @@
 import { inNextTurn, now, sleep, startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
+import { WaitGroup } from "../../base/wait-group.ts";
 import { Code } from "../../native/code.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -91,7 +92,7 @@ export class RemoteExecutor {
   /** Since when calls wait for their parameters. */
   readonly #arriving = new Map<GuestCall, number>();
   /** The messages about results that other nodes have not answered. */
-  #telling = 0;
+  readonly #telling = new WaitGroup();
   #isStopped = false;
   #toldAt = Number.NEGATIVE_INFINITY;
 
@@ -183,8 +184,12 @@ export class RemoteExecutor {
 
   /** Resolves when other nodes had the time to ask for the last results, or at `end`. This node may stop then. */
   async settled(end: number): Promise<void> {
-    const isDue = () => this.#telling === 0 && now() - this.#toldAt > FETCH_MS;
-    while (!isDue() && now() < end) await sleep(10);
+    for (;;) {
+      await this.#telling.wait(end - now());
+      const leftMs = Math.min(end, this.#toldAt + FETCH_MS) - now();
+      if (leftMs <= 0) return;
+      await sleep(leftMs);
+    }
   }
 
   /** Ends the tasks of nodes that have left. */
@@ -378,8 +383,8 @@ export class RemoteExecutor {
   #newsFor(peer: string, guest: Guest): NonNullable<Guest["news"]> {
     if (guest.news !== undefined) return guest.news;
     guest.news = { parts: [], lines: [] };
-    this.#telling++;
-    inNextTurn(() => void this.#tell(peer, guest).finally(() => this.#telling--));
+    this.#telling.add();
+    inNextTurn(() => void this.#tell(peer, guest).finally(() => this.#telling.done()));
     return guest.news;
   }
 

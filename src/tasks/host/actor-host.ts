@@ -1,4 +1,4 @@
-import { now, sleep } from "../../base/clock.ts";
+import { WaitGroup } from "../../base/wait-group.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -43,6 +43,8 @@ export class ActorHost {
   readonly #settings: ActorSettings;
   readonly #onMessage: (message: FromWorker, child: ActorProcess) => void;
   readonly #calls = new Map<number, Call>();
+  /** Tracks `#calls` while `end` waits for them. */
+  readonly #draining = new WaitGroup();
   readonly #unsent: Call[] = [];
   /** Called when its process has died for the last time. */
   onEnd: () => void = () => undefined;
@@ -122,10 +124,11 @@ export class ActorHost {
   /** Ends the process. Its calls have a moment to end before. `why`: the reason that later calls get. */
   async end(why = this.#why): Promise<void> {
     this.#why = why;
-    const stop = now() + (this.#hasEnded ? 0 : GRACE_MS);
+    const graceMs = this.#hasEnded ? 0 : GRACE_MS;
     this.#hasEnded = true;
     this.#send(this.#unsent.splice(0));
-    while (this.#calls.size > 0 && !this.#child.hasEnded && now() < stop) await sleep(2);
+    this.#draining.set(this.#child.hasEnded ? 0 : this.#calls.size);
+    await this.#draining.wait(graceMs);
     await this.#child.end();
     freeParameters(this.#store, this.#settings.args);
   }
@@ -161,6 +164,7 @@ export class ActorHost {
   #finish(number: number): void {
     const call = this.#calls.get(number);
     this.#calls.delete(number);
+    if (this.#calls.size === 0) this.#draining.set(0);
     if (call === undefined) return;
     freeParameters(this.#store, call.args);
     this.onResult(call.result);
@@ -168,6 +172,7 @@ export class ActorHost {
 
   // The actor begins its calls in order. So those behind the first ones without a result have not begun.
   #died(child: ActorProcess): void {
+    this.#draining.set(0);
     if (this.#store.closed) return;
     this.#unsent.length = 0;
     const isOpen = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));

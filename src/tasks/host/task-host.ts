@@ -1,4 +1,4 @@
-import { now, sleep } from "../../base/clock.ts";
+import { WaitGroup } from "../../base/wait-group.ts";
 import "../client/names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -120,6 +120,8 @@ export class TaskHost {
   readonly #released: ObjectRef[] | undefined;
   #onEnd: () => void = () => undefined;
   #isClosed = false;
+  /** Tracks `jobCount` while `stop` waits for the jobs. */
+  #draining: WaitGroup | undefined;
 
   constructor(store: Store, options: HostOptions) {
     const {
@@ -308,7 +310,9 @@ export class TaskHost {
   /** Cancels the tasks that wait, lets the others end for at most so many milliseconds, and closes. */
   async stop(ms: number): Promise<void> {
     this.scheduler.cancelWaiting();
-    for (const end = now() + ms; this.jobCount > 0 && now() < end; ) await sleep(10);
+    this.#draining ??= new WaitGroup();
+    this.#draining.set(this.jobCount);
+    await this.#draining.wait(ms);
     await this.close();
   }
 
@@ -461,6 +465,7 @@ export class TaskHost {
 
   #ended(job: Job): void {
     this.#onEnd();
+    this.#draining?.set(this.jobCount);
     this.#clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }
