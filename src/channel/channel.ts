@@ -1,5 +1,6 @@
 import { inspect } from "node:util";
 import { checkInteger, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { backoffDelay } from "../base/backoff.ts";
 import { startUserTimeout } from "../base/clock.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -17,8 +18,7 @@ import { Outbox } from "./outbox.ts";
 import { Turn } from "./turn.ts";
 
 /** The pause before a message is delivered again whose work has failed. It doubles with each attempt. */
-const RETRY_MS = 10;
-const LONGEST_RETRY_MS = 10_000;
+const REDELIVERY_BACKOFF_MS = { initial: 10, max: 10_000 };
 
 /**
  * How `each` works.
@@ -236,7 +236,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
         return 0;
       } catch (error) {
         await onError(error, job);
-        return Math.min(LONGEST_RETRY_MS, RETRY_MS * 2 ** (job.attempts - 1));
+        return backoffDelay(REDELIVERY_BACKOFF_MS, job.attempts - 1);
       }
     };
     const run = async (job: Job<T>) => {

@@ -1,3 +1,4 @@
+import { backoffDelay } from "../../base/backoff.ts";
 import { now, sleep, startTimeout } from "../../base/clock.ts";
 import {
   AbortedError,
@@ -46,8 +47,7 @@ const MESSAGES = 4;
 const TURN_MS = 500;
 
 /** The first pause, and the longest ones, before an object is asked for again: one without bytes so far, and one whose node is silent. */
-const FIRST_PAUSE_MS = 20;
-const LONGEST_PAUSE_MS = 1000;
+const FETCH_BACKOFF_MS = { initial: 20, max: 1000 };
 const SILENT_PAUSE_MS = 100;
 
 /** The payloads in answers that wait for space or for their turn. No further objects are asked for beyond that. */
@@ -66,8 +66,8 @@ type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
 interface Wanted extends FetchRequest {
   readonly home: string;
-  /** The pause before the next attempt, if the object is not there yet. */
-  pauseMs: number;
+  /** How often the request has been postponed. */
+  retries: number;
   /** Since when no node that has the object answers. */
   silentSince?: number | undefined;
   /** Why its home has given no answer. */
@@ -153,7 +153,7 @@ export class Fetcher {
         if (signal.aborted) return;
         if (error instanceof StoreDestroyedError) throw error;
         this.#log("requests for objects cannot be read", error);
-        await sleep(LONGEST_PAUSE_MS);
+        await sleep(FETCH_BACKOFF_MS.max);
         continue;
       }
       let home = "";
@@ -161,7 +161,7 @@ export class Fetcher {
         // Objects of one home often follow each other.
         const before = requests[i - 1]?.remote;
         if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = nodeText(remote[5]!, remote[6]!);
-        this.#enqueue({ words, remote, priority, home, pauseMs: FIRST_PAUSE_MS });
+        this.#enqueue({ words, remote, priority, home, retries: 0 });
       }
     }
   }
@@ -335,7 +335,7 @@ export class Fetcher {
     if (answer.state === "failed") throw new NodeUnavailableError(`the object's node cannot read it: ${answer.reason}`);
     if (answer.state === "freed") throw new FreedError("the object was freed on its node");
     if (answer.state === "lost") await this.#askOthers(wanted, true);
-    else this.#askLater(wanted, LONGEST_PAUSE_MS);
+    else this.#askLater(wanted, FETCH_BACKOFF_MS.max);
   }
 
   // Waits for space in turns, so that a large object does not stop the small ones.
@@ -357,7 +357,7 @@ export class Fetcher {
         if (!this.#access.isPromised(wanted.words)) return;
         // An earlier request for it still has a draft, which may fail. Or an object in it has ended since the answer.
         if (error instanceof NotSealedError || error instanceof FreedError || error instanceof ObjectLostError)
-          return this.#askLater(wanted, LONGEST_PAUSE_MS);
+          return this.#askLater(wanted, FETCH_BACKOFF_MS.max);
         if (!isFull(error) || left <= TURN_MS || bytes > this.#capacity()) throw error;
       }
     }
@@ -430,8 +430,8 @@ export class Fetcher {
   async #askOthers(wanted: Wanted, isLost = false): Promise<void> {
     const { home } = wanted;
     // One lost connection is no reason to ask the directory.
-    if (!isLost && wanted.pauseMs === FIRST_PAUSE_MS && this.#peers.isAlive(home)) {
-      this.#askLater(wanted, FIRST_PAUSE_MS);
+    if (!isLost && wanted.retries === 0 && this.#peers.isAlive(home)) {
+      this.#askLater(wanted, FETCH_BACKOFF_MS.initial);
       return;
     }
     for (const node of await this.#peers.holders(idOf(wanted))) {
@@ -457,8 +457,8 @@ export class Fetcher {
     const key = refKey(wanted.words);
     // Another request for it waits already.
     if (this.#later.has(key)) return;
-    const pauseMs = this.#ready.delete(key) ? 0 : Math.min(longestMs, wanted.pauseMs);
-    wanted.pauseMs = Math.min(LONGEST_PAUSE_MS, wanted.pauseMs * 2);
+    const delayMs = backoffDelay(FETCH_BACKOFF_MS, wanted.retries++);
+    const pauseMs = this.#ready.delete(key) ? 0 : Math.min(longestMs, delayMs);
     const again = () => {
       timer.cancel();
       this.#later.delete(key);

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { backoffDelay } from "../../base/backoff.ts";
 import { now, sleep } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
@@ -42,13 +43,13 @@ interface Home {
   isBusy: boolean;
   /** An update left this home out, because it was busy. */
   isLate: boolean;
-  /** After failures, the time of the next attempt, and the pause before the one after it. */
+  /** The earliest time of the next attempt after a failure. */
   retryAt: number;
-  pauseMs: number;
+  /** Consecutive failed updates. */
+  failures: number;
 }
 
-const FIRST_PAUSE_MS = 100;
-const LONGEST_PAUSE_MS = 1000;
+const REFERENCE_BACKOFF_MS = { initial: 100, max: 1000 };
 
 /** Tells other nodes which of their objects this one needs, and which it only has copies of. */
 export class HeldReferences {
@@ -189,13 +190,12 @@ export class HeldReferences {
         drop: wordsOf(gone.filter((ref, i) => !isFreed(ref, i))),
       });
       for (const [key, ref] of changed) if ((refs.get(key)?.at ?? 0) < at) refs.set(key, ref);
-      known.pauseMs = FIRST_PAUSE_MS;
+      known.failures = 0;
     } catch {
       // The home may have got the request or not. Frees would be lost with the list.
       for (const [key, ref] of gone.filter(isFreed)) if (!refs.has(key)) refs.set(key, ref);
       this.#resets.add(home);
-      known.retryAt = now() + known.pauseMs;
-      known.pauseMs = Math.min(LONGEST_PAUSE_MS, known.pauseMs * 2);
+      known.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, known.failures++);
     } finally {
       known.isBusy = false;
       this.#isStale ||= known.isLate;
@@ -253,7 +253,7 @@ export class HeldReferences {
       isBusy: false,
       isLate: false,
       retryAt: 0,
-      pauseMs: FIRST_PAUSE_MS,
+      failures: 0,
     };
     this.#homes.set(home, none);
     // An earlier server of this store may have told the home other refs.

@@ -1,10 +1,11 @@
+import { backoffDelay } from "../../base/backoff.ts";
 import { startInterval } from "../../base/clock.ts";
 import { proxyCounts } from "../client/actor.ts";
 
 const LOOK_MS = 1000;
 
-/** The longest time between two collections, in looks. */
-const MOST_LOOKS = 60;
+/** The number of polls between two collections. */
+const COLLECTION_BACKOFF = { initial: 2, max: 60 };
 
 /**
  * Collects garbage from time to time while this process has proxies, and makes none. An idle process does not collect by itself, so proxies that it
@@ -12,16 +13,17 @@ const MOST_LOOKS = 60;
  */
 export function collectProxies(): void {
   let known = 0;
-  let pause = 1;
+  let collections = 0;
   let left = 1;
   const look = () => {
     const { made, living } = proxyCounts;
     if (made !== known) {
       known = made;
-      pause = left = 1;
+      collections = 0;
+      left = 1;
     } else if (living > 0 && --left === 0) {
       // Proxies that are still here then are probably in use.
-      pause = left = Math.min(2 * pause, MOST_LOOKS);
+      left = backoffDelay(COLLECTION_BACKOFF, collections++);
       Bun.gc(true);
     }
   };
