@@ -1,9 +1,9 @@
 import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
+import { Budget, type Release } from "../../src/base/budget.ts";
 import { decode } from "../../src/codec/index.ts";
 import { AbortedError, Store } from "../../src/index.ts";
 import { Bodies } from "../../src/server/bodies.ts";
-import { Budget, type Release } from "../../src/server/budget.ts";
 import { Housekeeping } from "../../src/server/housekeeping.ts";
 import { finishInTurns } from "../../src/server/turns.ts";
 import { TestServer } from "./client.ts";

@@ -1,4 +1,4 @@
-import { Budget, type Release } from "./budget.ts";
+import { Budget, type Release } from "../base/budget.ts";
 import type { Body } from "./http/forms.ts";
 
 /** The bytes that all running responses may have outside of the stores. */

@@ -1,5 +1,5 @@
+import { Budget } from "../base/budget.ts";
 import { directoryOf } from "../store/admin/directory.ts";
-import { Budget } from "./budget.ts";
 import type { Household } from "./housekeeper.ts";
 import type { Body, Job, Listing, Order, Report } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";

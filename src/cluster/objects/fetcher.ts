@@ -1,4 +1,5 @@
 import { backoffDelay } from "../../base/backoff.ts";
+import { Budget } from "../../base/budget.ts";
 import { now, sleep, startTimeout } from "../../base/clock.ts";
 import {
   AbortedError,
@@ -18,7 +19,6 @@ import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
-import { Admission } from "./admission.ts";
 import type { Copies } from "./copies.ts";
 import type { HeldReferences } from "./held-references.ts";
 import {
@@ -89,7 +89,7 @@ export class Fetcher {
   readonly #access: NodeAccess;
   readonly #peers: Peers;
   readonly #held: HeldReferences;
-  readonly #admission: Admission;
+  readonly #transfers: Budget;
   readonly #traffic: Traffic;
   readonly #stop = new AbortController();
   readonly #queues = new Map<string, Wanted[]>();
@@ -127,7 +127,7 @@ export class Fetcher {
     this.#access = access;
     this.#peers = peers;
     this.#held = held;
-    this.#admission = new Admission(capacity() * FETCH_SHARE);
+    this.#transfers = new Budget(capacity() * FETCH_SHARE);
     this.#capacity = capacity;
   }
 
@@ -135,7 +135,7 @@ export class Fetcher {
     return {
       waiting: this.#queues.values().reduce((sum, queue) => sum + queue.length, 0),
       running: this.#running.count,
-      bytesRunning: this.#admission.used,
+      bytesRunning: this.#transfers.used,
       fetched: this.#fetched,
       fetchedBytes: this.#fetchedBytes,
       failed: this.#failed,
@@ -348,7 +348,7 @@ export class Fetcher {
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
       const options = { timeoutMs: Math.min(TURN_MS, left), signal: this.#stop.signal };
       try {
-        return await this.#admission.run(bytes, wanted.priority, async () => {
+        return await this.#transfers.run(bytes, wanted.priority, async () => {
           const object = await this.#access.receive(wanted.words, { inband, buffers, references }, options);
           await this.#complete(object, wanted, answer, bytes, source);
         });

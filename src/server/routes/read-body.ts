@@ -1,5 +1,5 @@
+import type { Release } from "../../base/budget.ts";
 import { timeoutSignal } from "../../base/clock.ts";
-import type { Release } from "../budget.ts";
 import type { ServerContext } from "../context.ts";
 import { copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";

@@ -1,8 +1,8 @@
+import type { Release } from "../../base/budget.ts";
 import { bytesIn } from "../../forms/pieces.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
-import type { Release } from "../budget.ts";
 import type { ServerContext } from "../context.ts";
 import { type Body, bodyOf } from "../http/forms.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";

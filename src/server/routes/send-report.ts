@@ -1,4 +1,4 @@
-import type { Release } from "../budget.ts";
+import type { Release } from "../../base/budget.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
 import { jsonOf, SMALL, sendLongJson } from "../http/send.ts";
