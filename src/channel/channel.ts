@@ -5,6 +5,7 @@ import { startUserTimeout } from "../base/clock.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { whenAborted } from "../base/race.ts";
+import { TimeSlice } from "../base/time-slice.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -15,7 +16,7 @@ import { Inbox, type Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
 import { type ChannelOptions, channelBytes, checkSendOptions, optionsOf, wordsOf } from "./options.ts";
 import { Outbox } from "./outbox.ts";
-import { Turn } from "./turn.ts";
+import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** The pause before a message is delivered again whose work has failed. It doubles with each attempt. */
 const REDELIVERY_BACKOFF_MS = { initial: 10, max: 10_000 };
@@ -216,7 +217,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     if (typeof onError !== "function") throw this.#invalid(`onError is ${shown(onError)}`, "give a function");
     checkSignal(options, this.#store.name);
     const inbox = this.#receive(true);
-    const turn = new Turn();
+    const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
     const pauses = new Pauses();
     inbox.onStop = () => pauses.end();
     /** Messages whose work runs, and all that are neither done nor given back. */
@@ -259,7 +260,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     const forget = signal && whenAborted(signal, () => inbox.stop());
     try {
       for (;;) {
-        if (turn.isDue(1)) await turn.take();
+        if (slice.isOver()) await slice.yield();
         const message = await inbox.next();
         if (message !== undefined) void run(new Job<T>({ inbox }, message));
         else if (open === 0) break;
@@ -315,7 +316,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     };
     // Calls of `next` that do not wait for each other get their messages in order.
     let last: Promise<unknown> | undefined;
-    const turn = new Turn();
+    const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
     const wait = async (first?: Promise<Received | undefined>): Promise<IteratorResult<R, undefined>> => {
       const before = last;
       const own = (async () => {
@@ -333,7 +334,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     const iterator: AsyncIterableIterator<R, undefined> & AsyncDisposable = {
       async next() {
         try {
-          const nothing = turn.isDue(1) ? turn.take() : undefined;
+          const nothing = slice.isOver() ? slice.yield() : undefined;
           const message = nothing ?? (last === undefined ? inbox.take() : undefined);
           return message === undefined || message instanceof Promise ? await wait(message) : resultOf(message);
         } catch (error) {

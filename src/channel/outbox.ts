@@ -1,4 +1,5 @@
 import { TimedOutError } from "../base/errors.ts";
+import { TimeSlice } from "../base/time-slice.ts";
 import { withPath } from "../codec/wire/errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
@@ -7,7 +8,7 @@ import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
-import { Turn } from "./turn.ts";
+import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Larger messages become objects before they are sent, so that the store's lock is free while they are copied. */
 const SMALL_BYTES = 16384;
@@ -199,7 +200,7 @@ export class Outbox {
   #row = 0;
   readonly #target: Uint8Array;
   readonly #refusesWhenFull: boolean;
-  readonly #turn = new Turn();
+  readonly #slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
 
   constructor(store: Store, calls: ChannelCalls, refusesWhenFull: boolean) {
     this.calls = calls;
@@ -321,7 +322,7 @@ export class Outbox {
   }
 
   #sent(messages: number): Promise<undefined> {
-    return this.#turn.isDue(messages) ? this.#turn.take() : SENT;
+    return this.#slice.isOver(messages) ? this.#slice.yield() : SENT;
   }
 
   // Returns the code, or a value that is too large for this way.

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { backoffDelay } from "../../base/backoff.ts";
-import { now, sleep } from "../../base/clock.ts";
+import { nextTurn, now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
@@ -148,7 +148,7 @@ export class HeldReferences {
     };
     for (const { refs, kept } of this.#access.remotes()) {
       for (let i = 0; i < kept.length; i++) note(refs, i * REMOTE_WORDS, kept[i]!);
-      await sleep(0);
+      await nextTurn();
     }
     for (const refs of this.#arriving) for (let i = 0; i < refs.length; i += REMOTE_WORDS) note(refs, i, true);
     found.delete(this.#access.number!);

@@ -1,0 +1,24 @@
+import { expect, test } from "bun:test";
+import { useClock } from "../../src/base/clock.ts";
+import { TimeSlice } from "../../src/base/time-slice.ts";
+import { SimulatedClock } from "../support/simulated-clock.ts";
+
+test("a slice is over after its length, and yielding starts a new one", async () => {
+  const clock = new SimulatedClock();
+  using _ = useClock(clock);
+  const slice = new TimeSlice(10);
+  await clock.advance(10);
+  expect(slice.isOver()).toBe(false);
+  await clock.advance(1);
+  expect(slice.isOver()).toBe(true);
+  await Promise.all([slice.yield(), clock.advance(0)]);
+  expect(slice.isOver()).toBe(false);
+});
+
+test("the clock is read only once per stepsPerCheck steps", async () => {
+  const clock = new SimulatedClock();
+  using _ = useClock(clock);
+  const slice = new TimeSlice(10, 64);
+  await clock.advance(11);
+  expect([slice.isOver(63), slice.isOver(), slice.isOver()]).toEqual([false, true, false]);
+});
