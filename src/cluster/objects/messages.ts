@@ -1,23 +1,23 @@
-/** What nodes send each other. Every field is checked, because a peer may be damaged, or of another version. */
+/** Messages about objects between nodes. Every field is validated: a peer may be faulty or run another version. */
+import * as is from "../../rpc/schema.ts";
+import { ClusterProtocolError, validator } from "./protocol-error.ts";
 
-import { ClusterProtocolError } from "./protocol-error.ts";
+/** Maximum refs per request. */
+export const MAX_REFS = 1_048_576;
 
-/** The most refs of one request. */
-export const MOST_REFS = 1_048_576;
-
-/** Objects up to this size travel inside of the answer that describes them. */
+/** Objects up to this size are sent inline, in the reply that describes them. */
 export const INLINE_BYTES = 65_536;
 
-/** The words of a ref between nodes: the slot at its home, the id, and the home's number. */
+/** 32-bit words in a ref to an object on any node: its slot on its home node, its id, and the home node's number. */
 export const REMOTE_WORDS = 7;
 
-/** The words of a ref to an object of the node that is asked: slot and id. */
+/** 32-bit words in a ref whose node is implied by the message: slot and id. */
 export const REF_WORDS = 5;
 
-/** The answer to one ref. */
+/** The reply for one ref. */
 export type ObjectAnswer =
   | { state: "freed" | "lost" | "unsealed" }
-  /** The node has it, but cannot read it. */
+  /** The node has the object but cannot read it. */
   | { state: "failed"; reason: string }
   | {
       state: "sealed";
@@ -31,83 +31,83 @@ export type ObjectAnswer =
       payload?: Uint8Array;
     };
 
-/** The answers to many refs. Small objects without buffers and refs are packed, because a record for each costs more than its bytes. */
+/** Replies for many refs. Small objects without buffers or refs are packed: a record each would outweigh their bytes. */
 export interface PackedAnswers {
-  /** For each ref the bytes of its encoded value in `payload`; -1: the next one of `objects` is its answer. */
+  /** For each ref, the length of its encoded value in `payload`, or -1 if its reply is the next entry of `objects`. */
   small: Int32Array;
   payload: Uint8Array;
   objects: ObjectAnswer[];
 }
 
-/** `POST /v1/cluster/objects`: the asker refers to these objects from now on. */
+/** `POST /v1/cluster/objects`: the sender holds references to these objects from now on. */
 export interface ObjectsRequest {
   refs: Uint32Array;
-  /** Grows with each request of the asker. */
+  /** Sequence number of the sender's request. */
   at: number;
 }
 
-/** `POST /v1/cluster/references`: refs to objects of the node that is asked, five words each. */
+/** `POST /v1/cluster/references`: refs to objects on the receiving node, five words each. */
 export interface ReferencesRequest {
-  /** Grows with each request of the asker. */
+  /** Sequence number of the sender's request. */
   at: number;
-  /** The asker has no other refs than those of `add` and `cache`. */
+  /** True if `add` and `cache` list all of the sender's refs. */
   whole: boolean;
-  /** The asker needs them. */
+  /** Objects that the sender needs. */
   add: Uint32Array;
-  /** The asker has copies that nobody needs. It only wants to know if they are freed. */
+  /** Objects of which the sender has only evictable copies. It wants to be notified when they are freed. */
   cache: Uint32Array;
   drop: Uint32Array;
-  /** Objects that the asker has freed for everybody. */
+  /** Objects that the sender has freed cluster-wide. */
   free: Uint32Array;
 }
 
-/** `POST /v1/cluster/freed` and `/v1/cluster/ready`: objects of the sender, five words each, that were freed or are there now. */
+/** `POST /v1/cluster/freed` and `/v1/cluster/ready`: the sender's objects that were freed or sealed, five words each. */
 export interface RefsMessage {
   refs: Uint32Array;
 }
 
-function fail(what: string): never {
-  throw new ClusterProtocolError(what);
-}
+const isRefs = (words: number) =>
+  is.where(is.instanceOf(Uint32Array), ({ length }) => length % words === 0 && length / words <= MAX_REFS);
+const refs = isRefs(REF_WORDS);
 
-function record(value: unknown): Record<string, unknown> {
-  return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : fail("it is no object");
-}
+export const checkObjectsRequest = validator(
+  "a request for objects",
+  is.object<ObjectsRequest>({ refs, at: is.count }),
+);
 
-function words(value: unknown, size: number, name: string): Uint32Array {
-  if (value instanceof Uint32Array && value.length % size === 0 && value.length / size <= MOST_REFS) return value;
-  return fail(`${name} is no list of refs`);
-}
+export const checkReferencesRequest = validator(
+  "an update of references",
+  is.object<ReferencesRequest>({ at: is.count, whole: is.boolean, add: refs, cache: refs, drop: refs, free: refs }),
+);
 
-function whole(value: unknown, name: string): number {
-  return Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : fail(`${name} is no length`);
-}
+export const checkRefsMessage = validator("a list of refs", is.object<RefsMessage>({ refs }));
 
-/** @throws ClusterProtocolError */
-export function checkObjectsRequest(body: unknown): ObjectsRequest {
-  const { refs, at } = record(body);
-  return { refs: words(refs, REF_WORDS, "refs"), at: whole(at, "at") };
-}
+const isObjectAnswer = is.union<ObjectAnswer>(
+  is.where(
+    is.object<Extract<ObjectAnswer, { state: "sealed" }>>({
+      state: is.oneOf("sealed"),
+      inband: is.count,
+      buffers: is.array(is.count),
+      references: isRefs(REMOTE_WORDS),
+      payload: is.optional(is.instanceOf(Uint8Array)),
+    }),
+    ({ inband, buffers, payload }) =>
+      payload === undefined || payload.length === buffers.reduce((sum, length) => sum + length, inband),
+  ),
+  is.object({ state: is.oneOf("freed", "lost", "unsealed") }),
+  is.object({ state: is.oneOf("failed"), reason: is.string }),
+);
 
-/** @throws ClusterProtocolError */
-export function checkReferencesRequest(body: unknown): ReferencesRequest {
-  const { at, whole: isWhole, add, cache, drop, free } = record(body);
-  return {
-    at: whole(at, "at"),
-    whole: isWhole === true,
-    add: words(add, REF_WORDS, "add"),
-    cache: words(cache, REF_WORDS, "cache"),
-    drop: words(drop, REF_WORDS, "drop"),
-    free: words(free, REF_WORDS, "free"),
-  };
-}
+const checkPackedAnswers = validator(
+  "descriptions of objects",
+  is.object<PackedAnswers>({
+    small: is.instanceOf(Int32Array),
+    payload: is.instanceOf(Uint8Array),
+    objects: is.array(isObjectAnswer),
+  }),
+);
 
-/** @throws ClusterProtocolError */
-export function checkRefsMessage(body: unknown): RefsMessage {
-  return { refs: words(record(body).refs, REF_WORDS, "refs") };
-}
-
-/** The objects of one node (five words each) among `remotes` (seven words each). */
+/** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */
 export function refsOf(node: string, remotes: Uint32Array): Uint32Array {
   if (remotes.length === 0) return remotes;
   const low = Number.parseInt(node.slice(8), 16);
@@ -123,22 +123,18 @@ export function refsOf(node: string, remotes: Uint32Array): Uint32Array {
 
 const NO_REFERENCES = new Uint32Array(0);
 
-/** The answers to `count` refs. @throws ClusterProtocolError */
+/** Validates the reply to a request for `count` refs. @throws ClusterProtocolError */
 export function checkObjectAnswers(body: unknown, count: number): PackedAnswers {
-  const { small, payload, objects } = record(body);
-  if (
-    !(small instanceof Int32Array && payload instanceof Uint8Array && Array.isArray(objects)) ||
-    small.length !== count
-  )
-    return fail(`it has no ${count} objects`);
+  const answers = checkPackedAnswers(body);
+  const { small, payload, objects } = answers;
   let bytes = 0;
   let others = 0;
   for (const length of small) {
     if (length < 0) others++;
     else bytes += length;
   }
-  if (bytes !== payload.length || others !== objects.length) return fail("its objects have other lengths");
-  return { small, payload, objects: objects.map(checkObjectAnswer) };
+  if (small.length === count && bytes === payload.length && others === objects.length) return answers;
+  throw new ClusterProtocolError(`the lengths in the reply do not add up to ${count} objects`);
 }
 
 /** Returns one answer for each ref. */
@@ -156,23 +152,4 @@ export function unpackAnswers({ small, payload, objects }: PackedAnswers): Objec
       payload: payload.subarray(at - inband, at),
     };
   });
-}
-
-function checkObjectAnswer(answer: unknown): ObjectAnswer {
-  const { state, inband, buffers, references, payload, reason } = record(answer);
-  if (state === "freed" || state === "lost" || state === "unsealed") return { state };
-  if (state === "failed") return { state, reason: String(reason) };
-  if (state !== "sealed" || !Array.isArray(buffers)) return fail("an object has no state");
-  const lengths = buffers.map(length => whole(length, "a buffer's length"));
-  const bytes = lengths.reduce((sum, length) => sum + length, whole(inband, "inband"));
-  if (payload !== undefined && !(payload instanceof Uint8Array && payload.length === bytes))
-    return fail("an object has another length than its description");
-  const refs = words(references, REMOTE_WORDS, "references");
-  return {
-    state,
-    inband: inband as number,
-    buffers: lengths,
-    references: refs,
-    ...(payload !== undefined && { payload }),
-  };
 }

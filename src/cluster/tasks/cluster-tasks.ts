@@ -1,5 +1,6 @@
 import { sleep, startInterval, type Timeout } from "../../base/clock.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
+import type { Handlers } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
@@ -18,17 +19,7 @@ import { NO_LOAD, Offers, PAUSE_MS } from "./offers.ts";
 import { RemoteDispatcher } from "./remote-dispatcher.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 import { Sequencer } from "./sequencer.ts";
-import {
-  ASK_LOAD,
-  checkActorCalls,
-  checkCallNumbers,
-  checkCalls,
-  checkDone,
-  checkGate,
-  checkNumbers,
-  checkTexts,
-  TaskPath,
-} from "./task-messages.ts";
+import { ASK_LOAD, checkNumbers, checkRequest, TaskPath, type TaskRequests } from "./task-messages.ts";
 
 /** How often the nodes are looked at. */
 const LOOK_MS = 500;
@@ -150,35 +141,31 @@ export class ClusterTasks implements Placement {
     }
   }
 
-  /** Answers a message of another node. @throws ClusterProtocolError */
-  answer(path: string, peer: string, message: unknown): unknown {
-    if (path === TaskPath.FIND_ACTOR) {
-      return checkTexts(message).flatMap(name => this.#host.findOwnActor(name)?.number ?? []);
-    }
-    if (path === TaskPath.CALL_ACTOR) this.#guests.callActors(peer, checkActorCalls(message));
-    if (path === TaskPath.END_ACTOR)
-      return Promise.all(checkNumbers(message).map(number => this.#host.endActor({ number }))).then(() => null);
-    if (path === TaskPath.KEEP) return checkTexts(message).some(text => this.#host.keeps(ObjectRef.parse(text)));
-    if (path === TaskPath.IDLE) {
+  /** Replies to a message from another node. @throws ClusterProtocolError */
+  answer<Path extends TaskPath>(path: Path, peer: string, message: unknown): unknown {
+    return this.#handlers[path](checkRequest(path, message), peer) ?? null;
+  }
+
+  readonly #handlers: Handlers<TaskRequests, [peer: string], unknown> = {
+    [TaskPath.IDLE]: message => {
       const load = this.#guests.isOpen ? this.#offers.ownLoad : NO_LOAD;
       return message === ASK_LOAD ? load : load.idle;
-    }
-    if (path === TaskPath.BYTES)
-      return checkTexts(message).map(text => bytesHere(this.#store, this.#store.internals.server.parse(text)));
-    if (path === TaskPath.RUN) return this.#guests.run(peer, checkCalls(message));
-    if (path === TaskPath.STATES) return this.#guests.states(peer, checkCallNumbers(message));
-    if (path === TaskPath.CANCEL) this.#guests.cancel(peer, checkCallNumbers(message));
-    if (path === TaskPath.ENDED) this.#guests.endPrograms(peer, checkCallNumbers(message));
-    if (path === TaskPath.GATE) {
-      const { gate, goesOn } = checkGate(message);
-      openGate(this.#store, ObjectRef.parse(gate), goesOn);
-    }
-    if (path === TaskPath.DONE) {
-      this.#away.finish(peer, checkDone(message));
+    },
+    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.server.parse(ref))),
+    [TaskPath.RUN]: (calls, peer) => this.#guests.run(peer, calls),
+    [TaskPath.DONE]: (calls, peer) => {
+      this.#away.finish(peer, calls);
       this.#offers.onDone(peer);
-    }
-    return null;
-  }
+    },
+    [TaskPath.STATES]: (calls, peer) => this.#guests.states(peer, calls),
+    [TaskPath.CANCEL]: (calls, peer) => this.#guests.cancel(peer, calls),
+    [TaskPath.ENDED]: (clients, peer) => this.#guests.endPrograms(peer, clients),
+    [TaskPath.GATE]: ({ gate, goesOn }) => openGate(this.#store, ObjectRef.parse(gate), goesOn),
+    [TaskPath.FIND_ACTOR]: names => names.flatMap(name => this.#host.findOwnActor(name)?.number ?? []),
+    [TaskPath.CALL_ACTOR]: (calls, peer) => this.#guests.callActors(peer, calls),
+    [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
+    [TaskPath.KEEP]: refs => refs.some(ref => this.#host.keeps(ObjectRef.parse(ref))),
+  };
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     const { scheduler } = this.#host;

@@ -197,7 +197,7 @@ export class RemoteDispatcher {
   }
 
   /** The results of some calls are on the node that ran them, and are fetched when somebody reads them. */
-  finish(node: string, { epoch, parts, lines }: DoneCalls): void {
+  finish(node: string, { epoch, parts, lines = [] }: DoneCalls): void {
     if (epoch !== this.#epoch) return;
     for (const { program, printed, isError } of lines) this.#host.print(program, { printed, isError });
     for (const { number, slots, hasFailed } of parts) this.#finish(node, number, slots, hasFailed === true);

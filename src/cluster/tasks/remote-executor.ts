@@ -28,7 +28,7 @@ import type {
   SentCall,
   SentLines,
 } from "./task-messages.ts";
-import { checkTexts, TaskPath } from "./task-messages.ts";
+import { checkStrings, TaskPath } from "./task-messages.ts";
 
 /** For so long this node keeps results after the other one knows of them. By then it has told that it needs them. */
 const KEEP_MS = 3000;
@@ -215,7 +215,7 @@ export class RemoteExecutor {
     if (code || !this.#rules.allowsCode) return "refused";
     const known = this.#texts.fileOf(module, version);
     if (known !== undefined || bundleRef === undefined) return known ?? "unknown";
-    const fetch = async () => checkTexts([await this.#store.get(this.#store.parse(bundleRef))])[0]!;
+    const fetch = async () => checkStrings([await this.#store.get(this.#store.parse(bundleRef))])[0]!;
     return this.#texts.keep(module, version, fetch, packageFolderOf(workerProgramFile(this.#host.program)));
   }
 

@@ -1,60 +1,61 @@
-/** The messages about tasks between the servers of a cluster. Refs are texts, because they name the node that has the object. */
+/** Messages about tasks between the servers of a cluster. Refs are sent as strings, which include the object's node. */
 
-import { isJobOptions } from "../../tasks/link/check-request.ts";
+import * as is from "../../rpc/schema.ts";
+import { isJobOptions } from "../../tasks/link/schemas.ts";
 import type { JobOptions } from "../../tasks/protocol/job-options.ts";
 import type { Printed } from "../../tasks/protocol/messages.ts";
-import { ClusterProtocolError } from "../objects/protocol-error.ts";
+import { validator } from "../objects/protocol-error.ts";
 
-/** The paths of the messages. */
+/** A message's path is its tag. */
 export const TaskPath = {
-  /** Asks how many workers have been idle for a while, or with `ASK_LOAD` for a `Load`. */
+  /** Asks how many workers have been idle for a while. With `ASK_LOAD` as the message, asks for a `Load`. */
   IDLE: "/v1/cluster/tasks/idle",
-  /** Asks how many bytes objects of the node have. */
+  /** Asks for the sizes of objects on the receiver. */
   BYTES: "/v1/cluster/tasks/bytes",
-  /** Gives calls to the node. */
+  /** Submits calls to the receiver. */
   RUN: "/v1/cluster/tasks/run",
-  /** Tells the places of results that the sender has made for the node, and the lines that its tasks have printed. */
+  /** Reports the result slots and console output of calls that the sender ran for the receiver. */
   DONE: "/v1/cluster/tasks/done",
-  /** Asks for the states of calls, in case a message got lost or the node has started again. */
+  /** Polls the states of calls, in case a message was lost or the receiver has restarted. */
   STATES: "/v1/cluster/tasks/states",
-  /** Names a call once for each time that it was cancelled so far, so that the message can come again. */
+  /** Lists each call once per cancellation so far, which makes the message safe to resend. */
   CANCEL: "/v1/cluster/tasks/cancel",
-  /** Names programs of the sender that have ended. */
+  /** Lists clients that have disconnected from the sender. */
   ENDED: "/v1/cluster/tasks/ended",
-  /** Opens the gate of a generator on the node. */
+  /** Resumes or stops a generator task that is paused on the receiver. */
   GATE: "/v1/cluster/tasks/gate",
-  /** Finds a named actor of the node. */
+  /** Looks up a named actor on the receiver. */
   FIND_ACTOR: "/v1/cluster/tasks/find-actor",
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
   END_ACTOR: "/v1/cluster/tasks/end-actor",
-  /** Asks whether more than cached objects keeps one of these objects. */
+  /** Asks whether anything other than an evictable object retains any of these objects. */
   KEEP: "/v1/cluster/tasks/keep",
 } as const;
 
 export const ASK_LOAD = "load";
 
-/** The workers of a node. */
+/** Worker counts of a node. */
 export interface Load {
-  /** 0 while it takes no tasks of other nodes. */
+  /** 0 while the node accepts no tasks from other nodes. */
   readonly workers: number;
-  /** Those that could begin a task now. */
+  /** Workers that could start a task now. */
   readonly free: number;
-  /** Those that have been free for a while. */
+  /** Workers that have been free for a while. */
   readonly idle: number;
 }
 
-/** Parts of one kind about the calls of a host. The host has another `epoch` after each start, so that its numbers stay unique. */
+/** A batch of items about one host's calls. `epoch` changes when the host restarts, so call numbers stay unique. */
 export interface CallsOf<Part> {
   readonly epoch: string;
   readonly parts: readonly Part[];
 }
 
-/** A call for another node. */
+/** A task call that is forwarded to another node. */
 export interface SentCall {
-  /** The sender's number for it. */
+  /** The sender's number for the call. */
   readonly number: number;
   readonly module: string;
-  /** A hash of the module's text, and of those that it imports. */
+  /** Hash of the source of the module and its imports. */
   readonly version: string;
   readonly task: string;
   readonly code: boolean;
@@ -64,13 +65,13 @@ export interface SentCall {
   readonly results: readonly string[];
   readonly needs: readonly string[];
   readonly options: JobOptions;
-  /** The sender's number for the program that has submitted it. Default: 0, which is that of all actors. */
+  /** The sender's number for the client that submitted the call. Default: 0, which all actors share. */
   readonly program?: number;
-  /** The ref of the module's text with all that it imports. Sent after the answer "unknown". */
+  /** Ref to a bundle of the module and its imports. Sent after the reply "unknown". */
   readonly bundleRef?: string;
 }
 
-/** A call of an actor on the node that gets it. */
+/** A call of an actor that lives on the receiver. */
 export interface SentActorCall {
   readonly number: number;
   readonly actor: number;
@@ -80,12 +81,15 @@ export interface SentActorCall {
 }
 
 /**
- * The answer to each call. `unknown`: the node lacks this version of the module, and would take a bundle. `refused`: it never runs the module.
- * `lacking`: it has not enough workers or resources. `absent`: it takes no tasks for now, because it has lost the directory or stops.
+ * The reply to each forwarded call.
+ * - `unknown`: the node lacks this version of the module, and would accept a bundle.
+ * - `refused`: the node will never run the module.
+ * - `lacking`: the node has too few workers or resources.
+ * - `absent`: the node accepts no tasks for now, because it has lost the cluster directory or is stopping.
  */
 export type Reply = "taken" | "unknown" | "refused" | "lacking" | "absent";
 
-/** A call that has ended. */
+/** A finished call. */
 export interface DoneCall {
   readonly number: number;
   /** The slots of the results on the node that ran the call. */
@@ -93,126 +97,92 @@ export interface DoneCall {
   readonly hasFailed?: boolean;
 }
 
-/** Lines for a program of the node that gets them. */
+/** Console output for a client of the receiver. */
 export interface SentLines extends Printed {
   readonly program: number;
 }
 
-/** The news about the calls of another node. */
+/** Finished calls and console output, sent back to the node that forwarded the calls. */
 export interface DoneCalls extends CallsOf<DoneCall> {
-  readonly lines: readonly SentLines[];
+  readonly lines?: readonly SentLines[];
 }
 
-/** The state of a call on the node that got it. */
+/** The state of a call on the node that it was forwarded to. */
 export type CallState = "running" | "unknown" | DoneCall;
 
-const fail = (what: string): never => {
-  throw new ClusterProtocolError(what);
+const isStrings = is.array(is.string);
+const isNumbers = is.array(is.count);
+const isCallsOf = <Part>(part: is.Schema<Part>) =>
+  is.object<CallsOf<Part>>({ epoch: is.string, parts: is.array(part) });
+
+const isSentCall = is.object<SentCall>({
+  number: is.count,
+  module: is.string,
+  version: is.string,
+  task: is.string,
+  code: is.boolean,
+  each: is.boolean,
+  stream: is.boolean,
+  args: is.string,
+  results: is.array(is.string, 1),
+  needs: isStrings,
+  options: isJobOptions,
+  program: is.optional(is.count),
+  bundleRef: is.optional(is.string),
+});
+
+const isDoneCall = is.object<DoneCall>({ number: is.count, slots: isNumbers, hasFailed: is.optional(is.boolean) });
+
+const REQUEST_SCHEMAS = {
+  [TaskPath.IDLE]: is.anything,
+  [TaskPath.BYTES]: isStrings,
+  [TaskPath.RUN]: isCallsOf(isSentCall),
+  [TaskPath.DONE]: is.object<DoneCalls>({
+    epoch: is.string,
+    parts: is.array(isDoneCall),
+    lines: is.optional(is.array(is.object({ program: is.count, printed: is.string, isError: is.boolean }))),
+  }),
+  [TaskPath.STATES]: isCallsOf(is.count),
+  [TaskPath.CANCEL]: isCallsOf(is.count),
+  [TaskPath.ENDED]: isCallsOf(is.count),
+  [TaskPath.GATE]: is.object({ gate: is.string, goesOn: is.boolean }),
+  [TaskPath.FIND_ACTOR]: isStrings,
+  [TaskPath.CALL_ACTOR]: isCallsOf<SentActorCall>(
+    is.object({ number: is.count, actor: is.count, method: is.string, args: is.string, result: is.string }),
+  ),
+  [TaskPath.END_ACTOR]: isNumbers,
+  [TaskPath.KEEP]: isStrings,
 };
 
-const isText = (value: unknown): value is string => typeof value === "string";
-const isTexts = (value: unknown): value is string[] => Array.isArray(value) && value.every(isText);
-const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
-const isNumbers = (value: unknown): value is number[] => Array.isArray(value) && value.every(isNumber);
+export type TaskPath = (typeof TaskPath)[keyof typeof TaskPath];
 
-function isSentCall(value: unknown): value is SentCall {
-  const {
-    number,
-    module,
-    version,
-    task,
-    code,
-    each,
-    stream,
-    args,
-    results,
-    needs,
-    options,
-    program = 0,
-    bundleRef,
-  } = value as SentCall;
-  return (
-    isNumber(number) &&
-    [module, version, task, args].every(isText) &&
-    typeof code === "boolean" &&
-    typeof each === "boolean" &&
-    typeof stream === "boolean" &&
-    isTexts(results) &&
-    results.length > 0 &&
-    isTexts(needs) &&
-    isJobOptions(options) &&
-    isNumber(program) &&
-    (bundleRef === undefined || isText(bundleRef))
-  );
+/** The type of the request for each path. */
+export type TaskRequests = {
+  [Path in TaskPath]: (typeof REQUEST_SCHEMAS)[Path] extends is.Schema<infer T> ? T : never;
+};
+
+/** @throws ClusterProtocolError */
+export function checkRequest<Path extends TaskPath>(path: Path, message: unknown): TaskRequests[Path] {
+  return validator<unknown>(`a request for ${path}`, REQUEST_SCHEMAS[path])(message) as TaskRequests[Path];
 }
 
-function isActorCall(value: unknown): value is SentActorCall {
-  const { number, actor, method, args, result } = value as SentActorCall;
-  return isNumber(number) && isNumber(actor) && [method, args, result].every(isText);
-}
+export const checkNumbers = validator("a list of numbers", isNumbers);
 
-function isDoneCall(value: unknown): value is DoneCall {
-  const { number, slots } = value as DoneCall;
-  return isNumber(number) && isNumbers(slots);
-}
+export const checkStrings = validator("a list of strings", isStrings);
 
-function isSentLines(value: unknown): value is SentLines {
-  const { program, printed, isError } = value as SentLines;
-  return isNumber(program) && isText(printed) && typeof isError === "boolean";
-}
+export const checkReplies = validator<Reply[]>(
+  "replies to calls",
+  is.array(is.oneOf("taken", "unknown", "refused", "lacking", "absent")),
+);
 
-/** A list in which every part passes the test. @throws ClusterProtocolError */
-function listOf<T>(message: unknown, isPart: (part: unknown) => part is T): T[] {
-  const parts = Array.isArray(message) ? message : fail("a message about tasks is no list");
-  return parts.every(part => part !== null && part !== undefined && isPart(part))
-    ? parts
-    : fail("a message about tasks has a part that does not belong there");
-}
+export const checkStates = validator(
+  "states of calls",
+  is.array(is.union<CallState>(is.oneOf("running", "unknown"), isDoneCall)),
+);
 
-function callsOf<T>(message: unknown, isPart: (part: unknown) => part is T): CallsOf<T> {
-  const { epoch, parts } = (message ?? {}) as CallsOf<T>;
-  return { epoch: isText(epoch) ? epoch : fail("a message about tasks names no host"), parts: listOf(parts, isPart) };
-}
+const checkCounts = validator("worker counts", is.object<Load>({ workers: is.count, free: is.count, idle: is.count }));
 
-/** @throws ClusterProtocolError */
-export const checkCalls = (message: unknown): CallsOf<SentCall> => callsOf(message, isSentCall);
-
-/** @throws ClusterProtocolError */
-export const checkActorCalls = (message: unknown): CallsOf<SentActorCall> => callsOf(message, isActorCall);
-
-/** @throws ClusterProtocolError */
-export const checkCallNumbers = (message: unknown): CallsOf<number> => callsOf(message, isNumber);
-
-/** @throws ClusterProtocolError */
-export function checkDone(message: unknown): DoneCalls {
-  return { ...callsOf(message, isDoneCall), lines: listOf((message as DoneCalls).lines ?? [], isSentLines) };
-}
-
-/** @throws ClusterProtocolError */
-export const checkNumbers = (message: unknown): number[] => listOf(message, isNumber);
-
-/** @throws ClusterProtocolError */
-export const checkTexts = (message: unknown): string[] => listOf(message, isText);
-
-/** @throws ClusterProtocolError */
-export function checkGate(message: unknown): { gate: string; goesOn: boolean } {
-  const { gate, goesOn } = (message ?? {}) as { gate: unknown; goesOn: unknown };
-  return isText(gate) && typeof goesOn === "boolean" ? { gate, goesOn } : fail("a message names no gate");
-}
-
-/** @throws ClusterProtocolError */
-export const checkReplies = (message: unknown): Reply[] =>
-  listOf(message, (part): part is Reply =>
-    ["taken", "unknown", "refused", "lacking", "absent"].includes(part as string),
-  );
-
-/** @throws ClusterProtocolError */
-export const checkStates = (message: unknown): CallState[] =>
-  listOf(message, (part): part is CallState => part === "running" || part === "unknown" || isDoneCall(part));
-
-/** A server of an earlier version only tells its idle workers. @throws ClusterProtocolError */
+/** An older server reports only its number of idle workers. @throws ClusterProtocolError */
 export function checkLoad(message: unknown): Load {
-  if (isNumber(message)) return { workers: Math.max(1, message), free: message, idle: message };
-  const { workers, free, idle } = (message ?? {}) as Load;
-  return isNumbers([workers, free, idle]) ? { workers, free, idle } : fail("a message has no numbers of workers");
+  return is.count(message) ? { workers: Math.max(1, message), free: message, idle: message } : checkCounts(message);
 }

@@ -23,7 +23,7 @@ const ANSWERS = { 200: "the answer, signed", 401: "no node of the cluster has si
 type Answer = (node: NodeService, peer: string, message: unknown, context: ServerContext) => unknown;
 
 /** A message about tasks. */
-function aboutTasks(path: string, about: string): [string, { about: string; answer: Answer }] {
+function aboutTasks(path: TaskPath, about: string): [string, { about: string; answer: Answer }] {
   return [path, { about, answer: (_, peer, message, { tasks }) => tasks.answer(path, peer, message) }];
 }
 

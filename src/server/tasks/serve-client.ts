@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { accept } from "../../rpc/accept.ts";
 import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
-import { checkRequest } from "../../tasks/link/check-request.ts";
+import { isClientRequest } from "../../tasks/link/schemas.ts";
 import { PROTOCOL_HEADER, TASK_PROTOCOL, UNDECLARED_PROTOCOL } from "../../tasks/protocol/messages.ts";
 import { HttpError } from "../http/http-error.ts";
 
@@ -31,7 +31,11 @@ export async function serveClient(
   };
   const owner = host.connect({ send });
   send(host.welcome);
-  connection.read(readJsonLines(message => host.receive(checkRequest(message), { send }, owner)));
+  const receive = (message: unknown) => {
+    if (!isClientRequest(message)) throw new TypeError("invalid task request");
+    host.receive(message, { send }, owner);
+  };
+  connection.read(readJsonLines(receive));
   await connection.closed;
   host.disconnect(owner);
 }

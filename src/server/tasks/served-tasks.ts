@@ -5,6 +5,7 @@ import type { NodeService } from "../../cluster/node-service.ts";
 import type { Report } from "../../cluster/objects/report.ts";
 import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
 import { ModuleTexts } from "../../cluster/tasks/module-texts.ts";
+import type { TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { ModuleRules } from "../../tasks/host/module-rules.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
@@ -68,7 +69,7 @@ export class ServedTasks {
   }
 
   /** Answers a message of another node. @throws HttpError if this one runs no tasks */
-  answer(path: string, peer: string, message: unknown): unknown {
+  answer(path: TaskPath, peer: string, message: unknown): unknown {
     if (this.#cluster !== undefined) return this.#cluster.answer(path, peer, message);
     throw new HttpError(404, "ERR_PLASMID_TASKS", "this node runs no tasks");
   }

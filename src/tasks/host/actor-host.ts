@@ -1,11 +1,12 @@
 import { WaitGroup } from "../../base/wait-group.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { cancelledCall, Failure } from "../protocol/failure.ts";
-import type { ActorSource, FromWorker } from "../protocol/messages.ts";
+import type { ActorSource, FromClient, FromWorker, WorkerReports } from "../protocol/messages.ts";
 import { freeParameters } from "../protocol/parameters.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -41,7 +42,7 @@ export class ActorHost {
   readonly #store: Store;
   readonly #workers: WorkerSettings;
   readonly #settings: ActorSettings;
-  readonly #onMessage: (message: FromWorker, child: ActorProcess) => void;
+  readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
   readonly #calls = new Map<number, Call>();
   /** Tracks `#calls` while `end` waits for them. */
   readonly #draining = new WaitGroup();
@@ -66,7 +67,7 @@ export class ActorHost {
     workers: WorkerSettings,
     settings: ActorSettings,
     made: ObjectRef,
-    onMessage: (message: FromWorker, child: ActorProcess) => void,
+    onMessage: (message: FromClient, child: ActorProcess) => void,
   ) {
     this.#store = store;
     this.#workers = workers;
@@ -156,10 +157,20 @@ export class ActorHost {
     });
   }
 
-  #receive(message: FromWorker, child: ActorProcess): void {
-    if ("called" in message) for (const number of message.called) this.#finish(number);
-    else this.#onMessage(message, child);
-  }
+  readonly #receive = dispatcher<WorkerReports, [ActorProcess], FromClient>(
+    {
+      called: ({ called }) => {
+        for (const number of called) this.#finish(number);
+      },
+      ready: ignore,
+      isBlocked: ignore,
+      blocked: ignore,
+      isFull: ignore,
+      done: ignore,
+      retry: ignore,
+    },
+    (request, child) => this.#onMessage(request, child),
+  );
 
   #finish(number: number): void {
     const call = this.#calls.get(number);

@@ -6,7 +6,7 @@ import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../client/actor.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import type { ActorRules, ActorSource, FromWorker } from "../protocol/messages.ts";
+import type { ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
 import { freeParameters } from "../protocol/parameters.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -49,7 +49,7 @@ interface Started {
 
 /** Takes a message of an actor. `owner`: the client that has created it; undefined for a detached one. `file`: its bundle. */
 type ActorListener = (
-  message: FromWorker,
+  message: FromClient,
   child: ActorProcess,
   owner: number | undefined,
   file: string | undefined,
@@ -172,7 +172,7 @@ export class Actors {
   #listenerFor(
     owner: number | undefined,
     file: string | undefined,
-  ): (message: FromWorker, child: ActorProcess) => void {
+  ): (message: FromClient, child: ActorProcess) => void {
     return (message, child) => this.#onMessage(message, child, owner, file);
   }
 

@@ -1,5 +1,6 @@
+import { dispatcher } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
-import type { FromWorker, ToWorker } from "../protocol/messages.ts";
+import type { ActorCommands, FromWorker, ToWorker } from "../protocol/messages.ts";
 import { ActorRunner } from "../worker/actor-runner.ts";
 
 /** An actor within this process, where no other one can open its store. Its host uses it like a `Child`. */
@@ -25,18 +26,18 @@ export class InlineActor {
 
   /** Without effect on an actor that has ended. */
   send(message: ToWorker): void {
-    if (this.#hasEnded) return;
-    if ("actor" in message) {
-      const fail = () => {
-        this.#hasEnded = true;
-      };
-      this.#runner = new ActorRunner(this.#store, message.actor, this.#onMessage, fail);
-    } else if ("call" in message) {
-      this.#runner?.add(message.call);
-    } else if ("cancel" in message) {
-      this.#runner?.cancel(message.cancel);
-    }
+    if (!this.#hasEnded) this.#dispatch(message);
   }
+
+  readonly #dispatch = dispatcher<ActorCommands, [], ToWorker>({
+    actor: ({ actor }) => {
+      this.#runner = new ActorRunner(this.#store, actor, this.#onMessage, () => {
+        this.#hasEnded = true;
+      });
+    },
+    call: ({ call }) => this.#runner?.add(call),
+    cancel: ({ cancel }) => this.#runner?.cancel(cancel),
+  });
 
   /** Begins no further calls. Nothing can end one that runs, so its result no longer counts. */
   async end(): Promise<void> {

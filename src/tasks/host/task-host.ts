@@ -1,6 +1,7 @@
 import { WaitGroup } from "../../base/wait-group.ts";
 import "../client/names.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../client/actor.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
@@ -11,7 +12,7 @@ import type {
   ActorRequest,
   ActorRules,
   ActorSource,
-  FromClient,
+  ClientRequests,
   Printed,
   RefWords,
   SubmitMessage,
@@ -156,8 +157,7 @@ export class TaskHost {
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
       // The actors and the lines of an actor belong to its program. Its tasks do not count for the queue of that program.
-      if (isRequest(message))
-        this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
+      this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
     });
     this.#released = ownsResults ? [] : undefined;
     this.#actors.onResult = result => this.release(result);
@@ -321,36 +321,29 @@ export class TaskHost {
     await Promise.all([this.#actors.endAll(), this.scheduler.close()]);
   }
 
-  /** Serves a request. `owner`: the number of the program; 0 for workers. `bundle`: that of the actor that asks. */
-  receive(message: FromClient, from: Client, owner: number, bundle?: string): void {
-    if ("submit" in message) {
-      for (const call of message.submit) this.#take(call, owner, bundle);
+  /** Serves a request. `owner` is the client's number, or 0 for workers. `bundle` is that of a requesting actor. */
+  readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
+    submit: ({ submit }, from, owner, bundle) => {
+      for (const call of submit) this.#take(call, owner, bundle);
       const otherWorkers = this.#placement?.otherWorkers;
-      from.send({ taken: message.submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
+      from.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
       this.#clients.watch();
-    } else if ("cancel" in message) {
-      this.cancel(refOf(message.cancel));
-    } else if ("gate" in message) {
-      this.#openGate(message.gate, message.goesOn);
-    } else if ("callActor" in message) {
-      const { actor, method, args, result } = message.callActor;
+    },
+    cancel: ({ cancel }) => this.cancel(refOf(cancel)),
+    gate: ({ gate, goesOn }) => this.#openGate(gate, goesOn),
+    callActor: ({ callActor: { actor, method, args, result } }, from) => {
       this.#attempt(method, [result], ([promised]) =>
         this.callActor(actor, method, this.#store.internals.refs.bind(refOf(args)), promised!),
       );
       from.send({ taken: 1 });
-    } else if ("createActor" in message) {
-      void this.#answer(message.createActor.answer, this.#createFor(message.createActor, owner, bundle));
-    } else if ("printed" in message) {
-      const { job = 0, ...lines } = message;
-      this.print(this.scheduler.jobs.get(job)?.owner ?? owner, lines);
-    } else if ("trace" in message) {
-      void this.#answer(message.answer, Promise.resolve(traceOf(this.history)));
-    } else if ("findActor" in message) {
-      void this.#answer(message.answer, this.findActor(message.findActor));
-    } else {
-      void this.#answer(message.answer, this.endActor(message.endActor));
-    }
-  }
+    },
+    createActor: ({ createActor }, _, owner, bundle) =>
+      void this.#answer(createActor.answer, this.#createFor(createActor, owner, bundle)),
+    printed: ({ job = 0, ...lines }, _, owner) => this.print(this.scheduler.jobs.get(job)?.owner ?? owner, lines),
+    trace: ({ answer }) => void this.#answer(answer, Promise.resolve(traceOf(this.history))),
+    findActor: ({ findActor, answer }) => void this.#answer(answer, this.findActor(findActor)),
+    endActor: ({ endActor, answer }) => void this.#answer(answer, this.endActor(endActor)),
+  });
 
   #take(
     { args, results, options, parent, needs, near, ...named }: SubmitMessage,
@@ -469,8 +462,4 @@ export class TaskHost {
     this.#clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }
-}
-
-function isRequest(message: object): message is FromClient {
-  return !("ready" in message || "isBlocked" in message);
 }

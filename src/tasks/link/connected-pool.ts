@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import type { OpenOptions } from "../../store/options.ts";
@@ -10,30 +11,30 @@ import { beforeBlocking } from "../client/before-blocking.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
-import type { ActorAddress, FromClient, ToClient } from "../protocol/messages.ts";
+import type { ActorAddress, FromClient, HostEvents, ToClient } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { openServerLink, type ServerLink } from "./server-link.ts";
 
 /**
- * How to connect to the workers of a server: the options of `Store.open`, and these.
+ * Options for `Pool.connect`. They extend those of `Store.open`.
  *
  * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
  */
 export interface ConnectOptions extends OpenOptions {
-  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the directory of the stores. */
+  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
-  /** The most tasks of this program that are not done. Default: 100,000. */
+  /** Maximum number of this client's unfinished tasks. Default: 100,000. */
   queue?: number;
-  /** Draws a progress bar while tasks of this program run, if the standard error is a terminal. Default: false. */
+  /** Draws a progress bar while this client's tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
-  /** Prints the console lines of this program's tasks and actors here, too. Default: true. */
+  /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
 }
 
 /**
- * The workers of a server, as a program uses them: see `Pool.connect`.
+ * A client of a server's worker pool. See `Pool.connect`.
  *
  * @example `const open = (): Promise<ConnectedPool> => Pool.connect("features");`
  */
@@ -48,16 +49,16 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #doneCount = 0;
   #failedCount = 0;
   #isClosed = false;
-  #isLost = false;
+  #isDisconnected = false;
 
   private constructor(store: Store, link: ServerLink, limit: number, hasBar: boolean, logs: boolean) {
     super(store, link.welcome, message => this.#sendTo(message));
     this.#connection = link.connection;
-    void link.connection.closed.then(() => this.lost());
+    void link.connection.closed.then(() => this.#onDisconnect());
     this.#limit = limit;
     this.#logs = logs;
     if (hasBar && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
-    // The server takes the calls while this thread is blocked.
+    // Send batched calls before this thread blocks, so that the server can run them meanwhile.
     beforeBlocking(store, () => this.flush());
     this.#leave = enterPool(this);
   }
@@ -66,36 +67,38 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   static async open(name: string, options: ConnectOptions): Promise<ConnectedPool> {
     const { socket, queue = 100_000, progress = false, logs = true, ...opening } = options;
     const path = socket ?? join(directoryOf(opening), "serve.sock");
-    let pool: ConnectedPool | undefined;
-    const link = await openServerLink(path, name, message => pool?.receive(message));
+    let receive: (message: ToClient) => void = ignore;
+    const link = await openServerLink(path, name, message => receive(message));
     try {
-      pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress, logs);
+      const pool = new ConnectedPool(Store.open(name, { ...opening, mustExist: true }), link, queue, progress, logs);
+      receive = pool.#receive;
+      return pool;
     } catch (error) {
       link.connection.close();
       throw error;
     }
-    return pool;
   }
 
   /** @internal */
   protected override get isQueueFull(): boolean {
-    return this.#jobCount >= this.#limit && !this.#isClosed && !this.#isLost;
+    return this.#jobCount >= this.#limit && !this.#isClosed && !this.#isDisconnected;
   }
 
-  /** @internal */
-  override receive(message: ToClient): void {
-    super.receive(message);
-    // The console survives an output that nobody reads.
-    if ("printed" in message && this.#logs)
-      console[message.isError ? "error" : "log"]("%s", message.printed.slice(0, -1));
-    if ("running" in message) this.#runningCount = message.running;
-    if (!("ended" in message)) return;
-    this.#countEnds(message.ended, message.failed ?? 0);
-    this.wake(message.ended);
-  }
+  readonly #receive = dispatcher<HostEvents>({
+    taken: message => this.onTaken(message),
+    ended: ({ ended, failed = 0 }) => {
+      this.#countFinished(ended, failed);
+      this.wake(ended);
+    },
+    running: ({ running }) => (this.#runningCount = running),
+    printed: ({ printed, isError }) => {
+      // Unlike a write to process.stdout, console.log does not throw if the pipe is closed.
+      if (this.#logs) console[isError ? "error" : "log"]("%s", printed.slice(0, -1));
+    },
+  });
 
   /**
-   * The numbers of this program's tasks, without nested ones. That of running tasks can be 100 ms old.
+   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old.
    *
    * @example
    * ```ts
@@ -109,9 +112,9 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /**
-   * When and where the server's last 10,000 tasks ran, also those of other programs, in the format of Chrome's trace viewer.
+   * Returns when and where the server's last 10,000 tasks ran, for all clients, in Chrome's trace event format.
    *
-   * @throws (rejects) NodeUnavailableError if the server has ended.
+   * @throws (rejects) NodeUnavailableError if the server has stopped.
    * @example
    * ```ts
    * const connected = await Pool.connect("features").catch(() => undefined);
@@ -119,18 +122,18 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * ```
    */
   async trace(): Promise<TraceEvent[]> {
-    if (this.#isClosed || this.#isLost) throw this.#gone();
+    if (this.#isClosed || this.#isDisconnected) throw this.#unavailableError();
     return (await this.ask(answer => this.#sendTo({ trace: true, answer }))) as TraceEvent[];
   }
 
-  #countEnds(ended: number, failed: number): void {
+  #countFinished(ended: number, failed: number): void {
     this.#jobCount -= ended;
     this.#doneCount += ended;
     this.#failedCount += failed;
   }
 
   /**
-   * Ends the connection, and closes the store. The server cancels the tasks of this program that are not done.
+   * Closes the connection and the store. The server cancels this client's unfinished tasks.
    *
    * @example
    * ```ts
@@ -161,44 +164,43 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal */
   protected override checkSpace(): void {
-    if (this.#isClosed || this.#isLost) throw this.#gone();
+    if (this.#isClosed || this.#isDisconnected) throw this.#unavailableError();
     if (this.#jobCount >= this.#limit) throw new TaskQueueFullError(this.#limit);
   }
 
   /** @internal */
   override cancel(result: ObjectRef): void {
-    if (!this.#isClosed && !this.#isLost) super.cancel(result);
+    if (!this.#isClosed && !this.#isDisconnected) super.cancel(result);
   }
 
-  // An actor ends with its server.
+  // Actors exit with their server, so there is nothing to do after a disconnect.
   /** @internal */
   override async endActor(actor: ActorAddress): Promise<void> {
-    if (this.#isClosed || this.#isLost) return;
+    if (this.#isClosed || this.#isDisconnected) return;
     try {
       await super.endActor(actor);
     } catch (error) {
-      // The store can notice the server's death before its connection does.
-      if (!this.#isLost && !(error instanceof ObjectLostError)) throw error;
+      // The store can detect the server's death before the connection closes.
+      if (!this.#isDisconnected && !(error instanceof ObjectLostError)) throw error;
     }
   }
 
-  // Calls of tasks are sent after their turn. If the server has ended meanwhile, `lost` fails their results.
+  // Submits are sent from a microtask, so they must not throw. After a disconnect, `#onDisconnect` fails their results.
   #sendTo(message: FromClient): void {
-    if (!this.#isClosed && !this.#isLost) this.#connection.write(jsonLineOf(message));
-    else if (!("submit" in message)) throw this.#gone();
+    if (!this.#isClosed && !this.#isDisconnected) this.#connection.write(jsonLineOf(message));
+    else if (!("submit" in message)) throw this.#unavailableError();
   }
 
-  // The server was responsible for the results that it had taken, so their gets end by themselves.
-  /** @internal */
-  lost(): void {
+  // The server owned the results that it had acknowledged, so the store already fails pending gets for those.
+  #onDisconnect(): void {
     if (this.#isClosed) return;
-    this.#isLost = true;
-    this.#countEnds(this.#jobCount, this.#jobCount);
-    this.failKept("the server of the pool ended before it took the task");
+    this.#isDisconnected = true;
+    this.#countFinished(this.#jobCount, this.#jobCount);
+    this.failUnacknowledged("the pool's server stopped before it accepted the task");
     this.wake(Infinity);
   }
 
-  #gone(): Error {
-    return new NodeUnavailableError("the server of this pool has ended", { store: this.store.name }, "connect again");
+  #unavailableError(): Error {
+    return new NodeUnavailableError("the pool's server has stopped", { store: this.store.name }, "connect again");
   }
 }

@@ -4,16 +4,16 @@ import type { ActorId, ActorOptions, ActorPool } from "../client/actor.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
 import { Failure } from "../protocol/failure.ts";
-import type { ActorAddress, FromClient, RefWords, SubmitMessage, ToClient, Welcome } from "../protocol/messages.ts";
+import type { ActorAddress, FromClient, HostEvents, RefWords, SubmitMessage, Welcome } from "../protocol/messages.ts";
 import { checkRef, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
-/** Calls of one message. The host does other work between two messages. */
-const MOST_CALLS = 1000;
+/** Maximum calls per message, so that the host can do other work between messages. */
+const MAX_CALLS = 1000;
 
 /**
- * A pool in another process: that of a server, or the one to which a worker belongs.
+ * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
  *
  * @example `const open = (): Promise<LinkedPool> => Pool.connect("features");`
  */
@@ -22,9 +22,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
   readonly workers: number;
   readonly #send: (message: FromClient) => void;
   #submitted: SubmitMessage[] = [];
-  /** The parameters and results of calls that the host has not taken yet. */
-  readonly #kept: { readonly results: readonly ObjectRef[]; readonly others: readonly ObjectRef[] }[] = [];
-  /** The answers that the host has not given yet. */
+  /** Retains the arguments and results of calls until the host acknowledges them. */
+  readonly #unacknowledged: { readonly results: readonly ObjectRef[]; readonly others: readonly ObjectRef[] }[] = [];
+  /** Promised objects for replies that are still outstanding. */
   readonly #answers = new Set<ObjectRef>();
 
   readonly #isNode: boolean;
@@ -38,7 +38,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#send = send;
   }
 
-  // A task must not wait for space that only its own end makes.
+  // A task must not wait for queue capacity that only its own completion would free.
   /** @internal */
   protected get isQueueFull(): boolean {
     return false;
@@ -66,11 +66,11 @@ export class LinkedPool extends PoolClient implements ActorPool {
   async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
     const { args = [], ...rules } = options;
     const parent = currentJob();
-    const kept = await this.putForActor(args);
+    const retained = await this.putForActor(args);
     return (await this.ask(answer => {
-      const request = { module, type, rules, args: wordsOf(kept), answer, ...(parent !== undefined && { parent }) };
+      const request = { module, type, rules, args: wordsOf(retained), answer, ...(parent !== undefined && { parent }) };
       this.#send({ createActor: request });
-      return kept;
+      return retained;
     })) as ActorId;
   }
 
@@ -81,7 +81,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    this.#kept.push({ results: [result], others: [args] });
+    this.#unacknowledged.push({ results: [result], others: [args] });
     this.flush();
     this.#send({ callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) } });
   }
@@ -91,11 +91,10 @@ export class LinkedPool extends PoolClient implements ActorPool {
     await this.ask(answer => this.#send({ endActor: actor, answer }));
   }
 
-  /** @internal Takes a message of the host. */
-  receive(message: ToClient): void {
-    if (!("taken" in message)) return;
-    this.#kept.splice(0, message.taken);
-    this.otherWorkers = message.otherWorkers ?? this.otherWorkers;
+  /** @internal */
+  onTaken({ taken, otherWorkers }: HostEvents["taken"]): void {
+    this.#unacknowledged.splice(0, taken);
+    this.otherWorkers = otherWorkers ?? this.otherWorkers;
   }
 
   /** @internal */
@@ -105,7 +104,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected add({ args, results, needs, near, ...call }: TaskCall): void {
-    this.#kept.push({ results, others: near === undefined ? [args] : [args, near] });
+    this.#unacknowledged.push({ results, others: near === undefined ? [args] : [args, near] });
     const parent = currentJob();
     const message = {
       ...call,
@@ -119,31 +118,31 @@ export class LinkedPool extends PoolClient implements ActorPool {
     if (isFirst) queueMicrotask(() => this.flush());
   }
 
-  /** @internal Sends a request, and returns the answer. `send` returns what must stay until then. */
+  /** @internal Sends a request and returns the reply. The return value of `send` is retained until then. */
   protected async ask(send: (answer: RefWords) => unknown): Promise<unknown> {
     const answer = this.store.internals.refs.promise();
-    const kept = [send(wordsOf(answer))];
+    const retained = [send(wordsOf(answer))];
     this.#answers.add(answer);
     try {
       return await this.store.get(answer);
     } finally {
       this.#answers.delete(answer);
-      kept.length = 0;
+      retained.length = 0;
     }
   }
 
-  /** @internal The host has ended. This process is still responsible for the results that the host had not taken. */
-  protected failKept(message: string): void {
-    const results = [...this.#answers, ...this.#kept.splice(0).flatMap(kept => kept.results)];
+  /** @internal Fails the results that the host had not acknowledged before it exited; this process still owns them. */
+  protected failUnacknowledged(message: string): void {
+    const results = [...this.#answers, ...this.#unacknowledged.splice(0).flatMap(call => call.results)];
     rejectResults(this.store, results, new Failure({ kind: "died", message, task: "unknown", pid: 0 }));
   }
 
-  /** @internal Sends the calls of this turn now. */
+  /** @internal Sends the batched calls now, instead of in the next microtask. */
   flush(): void {
     const submitted = this.#submitted;
     this.#submitted = [];
-    for (let at = 0; at < submitted.length; at += MOST_CALLS) {
-      this.#send({ submit: submitted.slice(at, at + MOST_CALLS) });
+    for (let at = 0; at < submitted.length; at += MAX_CALLS) {
+      this.#send({ submit: submitted.slice(at, at + MAX_CALLS) });
     }
   }
 }

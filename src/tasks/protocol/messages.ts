@@ -1,18 +1,20 @@
 /**
- * The messages between a host of tasks, its workers and its clients. They are JSON: over the channel that Bun gives a child process, or over a
- * WebSocket. Values travel in the store.
+ * Messages between a task host, its workers and its clients. They are sent as JSON, over Bun's IPC channel to a child
+ * process or over a connection to a server. Arguments and results travel through the store.
  */
 
+import type { Message } from "../../rpc/dispatch.ts";
 import protocol from "../protocol.json" with { type: "json" };
 import type { JobOptions } from "./job-options.ts";
 
 /**
- * The version of these messages, of `WorkerState`, and of the values that tasks put into the store. Raise it for a change that an earlier
- * release would misread. It is in a JSON file, so that a host can read that of another copy of the package without running its code.
+ * The version of these messages, of `WorkerState`, and of the values that tasks put into the store. Increment it for
+ * any change that an earlier release would misread. It lives in a JSON file so that a host can read the version of
+ * another copy of the package without running that copy's code.
  */
 export const TASK_PROTOCOL: number = protocol.version;
 
-/** The version of a peer that declares none, as the first release with tasks does. */
+/** The version assumed for a peer that declares none, like the first release with tasks. */
 export const UNDECLARED_PROTOCOL = 1;
 
 /** The request header in which a client sends its `TASK_PROTOCOL` to a server. */
@@ -22,54 +24,58 @@ export const PROTOCOL_HEADER = "plasmid-task-protocol";
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];
 
 /**
- * Calls as numbers. An object for each would take longer than a short task. The numbers are: job, task, the five words of the parameters,
- * those of the first result, `RunFlag`s, and the claim in the `WorkerState`.
+ * Calls packed into a flat array, because serializing an object per call would take longer than a short task. Each call
+ * is: job number, task number, arguments ref (five words), first result ref (five words), `RunFlag`s, and the job's
+ * claim in the `WorkerState`.
  */
 export type PackedRuns = readonly number[];
 
 export const PACKED_WORDS = 14;
 
 export const RunFlag = {
-  /** The task may run again after an error of its `retryOn`. */
+  /** The task may be retried after an error that matches its `retryOn`. */
   RETRY: 1,
-  /** The task needs no processor, so it begins at once. */
+  /** The task needs no CPU, so it starts immediately. */
   LIGHT: 2,
   /** See `TaskCall.consumes`. */
   CONSUMES: 4,
-  /** The task runs again after the death of the worker. */
+  /** The task is rerun if its worker dies. */
   OUTLIVES: 8,
 } as const;
 
-/** A task that a worker has not met yet. Its place in the list of all is its number. */
+/** Introduces a task to a worker. Tasks are numbered in the order in which they are introduced. */
 export interface NamedTask {
   readonly module: string;
   readonly task: string;
-  /** The first parameter is a ref to the function. */
+  /** The first argument is a ref to the function. */
   readonly code?: boolean;
-  /** The task runs once for each parameter, and the result is a list. */
+  /** The task runs once for each argument, and the result is a list. */
   readonly each?: boolean;
-  /** A bundle with the module. The worker imports it, because it does not have the module itself. */
+  /** Path of a bundle to import instead of `module`, which does not exist on the worker's machine. */
   readonly file?: string;
 }
 
-/** Reports of finished tasks as numbers: job, start in microseconds since the origin of `OpenMessage`, microseconds that it took, 1 if it failed. */
+/**
+ * Finished tasks packed into a flat array. Each is: job number, start time (microseconds since `OpenMessage.origin`),
+ * duration (microseconds), and 1 if the task failed.
+ */
 export type PackedReports = readonly number[];
 
 export const REPORT_WORDS = 4;
 
-/** Tasks that a worker gets at once if they are short. */
-const MOST_AHEAD = 64;
+/** Maximum number of short tasks in flight per worker. */
+const MAX_AHEAD = 64;
 
-/** A task that takes less is short: waiting for the next message would cost more than the task itself. */
+/** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
 const SHORT_MS = 1;
 
-/** Behind a longer task, no other one waits at the same worker. */
+/** A worker whose tasks take longer than this gets one at a time. */
 export const LONG_MS = 10;
 
-/** How many tasks a worker may have after a report, if it was `ahead` before. Both sides count this. */
+/** Returns a worker's new limit of tasks in flight after a report. The host and the worker both compute it. */
 export function aheadAfter(ahead: number, done: PackedReports, ms: number): number {
   const each = ms / (done.length / REPORT_WORDS);
-  if (each < SHORT_MS) return Math.min(MOST_AHEAD, ahead * 2);
+  if (each < SHORT_MS) return Math.min(MAX_AHEAD, ahead * 2);
   return each < LONG_MS ? 2 : 1;
 }
 
@@ -77,17 +83,17 @@ export function aheadAfter(ahead: number, done: PackedReports, ms: number): numb
 export interface OpenMessage extends Welcome {
   readonly store: string;
   readonly directory: string;
-  /** Milliseconds since 1970, from which the worker counts its times. */
+  /** Unix time in milliseconds. The worker reports times relative to it. */
   readonly origin: number;
-  /** The host's process. */
+  /** The host's pid. */
   readonly parent: number;
-  /** The programs of the tasks have another output than the host, and get their lines. */
+  /** Whether to forward console output, because clients do not share the host's stdout and stderr. */
   readonly forwardsLines?: boolean;
   /** See `OpenOptions`. */
   readonly code: boolean;
 }
 
-/** The state of its host that a worker cannot get from its command line and environment. Earlier releases neither send nor read it. */
+/** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */
 export interface Inherited {
   /** The specifiers of `--preload`, relative to the directory in which the worker starts. */
   readonly preloads: readonly string[];
@@ -97,7 +103,7 @@ export interface Inherited {
   readonly bunOptions?: string | undefined;
 }
 
-/** Where the class of an actor is. */
+/** Locates an actor's class. */
 export interface ActorSource {
   readonly module: string;
   readonly type: string;
@@ -105,10 +111,10 @@ export interface ActorSource {
   readonly file?: string;
 }
 
-/** Makes the actor of a new process. */
+/** Tells a new process to construct its actor. */
 export interface ActorMessage extends ActorSource {
   readonly args: RefWords;
-  /** A promised object that is there when the constructor has run. */
+  /** A promised object that is resolved once the constructor has run. */
   readonly made: RefWords;
   readonly concurrency: number;
   readonly isRestart: boolean;
@@ -121,10 +127,10 @@ export interface CallMessage {
   readonly result: RefWords;
 }
 
-/** The facts about a host that its clients need. */
+/** Describes a host to its clients. */
 export interface Welcome {
   readonly workers: number;
-  /** Other nodes may run the tasks of this one. */
+  /** Whether the host is a cluster node, so that its tasks may run on other nodes. */
   readonly isNode: boolean;
 }
 
@@ -134,28 +140,38 @@ export interface Printed {
   readonly isError: boolean;
 }
 
-/** A host's messages to a client. */
-export type ToClient =
-  /** The host keeps the parameters of so many submitted calls by now. `otherWorkers`: those of the other nodes of a cluster. */
-  | { readonly taken: number; readonly otherWorkers?: number }
-  /** So many tasks of the client have ended, and so many of these have failed. Workers do not get this. */
-  | { readonly ended: number; readonly failed?: number }
-  /** Workers or other nodes have so many tasks of the client. Workers do not get this. */
-  | { readonly running: number }
-  | Printed;
+/** Messages from a host to a client. Workers, which are clients too, only get `taken`. */
+export interface HostEvents {
+  /** The host now retains the arguments of `taken` more calls. `otherWorkers` counts workers on other nodes. */
+  taken: { taken: number; otherWorkers?: number };
+  /** `ended` more of the client's tasks have finished, and `failed` of those have failed. */
+  ended: { ended: number; failed?: number };
+  /** The number of the client's tasks that are assigned to workers or other nodes. */
+  running: { running: number };
+  printed: Printed;
+}
 
-export type ToWorker =
-  | ToClient
-  | { readonly open: OpenMessage; readonly inherited?: Inherited }
-  /** `more`: the further results of a job with several. */
-  | {
-      readonly run: PackedRuns;
-      readonly tasks: readonly NamedTask[];
-      readonly more?: readonly (readonly [job: number, results: readonly RefWords[]])[];
-    }
-  | { readonly actor: ActorMessage }
-  | { readonly call: readonly CallMessage[] }
-  | { readonly cancel: number };
+/** Messages from a host to the process of an actor. */
+export interface ActorCommands {
+  actor: { actor: ActorMessage };
+  call: { call: readonly CallMessage[] };
+  cancel: { cancel: number };
+}
+
+/** Messages from a host to any child process. */
+export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken"> {
+  /** Always the first message. */
+  open: { open: OpenMessage; inherited?: Inherited };
+  /** `more` lists the remaining results of jobs that have several. */
+  run: {
+    run: PackedRuns;
+    tasks: readonly NamedTask[];
+    more?: readonly (readonly [job: number, results: readonly RefWords[]])[];
+  };
+}
+
+export type ToClient = Message<HostEvents>;
+export type ToWorker = Message<WorkerCommands> | ToClient;
 
 /** A client's call of a task. */
 export interface SubmitMessage extends NamedTask {
@@ -167,49 +183,54 @@ export interface SubmitMessage extends NamedTask {
   readonly consumes?: boolean;
   readonly needs?: readonly RefWords[];
   readonly near?: RefWords;
-  /** The job that made this call. */
+  /** The job that submitted this call. */
   readonly parent?: number;
 }
 
-/** The requests of a program, a task or an actor that uses a pool. */
-export type FromClient =
-  | { readonly submit: readonly SubmitMessage[] }
-  | { readonly cancel: RefWords }
-  /** Opens the gate of a generator, which may run on another node. `gate`: the text of its ref. */
-  | { readonly gate: string; readonly goesOn: boolean }
-  /** Only processes of the host send this. `job`: the one that has printed. */
-  | (Printed & { readonly job?: number })
-  | { readonly createActor: ActorRequest }
-  /** The answer is an `ActorId`, or null. */
-  | { readonly findActor: string; readonly answer: RefWords }
-  /** The answer is a list of `TraceEvent`s. */
-  | { readonly trace: true; readonly answer: RefWords }
-  | { readonly callActor: Omit<CallMessage, "job"> & { readonly actor: ActorAddress } }
-  | { readonly endActor: ActorAddress; readonly answer: RefWords };
+/** Requests to a host from an application, a task or an actor. `answer` is a promised object for the reply. */
+export interface ClientRequests {
+  submit: { submit: readonly SubmitMessage[] };
+  cancel: { cancel: RefWords };
+  /** Resumes or stops a paused generator, which may be on another node. `gate` is the string form of its gate's ref. */
+  gate: { gate: string; goesOn: boolean };
+  /** Sent only by the host's child processes. `job` is the job that printed the output. */
+  printed: Printed & { job?: number };
+  createActor: { createActor: ActorRequest };
+  /** The reply is an `ActorId`, or null. */
+  findActor: { findActor: string; answer: RefWords };
+  /** The reply is a list of `TraceEvent`s. */
+  trace: { trace: true; answer: RefWords };
+  callActor: { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
+  endActor: { endActor: ActorAddress; answer: RefWords };
+}
 
-export type FromWorker =
-  | FromClient
-  | { readonly ready: true }
-  /** `ms`: the time since the last report. `rss`: the bytes of memory that the process takes. */
-  | { readonly done: PackedReports; readonly ms: number; readonly rss: number }
-  | { readonly retry: number }
-  /** Results wait for space in the store, or do not any more. */
-  | { readonly isFull: boolean }
-  /** An actor has finished these calls. */
-  | { readonly called: readonly number[] }
-  /** A task blocks the thread of the worker until an object is there. */
-  | { readonly isBlocked: boolean }
-  /** So many of its tasks wait for objects of the store, and do nothing meanwhile. */
-  | { readonly blocked: number };
+/** Status messages from a child process to its host. */
+export interface WorkerReports {
+  ready: { ready: true };
+  /** `ms` is the time since the previous report, `rss` the process's resident memory in bytes. */
+  done: { done: PackedReports; ms: number; rss: number };
+  retry: { retry: number };
+  /** Whether results are waiting for space in the store. */
+  isFull: { isFull: boolean };
+  /** Calls that an actor has finished. */
+  called: { called: readonly number[] };
+  /** Whether a task is blocking the worker's thread while it waits for an object. */
+  isBlocked: { isBlocked: boolean };
+  /** The number of the worker's tasks that are idle, awaiting objects. */
+  blocked: { blocked: number };
+}
+
+export type FromClient = Message<ClientRequests>;
+export type FromWorker = Message<WorkerReports> | FromClient;
 
 /** An actor's host, and its number there. */
 export interface ActorAddress {
   readonly number: number;
-  /** The node; undefined if it is in no cluster. */
+  /** Undefined outside a cluster. */
   readonly node?: string;
 }
 
-/** The options of an actor, without the parameters of its constructor. */
+/** The options of an actor, without its constructor arguments. */
 export interface ActorRules {
   readonly name?: string;
   readonly restarts?: number;
@@ -217,14 +238,14 @@ export interface ActorRules {
   readonly detached?: boolean;
 }
 
-/** A client wants an actor. */
+/** A request to create an actor. */
 export interface ActorRequest {
   readonly module: string;
   readonly type: string;
   readonly rules: ActorRules;
-  /** The list of the constructor's parameters. */
+  /** Ref to the array of constructor arguments. */
   readonly args: RefWords;
-  /** The job that wants it. */
+  /** The job that creates the actor. */
   readonly parent?: number;
   readonly answer: RefWords;
 }

@@ -1,10 +1,11 @@
 import { now, startTimeout, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { Failure } from "../protocol/failure.ts";
-import { type FromClient, type FromWorker, LONG_MS, REPORT_WORDS } from "../protocol/messages.ts";
+import { type FromClient, type FromWorker, LONG_MS, REPORT_WORDS, type WorkerReports } from "../protocol/messages.ts";
 import { freeParameters, futureRefs } from "../protocol/parameters.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -456,34 +457,38 @@ export class Scheduler {
     this.#cancelSoon(job);
   }
 
+  readonly #dispatch = dispatcher<WorkerReports, [WorkerProcess], FromClient>(
+    {
+      done: ({ done, ms, rss }, worker) => {
+        worker.reported(done, ms, rss);
+        for (let at = 0; at < done.length; at += REPORT_WORDS) {
+          const job = worker.finished(done[at]!);
+          if (job === undefined) continue;
+          job.hasFailed = this.#history.add(job.call.task, worker.pid, done, at).hasFailed;
+          this.#finish(job);
+        }
+        this.#workers.retire(worker);
+      },
+      ready: (_, worker) => this.#workers.isReady(worker),
+      isBlocked: ({ isBlocked }, worker) => {
+        worker.isBlocked = isBlocked;
+        if (isBlocked) this.#takeBackWaiting(worker);
+        this.#workers.replaceBlocked();
+      },
+      isFull: ({ isFull }, worker) => (worker.isFull = isFull),
+      blocked: ({ blocked }, worker) => (worker.blocked = blocked),
+      retry: ({ retry }, worker) => {
+        const job = worker.finished(retry);
+        if (job?.state === "cancelled") this.#finish(job);
+        else if (job !== undefined) this.#again(job);
+      },
+      called: ignore,
+    },
+    (request, worker) => this.#events.onRequest(request, worker),
+  );
+
   #receive(worker: WorkerProcess, message: FromWorker): void {
-    if ("done" in message) {
-      const { done, ms, rss } = message;
-      worker.reported(done, ms, rss);
-      for (let at = 0; at < done.length; at += REPORT_WORDS) {
-        const job = worker.finished(done[at]!);
-        if (job === undefined) continue;
-        job.hasFailed = this.#history.add(job.call.task, worker.pid, done, at).hasFailed;
-        this.#finish(job);
-      }
-      this.#workers.retire(worker);
-    } else if ("ready" in message) {
-      this.#workers.isReady(worker);
-    } else if ("isBlocked" in message) {
-      worker.isBlocked = message.isBlocked;
-      if (worker.isBlocked) this.#takeBackWaiting(worker);
-      this.#workers.replaceBlocked();
-    } else if ("isFull" in message) {
-      worker.isFull = message.isFull;
-    } else if ("blocked" in message) {
-      worker.blocked = message.blocked;
-    } else if ("retry" in message) {
-      const job = worker.finished(message.retry);
-      if (job?.state === "cancelled") this.#finish(job);
-      else if (job !== undefined) this.#again(job);
-    } else if (!("called" in message)) {
-      this.#events.onRequest(message, worker);
-    }
+    this.#dispatch(message, worker);
     if (worker.isRetiring) this.#workers.retire(worker);
     this.#assignSoon();
   }

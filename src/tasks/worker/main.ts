@@ -1,10 +1,11 @@
 /** The program of a worker: it opens the store of its pool, and runs the tasks that it gets. */
 import { endWith } from "../../native/process.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
 import { enterPool } from "../client/current.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
-import type { FromWorker, Inherited, OpenMessage, ToWorker } from "../protocol/messages.ts";
+import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
 import { OwnState } from "../protocol/worker-state.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
@@ -29,13 +30,14 @@ let pool: LinkedPool;
 let actor: ActorRunner;
 let forward: LineListener | undefined;
 
-/** Messages that arrive while the preloads run. Undefined once the worker is ready. */
-let early: ToWorker[] | undefined = [];
+/** Queues the messages that arrive while the preloads run. */
+let early: ToWorker[] | undefined;
 
 process.on("message", receive);
 
 async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
   settings = open;
+  early = [];
   endWith(settings.parent);
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
@@ -49,28 +51,28 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
     runner?.flush();
   });
   send({ ready: true });
-  const waiting = early ?? [];
+  const waiting = early;
   early = undefined;
   for (const message of waiting) receive(message);
 }
 
-function receive(message: ToWorker): void {
-  if ("open" in message) {
-    void start(message.open, message.inherited);
-  } else if (early !== undefined) {
-    early.push(message);
-  } else if ("run" in message) {
+const dispatch = dispatcher<WorkerCommands, [], ToClient>({
+  open: ({ open, inherited }) => void start(open, inherited),
+  run: message => {
     runner ??= new Runner(store, send, { state: new OwnState(STATE_FILE), origin: settings.origin });
     runner.add(message);
-  } else if ("actor" in message) {
+  },
+  actor: message => {
     actor = new ActorRunner(store, message.actor, send, () => process.exit(1));
-  } else if ("call" in message) {
-    actor.add(message.call);
-  } else if ("cancel" in message) {
-    (runner ?? actor)?.cancel(message.cancel);
-  } else {
-    pool.receive(message);
-  }
+  },
+  call: ({ call }) => actor.add(call),
+  cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
+  taken: message => pool.onTaken(message),
+});
+
+function receive(message: ToWorker): void {
+  if (early === undefined) dispatch(message);
+  else early.push(message);
 }
 
 nameLines((lines, isError) => forward?.(lines, isError));

@@ -11,7 +11,7 @@ import {
   REPORT_WORDS,
   type RefWords,
   RunFlag,
-  type ToWorker,
+  type WorkerCommands,
 } from "../protocol/messages.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
@@ -96,7 +96,7 @@ export class Runner {
     });
   }
 
-  add({ run, tasks, more = [] }: Extract<ToWorker, { run: unknown }>): void {
+  add({ run, tasks, more = [] }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
     this.#tasks.push(...tasks);
     const others = new Map(more);

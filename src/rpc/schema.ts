@@ -1,0 +1,63 @@
+/** Composable type guards for messages from other processes. Import as `* as is`. */
+import { lookUpTag, type Message, type MessageTable } from "./dispatch.ts";
+
+export type Schema<T> = (value: unknown) => value is T;
+
+/** One schema per key, so the compiler rejects a set that misses a field or a message. */
+export type Schemas<T> = { readonly [Key in keyof T]-?: Schema<T[Key]> };
+
+export const anything = (_: unknown): _ is unknown => true;
+export const absent = (value: unknown) => value === undefined;
+export const string = (value: unknown) => typeof value === "string";
+export const boolean = (value: unknown) => typeof value === "boolean";
+export const number = (value: unknown) => typeof value === "number";
+
+/** A non-negative safe integer. */
+export const count = where(number, value => Number.isSafeInteger(value) && value >= 0);
+
+/** Narrows a schema with a further condition. */
+export function where<T>(schema: Schema<T>, condition: (value: T) => boolean): Schema<T> {
+  return (value): value is T => schema(value) && condition(value);
+}
+
+export function oneOf<const T>(...values: T[]): Schema<T> {
+  return (value): value is T => values.includes(value as T);
+}
+
+export function instanceOf<T>(type: new (...args: never[]) => T): Schema<T> {
+  return (value): value is T => value instanceof type;
+}
+
+export function optional<T>(schema: Schema<T>): Schema<T | undefined> {
+  return (value): value is T | undefined => value === undefined || schema(value);
+}
+
+export function union<T>(...schemas: Schema<T>[]): Schema<T> {
+  return (value): value is T => schemas.some(schema => schema(value));
+}
+
+export function array<T>(item: Schema<T>, minLength = 0, maxLength = Number.POSITIVE_INFINITY): Schema<T[]> {
+  return (value): value is T[] =>
+    Array.isArray(value) && value.length >= minLength && value.length <= maxLength && value.every(item);
+}
+
+/** An object with arbitrary keys. */
+export function record<T>(item: Schema<T>): Schema<Record<string, T>> {
+  return (value): value is Record<string, T> => isObject(value) && Object.values(value).every(item);
+}
+
+/** Unknown fields are allowed, because a later release may add some. */
+export function object<T>(fields: Schemas<T>): Schema<T> {
+  const entries = Object.entries<Schema<unknown>>(fields);
+  return (value): value is T => isObject(value) && entries.every(([key, schema]) => schema(value[key]));
+}
+
+/** Any message of a table. Finds the tag in the same way as `dispatcher`. */
+export function tagged<Table extends MessageTable<Table>>(schemas: Schemas<Table>): Schema<Message<Table>> {
+  const byTag = new Map(Object.entries<Schema<unknown>>(schemas));
+  return (value): value is Message<Table> => isObject(value) && lookUpTag(byTag, value)?.(value) === true;
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null;
+}
