@@ -735,8 +735,8 @@ export declare class ObjectRef<T = unknown> implements Disposable {
    */
   export(options?: ExportOptions): string;
   /**
-   * Returns the text for JSON, which is valid until this process ends or closes the store. All JSON of a process shares one pin per object.
-   * `export` returns text that is valid for longer.
+   * Returns the text for JSON. All JSON of a process shares one pin per object. After the process has ended or closed the store, the object
+   * stays until nothing else can be evicted or spilled. `export` returns text that is valid in any case.
    *
    * @throws the errors of `export`.
    * @example `const json = JSON.stringify({ features: ref });`
@@ -1465,7 +1465,7 @@ export interface StoreStats {
   maxClients: number;
   /** The processes that have it open. */
   clients: number;
-  /** Objects that this process leases. */
+  /** Objects of which this process has an open lease or a view. Views that `using` or `seal` has detached do not count. */
   leases: number;
   /** Objects that this process has handles on. */
   handles: number;

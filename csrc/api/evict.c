@@ -1,7 +1,8 @@
-/* evict.c - moves one object out of memory, for people who need its space. */
+/* evict.c - moves objects out of memory, for callers that need their space. */
 #include "api/store.h"
 #include "object/eviction/evict.h"
 #include "object/eviction/list.h"
+#include "object/eviction/weak_pins.h"
 #include "object/holder_bits.h"
 #include "object/lifecycle.h"
 #include "object/lookup.h"
@@ -18,6 +19,8 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	if (r != 0)
 		return r;
 	r = pm_locate_sealed(client, slot, id, &found);
+	if (r == 0 && client->spill == NULL)
+		pm_weak_pins_end_of(client, found);
 	bool is_cache = r == 0 && pm_evictable(pm_entry_at(client, found));
 	bool is_copy = r == 0 && !is_cache && pm_state_of(pm_entry_at(client, found)) == PLASMID_SEALED &&
 	               !pm_leased(client, found) && pm_promise_is_copy(client, found);
@@ -31,4 +34,13 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	if (client->spill == NULL)
 		return pm_fail(PLASMID_E_INVALID, "somebody keeps the object, and the store has no folder on disk for it");
 	return pm_spill_object(client, slot, id);
+}
+
+PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage) {
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	r = (int32_t)pm_weak_pins_end(store->client, shortage);
+	pm_exit_call(store);
+	return r;
 }

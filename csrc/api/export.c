@@ -84,7 +84,7 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 	r = pm_locate_keepable(client, slot, id, &target);
 	if (r == 0 && pin != 0 && (record = record_of(client, target, pin, first, second)) == 0)
 		r = not_pinned();
-	if (r == 0 && pin == 0 && !has_plain_pin(client, target))
+	if (r == 0 && pin == 0 && !has_plain_pin(client, target) && (record = pm_pin_weak(client, target)) == 0)
 		r = not_pinned();
 	uint32_t token = r != 0 ? 0 : pm_token_take(client, PM_TOKEN_HANDLE, target, store->index);
 	if (r == 0 && token == 0)
@@ -94,6 +94,8 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 		pm_handle_add(client, target);
 		if (pin != 0)
 			pm_pin_end(client, record);
+		else if (record != 0)
+			pm_unpin_shared(client, record);
 		else
 			pm_unpin(client, target);
 		pm_update_retention(client, target);

@@ -7,6 +7,7 @@
 #include "segment/lock.h"
 #include "object/lookup.h"
 #include "object/object_table.h"
+#include "object/pin.h"
 #include "api/store.h"
 
 #define LIST_STEP 512u /* slots per critical section */
@@ -119,6 +120,9 @@ static void list_pins(const pm_client *client, const pm_entry *entry, hold_list 
 		uint64_t word = pm_load(&pm_entry_linked(client, slot)->word);
 		uint32_t pid = pm_word_creator(word) == 0 ? 0 : pm_creator_of(client, word)->pid, at = 0;
 		PM_VERIFY(count++ < client->super->pin_records);
+		/* A weak pin has its own row, because it does not last. */
+		if (pm_pin_is_weak(pm_entry_at(client, slot)))
+			at = list->count;
 		while (at < list->count && (list->rows[at].pid != pid || list->rows[at].kind != PLASMID_HOLD_PIN))
 			at++;
 		if (at < list->count)

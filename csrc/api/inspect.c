@@ -94,7 +94,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.max_objects = pm_most_objects(client),
 			.max_clients = client->plan.max_clients,
 			.clients = clients_of(client),
-			.leases = leases,
+			.leases = leases - pm_detached_objects(client),
 			.handles = handles,
 			.tokens = client->tokens,
 			.subscribers = super->subscribers,

@@ -115,7 +115,7 @@ PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token) {
 static void share(uint64_t number) {
 	pm_client *client = pm_registry_at((uint32_t)(number >> 32));
 	if (client != NULL)
-		pm_store(&pm_token_at(client, (uint32_t)number)->shared, 1);
+		pm_store(&pm_token_at(client, (uint32_t)number)->shared, PM_TOKEN_SHARED);
 }
 
 static void release(uint64_t number) {
@@ -123,8 +123,11 @@ static void release(uint64_t number) {
 	if (client == NULL)
 		return;
 	pm_token *at = pm_token_at(client, (uint32_t)number);
-	if (__builtin_expect(pm_load_relaxed(&at->shared) != 0, 0) && pm_exchange(&at->shared, 0) != 0)
+	if (__builtin_expect(pm_load_relaxed(&at->shared) == PM_TOKEN_SHARED, 0) &&
+	    pm_exchange(&at->shared, PM_TOKEN_DETACHED) == PM_TOKEN_SHARED) {
+		pm_store_relaxed(&client->has_detached, true);
 		return; /* the other buffer ends the token */
+	}
 	pm_token_push_released(client, (uint32_t)number, at);
 	/* No open store would drain the token, so the notifier thread does. The wake-up takes no lock. */
 	if (pm_load(&client->closing) != 0) {

@@ -285,8 +285,8 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 
 /* ---- limits ---------------------------------------------------------------------------------------- */
 
-PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                  uint32_t limit, uint32_t window_ms) {
+static int32_t use_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses, uint32_t limit,
+                         uint32_t window_ms, uint64_t fake_ms) {
 	plasmid_limited limited = {0};
 	if (key_bytes > PLASMID_NAME_BYTES || uses == 0 || uses > limit || window_ms == 0 || window_ms > PM_LIMIT_LONGEST_MS)
 		return pm_fail(PLASMID_E_INVALID, "%u of %u uses in %u ms", uses, limit, window_ms);
@@ -300,10 +300,23 @@ PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint
 		const pm_use_request request = {.key = pm_text_hash(store->client, store->exchange->name, key_bytes),
 		                                .uses = uses,
 		                                .limit = limit,
-		                                .window_ms = window_ms};
+		                                .window_ms = window_ms,
+		                                .fake_ms = fake_ms};
 		r = pm_limit_use(store->client, slot, &request, &limited);
 	}
 	pm_exit_call(store);
 	memcpy(store->exchange, &limited, sizeof limited);
 	return r;
+}
+
+PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                  uint32_t limit, uint32_t window_ms) {
+	return use_limit(store, structure, key_bytes, uses, limit, window_ms, 0);
+}
+
+PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                     uint32_t limit, uint32_t window_ms, double now_ms) {
+	if (!(now_ms >= 1 && now_ms < 0x1p63))
+		return pm_fail(PLASMID_E_INVALID, "the time of the clock is out of range");
+	return use_limit(store, structure, key_bytes, uses, limit, window_ms, (uint64_t)now_ms);
 }

@@ -388,7 +388,7 @@ PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t 
 
 enum plasmid_export_flag {
 	PLASMID_EXPORT_OWNED = 1, /* the pin ends when this process ends, or closes its last store on the segment */
-	PLASMID_EXPORT_SHARED = 2 /* likewise; all such exports of an object by one process share a pin */
+	PLASMID_EXPORT_SHARED = 2 /* all such exports of an object by one process share a pin, which then becomes weak */
 };
 
 /* Pins the object for a ref that leaves the process as text. The pin ends after `ttl_ms` milliseconds; 0: no time
@@ -396,6 +396,16 @@ enum plasmid_export_flag {
  * TABLE_FULL, NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_export(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t flags, uint32_t ttl_ms);
+
+enum plasmid_shortage {
+	PLASMID_SHORT_OF_MEMORY = 0,
+	PLASMID_SHORT_OF_DISK = 1,
+	PLASMID_SHORT_OF_SLOTS = 2
+};
+
+/* Ends the oldest weak pins whose end helps with the shortage: about a sixteenth of the heap or the table. A caller does
+ * this when nothing else can be evicted or spilled, and then tries again. Returns the number of pins. */
+PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage);
 
 /* Replaces a pin by a handle of this process, in one step. Returns the handle's token. `pin` is the pin's slot,
  * `first` and `second` are the first two words of its id; slot 0 selects a pin of plasmid_pin, or a shared one.
@@ -1063,6 +1073,12 @@ typedef struct plasmid_limited {
  * ended. */
 PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                   uint32_t limit, uint32_t window_ms);
+
+/* As plasmid_limit, for a thread whose clock a test controls. `now_ms` takes the place of the limiter's clock, which is
+ * plasmid_clock_ms plus the 32-bit lead at byte PLASMID_LIMIT_LEAD_AT of the structure. */
+#define PLASMID_LIMIT_LEAD_AT 4u
+PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
+                                     uint32_t limit, uint32_t window_ms, double now_ms);
 
 /* ---- channels -----------------------------------------------------------------------------------
  * A channel is a structure that begins with a plasmid_channel and has PLASMID_CHANNEL_BYTES(capacity) bytes and `capacity`

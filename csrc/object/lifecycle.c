@@ -249,8 +249,7 @@ void pm_quarantine(pm_client *client, uint32_t slot) {
 	remove_as(client, slot, PLASMID_GONE, PLASMID_KIND_LOST);
 }
 
-/* A shared pin counts its exports. */
-static void unpin_shared(pm_client *client, uint32_t record) {
+void pm_unpin_shared(pm_client *client, uint32_t record) {
 	pm_entry *entry = pm_entry_at(client, record);
 	if (entry->pins > 1)
 		pm_store(&entry->pins, entry->pins - 1);
@@ -263,20 +262,21 @@ void pm_unpin(pm_client *client, uint32_t slot) {
 	uint32_t others = pm_pin_shared(client, slot, false);
 	uint32_t own = others != 0 || entry->pins != 0 ? 0 : pm_pin_shared(client, slot, true);
 	if (others != 0 || own != 0)
-		unpin_shared(client, others != 0 ? others : own);
+		pm_unpin_shared(client, others != 0 ? others : own);
 	else if (entry->pins != 0)
 		pm_store(&entry->pins, entry->pins - 1);
 	else if (pm_entry_pinned_by_name(entry))
 		entry->name_pins = 0;
+	else if (pm_pin_weak(client, slot) != 0)
+		pm_unpin_shared(client, pm_pin_weak(client, slot));
 	else
 		pm_pin_end(client, entry->pin_records);
 }
 
 bool pm_end_due_pins(pm_client *client) {
-	pm_pin_walk walk = {.now_ms = pm_monotonic_ms(), .soonest_ms = UINT64_MAX};
-	if (!pm_pins_due(client, walk.now_ms))
+	if (!pm_pins_due(client))
 		return false;
-	walk.next = client->super->timed_pins;
+	pm_pin_walk walk = {.next = client->super->timed_pins, .now_ms = pm_monotonic_ms(), .soonest_ms = UINT64_MAX};
 	bool some = false;
 	for (uint32_t slot; (slot = pm_pin_end_due(client, &walk)) != 0; some = true)
 		pm_update_retention(client, slot);

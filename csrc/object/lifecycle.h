@@ -40,6 +40,9 @@ void pm_quarantine(pm_client *client, uint32_t slot);
  * end by themselves come last. */
 void pm_unpin(pm_client *client, uint32_t slot);
 
+/* Removes one of the exports that a shared pin counts. */
+void pm_unpin_shared(pm_client *client, uint32_t record);
+
 /* Ends the pins whose time is over. Returns true if there were any. */
 bool pm_end_due_pins(pm_client *client);
 

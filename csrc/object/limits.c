@@ -13,13 +13,25 @@ typedef struct instant {
 	uint32_t step;
 } instant;
 
-static instant present(uint32_t window_ms) {
+static instant instant_at(uint64_t now, uint32_t window_ms) {
 	/* A position is used again after PM_LIMIT_STEPS steps. Its former uses have expired by then. */
-	uint64_t now = pm_monotonic_ms(), step_ms = window_ms / (PM_LIMIT_STEPS - 1) + 1;
+	uint64_t step_ms = window_ms / (PM_LIMIT_STEPS - 1) + 1;
 	return (instant){.now_ms = (uint32_t)now,
 	                 .window_ms = window_ms,
 	                 .step_age_ms = (uint32_t)(now % step_ms),
 	                 .step = (uint32_t)(now / step_ms % PM_LIMIT_STEPS)};
+}
+
+/* Other threads may have counted uses after a fake time that stands still. They must not look like ancient ones. */
+static uint64_t catch_up(const pm_limit_group *group, uint64_t fake_ms, uint64_t real_ms) {
+	uint32_t lag = (uint32_t)(real_ms - fake_ms), latest = 0;
+	for (uint32_t row = 0; row <= PLASMID_LIMIT_GROUP_KEYS && lag < PM_LIMIT_LONGEST_MS; row++)
+		for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++) {
+			uint32_t ahead = group->rows[row][i].last_ms - (uint32_t)fake_ms;
+			if (group->rows[row][i].uses != 0 && ahead <= lag && ahead > latest)
+				latest = ahead;
+		}
+	return fake_ms + latest;
 }
 
 static uint32_t age_of(const pm_limit_step *step, const instant *at) {
@@ -108,8 +120,10 @@ bool pm_limit_use(const pm_client *client, uint32_t slot, const pm_use_request *
 	pm_limit_group *groups = (pm_limit_group *)pm_payload_writable(client, entry);
 	uint64_t bytes = entry->bytes < PLASMID_STRUCTURE_BYTES ? entry->bytes : PLASMID_STRUCTURE_BYTES;
 	uint64_t key = request->key == 0 ? 1 : request->key;
-	const instant at = present(request->window_ms);
-	pm_limit_step *row = row_of(&groups[(key >> 32) % (bytes / sizeof *groups)], key, &at);
+	pm_limit_group *group = &groups[(key >> 32) % (bytes / sizeof *groups)];
+	uint64_t now = pm_monotonic_ms() + (pm_load_relaxed(&groups->keys[0]) >> 32);
+	const instant at = instant_at(request->fake_ms == 0 ? now : catch_up(group, request->fake_ms, now), request->window_ms);
+	pm_limit_step *row = row_of(group, key, &at);
 	uint64_t used = sum_of(row, &at), after = used + request->uses;
 	if (after > request->limit) {
 		limited->remaining = used < request->limit ? request->limit - (uint32_t)used : 0;

@@ -22,7 +22,8 @@ typedef union pm_limit_step {
 	uint64_t word; /* both, for one store */
 } pm_limit_step;
 
-/* The unused first key of the first group holds the format version minus 1. */
+/* The unused first key of the first group holds the format version minus 1, and in its upper half the lead of the
+ * clock: see plasmid_limit_at. */
 typedef struct pm_limit_group {
 	uint64_t keys[1 + PLASMID_LIMIT_GROUP_KEYS]; /* hashes; 0: the row is free; the first one is unused */
 	pm_limit_step rows[1 + PLASMID_LIMIT_GROUP_KEYS]
@@ -34,6 +35,7 @@ _Static_assert(sizeof(pm_limit_group) == PLASMID_LIMIT_GROUP_BYTES, "group");
 typedef struct pm_use_request {
 	uint64_t key;
 	uint32_t uses, limit, window_ms;
+	uint64_t fake_ms; /* the time; 0: that of the real clock */
 } pm_use_request;
 
 /* Does the work of plasmid_limit on the structure in `slot`. Under the lock. */

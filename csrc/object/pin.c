@@ -7,8 +7,10 @@
 #include "platform/clock.h"
 #include "base/mix.h"
 #include "object/object_table.h"
+#include "object/promise.h"
 
 #define PINS_PER_MS 4096u /* for so many timed pins, an iteration may delay the next one by a millisecond */
+#define WEAK_TTL_MS 1u
 
 /* Fields of an entry that have another meaning in a pin record. */
 #define TARGET(record) ((record)->references)
@@ -16,15 +18,15 @@
 #define SINCE_MS(record) ((record)->stamp)
 #define TTL_MS(record) ((record)->name_order)
 
-static uint32_t checksum_of(const pm_entry *record) {
+static uint32_t checksum_with(const pm_entry *record, uint64_t ttl_ms) {
 	uint64_t sum = pm_mix(record->bytes ^ 0x9e3779b97f4a7c15ull, record->parts ^ 0xa0761d6478bd642full);
 	sum ^= pm_mix((uint64_t)record->id[0] << 32 | record->id[1], (uint64_t)TARGET(record) << 8 | KIND(record));
-	sum ^= pm_mix(SINCE_MS(record) ^ 0xe7037ed1a0b428dbull, TTL_MS(record) ^ 0xd6e8feb86659fd93ull);
+	sum ^= pm_mix(SINCE_MS(record) ^ 0xe7037ed1a0b428dbull, ttl_ms ^ 0xd6e8feb86659fd93ull);
 	return (uint32_t)(sum ^ sum >> 32);
 }
 
 bool pm_pin_good(const pm_entry *record) {
-	return record->check == checksum_of(record);
+	return record->check == checksum_with(record, TTL_MS(record));
 }
 
 bool pm_pin_holds(const pm_client *client, const pm_entry *record) {
@@ -39,6 +41,11 @@ bool pm_pin_holds(const pm_client *client, const pm_entry *record) {
  * has ended. */
 static uint64_t end_of(const pm_entry *record, uint64_t now_ms) {
 	return now_ms < SINCE_MS(record) ? 0 : SINCE_MS(record) + TTL_MS(record);
+}
+
+static void set_due(pm_superblock *super, uint64_t due_ms, bool has_weak) {
+	pm_store_relaxed(&super->strong_pins_due_ms, due_ms);
+	pm_store_relaxed(&super->pins_due_ms, has_weak ? PM_PINS_WEAK : due_ms);
 }
 
 static void link(pm_client *client, uint32_t slot) {
@@ -56,9 +63,9 @@ static void link(pm_client *client, uint32_t slot) {
 	record->list_next = super->timed_pins;
 	if (super->timed_pins != 0)
 		pm_entry_linked(client, super->timed_pins)->list_prev = slot;
-	uint64_t end = SINCE_MS(record) + TTL_MS(record);
-	if (super->timed_pins == 0 || end < super->pins_due_ms)
-		pm_store_relaxed(&super->pins_due_ms, end);
+	bool is_first = super->timed_pins == 0, weak = pm_pin_is_weak(record);
+	uint64_t end = weak ? UINT64_MAX : SINCE_MS(record) + TTL_MS(record), due = pm_pins_due_ms(super);
+	set_due(super, is_first || end < due ? end : due, weak || (!is_first && super->pins_due_ms == PM_PINS_WEAK));
 	pm_store_relaxed(&super->timed_pins, slot);
 }
 
@@ -106,7 +113,7 @@ void pm_pin_make(pm_client *client, uint32_t slot, const pm_pin_terms *terms) {
 	record->in_drop = 0;
 	record->named = record->charged = record->marked = record->name_pins = record->promised = 0;
 	KIND(record) = (uint8_t)terms->kind;
-	pm_store_relaxed(&record->check, checksum_of(record));
+	pm_store_relaxed(&record->check, checksum_with(record, TTL_MS(record)));
 	PM_FAILPOINT("pin:filled");
 	uint32_t owner = terms->owned ? client->slot + 1 : 0;
 	pm_store(&record->word, pm_word(pm_word_version(pm_load(&record->word)), owner, PM_PIN));
@@ -131,16 +138,94 @@ bool pm_pin_relink(pm_client *client, uint32_t slot) {
 	return true;
 }
 
-uint32_t pm_pin_shared(const pm_client *client, uint32_t target, bool own) {
+/* Returns the first matching pin record of the object, or 0. */
+static uint32_t find(const pm_client *client, uint32_t target, bool (*matches)(const pm_client *, const pm_entry *)) {
 	uint32_t count = 0;
 	for (uint32_t slot = pm_entry_at(client, target)->pin_records; slot != 0;) {
 		const pm_entry *record = pm_entry_linked(client, slot);
 		PM_VERIFY(count++ < client->super->pin_records);
-		if (KIND(record) == PM_PIN_SHARED && (pm_word_creator(pm_load(&record->word)) == client->slot + 1) == own)
+		if (matches(client, record))
 			return slot;
 		slot = record->name_next;
 	}
 	return 0;
+}
+
+static bool is_own(const pm_client *client, const pm_entry *record) {
+	return KIND(record) == PM_PIN_SHARED && pm_word_creator(pm_load(&record->word)) == client->slot + 1;
+}
+
+static bool is_weak(const pm_client *client, const pm_entry *record) {
+	(void)client;
+	return pm_pin_is_weak(record);
+}
+
+static bool is_strong(const pm_client *client, const pm_entry *record) {
+	return !is_weak(client, record);
+}
+
+static bool is_of_another(const pm_client *client, const pm_entry *record) {
+	return KIND(record) == PM_PIN_SHARED && !is_own(client, record) && is_strong(client, record);
+}
+
+uint32_t pm_pin_shared(const pm_client *client, uint32_t target, bool own) {
+	return find(client, target, own ? is_own : is_of_another);
+}
+
+uint32_t pm_pin_target(const pm_entry *record) {
+	return TARGET(record);
+}
+
+bool pm_pin_is_weak(const pm_entry *record) {
+	return KIND(record) == PM_PIN_SHARED && TTL_MS(record) != 0;
+}
+
+uint32_t pm_pin_weak(const pm_client *client, uint32_t target) {
+	return find(client, target, is_weak);
+}
+
+bool pm_pins_all_weak(const pm_client *client, uint32_t target) {
+	const pm_entry *object = pm_entry_at(client, target);
+	return object->pins == 0 && !pm_entry_pinned_by_name(object) && find(client, target, is_strong) == 0;
+}
+
+bool pm_pin_weaken(pm_entry *record) {
+	/* After a death between the next steps, the checksum may lack the time. The owner goes last, so a rebuild repeats them. */
+	if (KIND(record) != PM_PIN_SHARED || (!pm_pin_good(record) && record->check != checksum_with(record, 0)))
+		return false;
+	pm_store(&TTL_MS(record), WEAK_TTL_MS);
+	pm_store(&record->check, checksum_with(record, WEAK_TTL_MS));
+	pm_store(&record->word, pm_word(pm_word_version(pm_load(&record->word)), 0, PM_PIN));
+	return true;
+}
+
+uint32_t pm_pin_disown(pm_client *client, uint32_t slot) {
+	pm_entry *record = pm_entry_linked(client, slot);
+	uint32_t target = TARGET(record);
+	/* A pin on an object of another node keeps it there, where nobody could end it for space. */
+	if (KIND(record) != PM_PIN_SHARED || pm_promise_is_copy(client, target))
+		return pm_pin_end(client, slot);
+	uint32_t earlier = pm_pin_weak(client, target);
+	unlink(client, slot);
+	bool is_intact = pm_pin_weaken(record);
+	PM_VERIFY(is_intact);
+	link(client, slot);
+	/* One weak pin per object is enough, however many processes have exported it. */
+	if (earlier != 0) {
+		uint64_t sum = (uint64_t)record->pins + pm_entry_at(client, earlier)->pins;
+		pm_store(&record->pins, sum > UINT32_MAX ? UINT32_MAX : (uint32_t)sum);
+		pm_pin_end(client, earlier);
+	}
+	return target;
+}
+
+uint32_t pm_pin_oldest_timed(const pm_client *client) {
+	uint32_t last = 0, count = 0;
+	for (uint32_t slot = client->super->timed_pins; slot != 0; slot = pm_entry_linked(client, slot)->list_next) {
+		PM_VERIFY(count++ < client->super->pin_records);
+		last = slot;
+	}
+	return last;
 }
 
 uint32_t pm_pins_of(const pm_client *client, uint32_t slot) {
@@ -158,7 +243,8 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 	while (walk->next != 0) {
 		uint32_t slot = walk->next;
 		const pm_entry *record = pm_entry_linked(client, slot);
-		uint64_t end = end_of(record, walk->now_ms);
+		walk->has_weak |= pm_pin_is_weak(record);
+		uint64_t end = pm_pin_is_weak(record) ? UINT64_MAX : end_of(record, walk->now_ms);
 		PM_VERIFY(walk->count++ <= client->plan.max_objects);
 		walk->next = record->list_next;
 		if (end <= walk->now_ms)
@@ -167,6 +253,6 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 	}
 	/* After a long iteration, the next one waits. */
 	uint64_t again = walk->now_ms + walk->count / PINS_PER_MS;
-	pm_store_relaxed(&super->pins_due_ms, walk->soonest_ms > again ? walk->soonest_ms : again);
+	set_due(super, walk->soonest_ms > again ? walk->soonest_ms : again, walk->has_weak);
 	return 0;
 }

@@ -9,6 +9,7 @@
 #include "object/event_log.h"
 #include "object/lifecycle.h"
 #include "object/holder_bits.h"
+#include "object/object_table.h"
 #include "platform/atomic.h"
 #include "platform/memory.h"
 #include "platform/prefetch.h"
@@ -236,6 +237,22 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 		done += end_released(client, token);
 	}
 	return done;
+}
+
+/* Counted on demand, so that the end of a lease needs no lock. */
+uint32_t pm_detached_objects(pm_client *client) {
+	if (!pm_load_relaxed(&client->has_detached))
+		return 0;
+	uint32_t used = pm_slots_used(client), objects = 0;
+	uint32_t *detached = calloc((size_t)used + 1, sizeof *detached);
+	for (uint32_t token = 1; detached != NULL && token < client->token_high; token++) {
+		const pm_token *at = pm_token_at(client, token);
+		uint32_t slot = at->kind == PM_TOKEN_LEASE ? at->slot : at->kind == PM_TOKEN_DRAFT ? at->viewed : 0;
+		if (slot != 0 && slot <= used && pm_load_relaxed(&at->shared) == PM_TOKEN_DETACHED)
+			objects += ++detached[slot] == client->lease_count[slot];
+	}
+	free(detached);
+	return objects;
 }
 
 bool pm_tokens_free(pm_client *client) {

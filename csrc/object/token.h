@@ -63,6 +63,9 @@ static inline uint64_t pm_context(const pm_client *client, uint32_t token) {
 	return (uint64_t)client->index << 32 | token;
 }
 
+/* Returns the number of leased objects of which this process has only detached views. */
+uint32_t pm_detached_objects(pm_client *client);
+
 /* Frees the memory of all tokens. Returns false if a deallocator that needs one has not run yet. */
 bool pm_tokens_free(pm_client *client);
 

@@ -22,13 +22,13 @@
 #define CLAIM_INTERVAL_NS 10000000ull /* while a thread waits for a claim, whose owner may die */
 #define PREFETCH_DISTANCE 32u         /* in slots; the table is usually not in the CPU cache */
 
-/* Releases the pin in `slot` if the client in `record` owns it. Returns whether the slot held a pin. */
+/* Releases or weakens the pin in `slot` if the client in `record` owns it. Returns whether the slot held a pin. */
 static bool release_pin(pm_client *client, uint32_t slot, uint32_t record) {
 	uint64_t word = pm_load(&pm_entry_at(client, slot)->word);
 	if (pm_word_state(word) != PM_PIN)
 		return false;
 	if (pm_word_creator(word) == record + 1)
-		pm_update_retention(client, pm_pin_end(client, slot));
+		pm_update_retention(client, pm_pin_disown(client, slot));
 	return true;
 }
 
@@ -121,7 +121,7 @@ int32_t pm_end_own_pins(pm_client *client) {
 
 /* Releases expired pins, which may unblock a thread that is waiting for space. */
 static int32_t release_expired_pins(pm_client *client) {
-	if (!pm_pins_due(client, pm_monotonic_ms()))
+	if (!pm_pins_due(client))
 		return 0;
 	int32_t r = pm_lock(client);
 	if (r != 0)

@@ -123,11 +123,12 @@ static void rebuild_disk_location(pm_client *client, uint32_t slot) {
 	}
 }
 
-/* Removes a pin whose owner is dead. */
+/* Removes or weakens a pin whose owner is dead. */
 static void rebuild_pin(const pm_client *client, pm_entry *record, const uint8_t *living) {
 	uint32_t owner = pm_word_creator(pm_load(&record->word));
 	if (owner != 0 &&
-	    !(alive(client, owner - 1, living) && record->creator_epoch == pm_load(&client->records[owner - 1].epoch)))
+	    !(alive(client, owner - 1, living) && record->creator_epoch == pm_load(&client->records[owner - 1].epoch)) &&
+	    !pm_pin_weaken(record))
 		set_state(client, record, PLASMID_ABSENT);
 }
 

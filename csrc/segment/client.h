@@ -53,8 +53,14 @@ typedef struct pm_token {
 	uint8_t kind;
 	uint8_t flags;    /* PM_TOKEN_DRAFT: flags of its item, and PM_TOKEN_WRITABLE */
 	uint8_t buffered; /* PM_TOKEN_DRAFT, _SUBSCRIPTION: a buffer represents it, whose deallocator recycles it */
-	uint8_t shared;   /* 1: a second buffer represents the token too, and neither has been released */
+	uint8_t shared;   /* enum pm_token_sharing */
 } pm_token;
+
+enum pm_token_sharing {
+	PM_TOKEN_SINGLE = 0,
+	PM_TOKEN_SHARED = 1,  /* a second buffer represents the token too, and neither has been released */
+	PM_TOKEN_DETACHED = 2 /* the view was detached, and only the second buffer keeps its bytes */
+};
 
 enum pm_refusal {
 	PM_REFUSED_FORKED = 1,
@@ -140,6 +146,7 @@ typedef struct pm_client {
 	uint32_t quota;                     /* granules; 0: none */
 	uint32_t index;                     /* in the registry of this process */
 	bool enlisted;                      /* the record is ours until this client detaches */
+	bool has_detached;                  /* some token has been PM_TOKEN_DETACHED */
 	bool owns_pins;                     /* pins may exist that end with this process */
 	bool copied_in_use;                 /* see process/attach.c; until plasmid_open has told it */
 	uint32_t refused;                   /* enum pm_refusal: the reason why all calls fail, or 0 */

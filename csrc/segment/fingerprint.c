@@ -13,6 +13,9 @@ typedef struct fact {
 #define BIT(field) {0, 0} /* has no offset, but its position in the list counts */
 #define ALL {0, sizeof(T)}
 
+/* A field in the padding of a released layout, which that release may ignore. It leaves the fingerprint as it is. */
+#define ADDED(field)
+
 #define T pm_plan
 static const fact of_plan[] = {
 	ALL, F(magic), F(version), F(page), F(fingerprint), F(capacity), F(max_objects), F(max_clients), F(holder_words),
@@ -27,7 +30,8 @@ static const fact of_plan[] = {
 static const fact of_superblock[] = {
 	ALL, F(plan), F(lock), F(waking), F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity),
-	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
+	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), ADDED(strong_pins_due_ms)
+	F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
 	F(name_buckets), F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),

@@ -391,6 +391,8 @@ typedef struct pm_superblock {
 	uint32_t tombstone_cursor;
 	uint32_t collect_ms;       /* monotonic time of the last request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* pause before the next request */
+	/* Derived: takes the place of pins_due_ms while that is PM_PINS_WEAK; see object/pin.h. Padding in release c123aaf0. */
+	uint64_t strong_pins_due_ms;
 
 	/* marks: primary data about the file, which only grow (except in a trim) */
 	uint32_t entries_reserved __attribute__((aligned(64)));

@@ -19,6 +19,7 @@ export async function openPeer(checkout: string, directory: string, name: string
   let lock: Permit | undefined;
   return {
     put: async (key: string, fill: number) => store.put(new Float64Array(10_000).fill(fill), { name: key }).export(),
+    fill: async (bytes: number) => store.peek(store.put(new Uint8Array(bytes)))!.length,
     sum: async (target: string) => (await store.get<Float64Array>(target)).reduce((a, b) => a + b),
     set: async (key: string, value: string, tags: string[]) => cache.set(key, value, { ttl: "1h", tags }),
     getOrSet: (key: string, value: string) => cache.getOrSet(key, () => value),

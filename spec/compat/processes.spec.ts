@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { connect } from "../../src/cluster/index.ts";
+import { Store } from "../../src/index.ts";
 import { GUEST, LinkNode, SECRET } from "../cluster/link/link-node.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
@@ -84,6 +85,18 @@ for (const release of LATER_RELEASES) {
       release.install(installed.path);
     });
     afterAll(() => installed[Symbol.dispose]());
+
+    test("refs in the JSON of an ended process of this version do not fill the store for the release", async () => {
+      const old = await startPeer(installed.path, "logs");
+      const texts: string[] = [];
+      {
+        using store = Store.open("logs", { directory });
+        for (let i = 0; i < 30; i++) texts.push(store.put(new Float64Array(12_000).fill(1)).toJSON());
+      }
+      expect(await old.sum(texts[0]!)).toBe(12_000);
+      expect(await old.fill(2_000_000)).toBe(2_000_000);
+      await old.close();
+    });
 
     test.each(["the release", "this version"])(
       "they share the store, cache, channel and synchronization that %s created",

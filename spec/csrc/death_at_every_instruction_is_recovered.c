@@ -234,6 +234,21 @@ static void begin_shared(void) {
 	do_export_shared();
 }
 
+static void begin_weak(void) {
+	begin_shared();
+	WELL(plasmid_close(store));
+	begin_cached();
+}
+
+static void begin_weak_and_shared(void) {
+	begin_weak();
+	do_export_shared();
+}
+
+static void do_end_weak(void) {
+	CHECK(plasmid_end_weak_pins(store, PLASMID_SHORT_OF_SLOTS) == 1);
+}
+
 /* The pin that was made last. */
 static void do_adopt(void) {
 	const plasmid_ref pin = plasmid_exchange_of(store)->ref;
@@ -848,6 +863,8 @@ static const operation OPERATIONS[] = {
 		{.what = "stats, a pin is over", .prepare = begin_over, .act = do_stats},
 		{.what = "free, exported", .prepare = begin_exported, .act = do_free},
 		{.what = "part, owns a pin", .prepare = begin_shared, .act = do_close},
+		{.what = "part, merges weak pins", .prepare = begin_weak_and_shared, .act = do_close},
+		{.what = "end weak pins", .prepare = begin_weak, .act = do_end_weak},
 		{.what = "reap, owned a pin", .prepare = begin, .act = do_reap, .dead = die_exporting},
 		{.what = "refresh", .prepare = begin_cached, .act = do_refresh},
 		{.what = "expire", .prepare = begin_cached, .act = do_expire},

@@ -3,7 +3,7 @@ import { inNextTurn, startTimeout } from "../../src/base/clock.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
-import { Lock, Semaphore } from "../../src/sync/index.ts";
+import { Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { plasmidDriver } from "../../src/unstorage/index.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
@@ -127,6 +127,26 @@ for (const [kind, install] of Object.entries(FAKE_TIMERS)) {
       expect(Math.round(left.at(-1)! / HOUR)).toBe(7);
     });
 
+    test("the windows of a rate limiter end exactly on time, and its uses outlast the fake timers", () => {
+      const store = freshStore();
+      const options = { limit: 2, window: HOUR };
+      const limiter = new RateLimiter(store, "api", options);
+      expect(limiter.take("key", 2).ok).toBe(true);
+      for (let i = 0; i < 3; i++) {
+        {
+          using timers = install();
+          expect(limiter.take("key").ok).toBe(false);
+          timers.advance(HOUR);
+          expect(limiter.take("key", 2).ok).toBe(true);
+          timers.advance(HOUR - 1);
+          expect(limiter.take("key")).toEqual({ ok: false, remaining: 0, retryAfterMs: 1 });
+          timers.advance(1);
+          expect(limiter.take("key", 2).ok).toBe(true);
+        }
+        expect(new RateLimiter(store, "api", options).take("key").ok).toBe(false);
+      }
+    });
+
     test("values of Keyv and unstorage expire on time", async () => {
       const keyv = new KeyvPlasmid({ name: freshName(), ...SMALL });
       const driver = plasmidDriver({ name: freshName(), ...SMALL });
@@ -155,6 +175,17 @@ test("setSystemTime does not move the clock of a cache, and a second installatio
   timers.advance(2 * HOUR);
   expect(cache.get("key")).toBeUndefined();
 });
+
+test("a rate limiter under fake timers counts the later uses of other processes", async () => {
+  const store = freshStore();
+  using _timers = FAKE_TIMERS["bun:test"]!();
+  const limiter = new RateLimiter(store, "api", { limit: 2, window: HOUR });
+  const { stdout } =
+    await runText(`import { Store } from "plasmid-store"; import { RateLimiter } from "plasmid-store/sync";
+    using store = Store.open("${store.name}", { directory: "${directory}" });
+    console.log(new RateLimiter(store, "api", { limit: 2, window: ${HOUR} }).take("key", 2).ok);`);
+  expect([stdout, limiter.take("key").ok]).toEqual(["true\n", false]);
+}, 30_000);
 
 test("a pool works under fake timers, and a task times out on either clock", async () => {
   using timers = FAKE_TIMERS["bun:test"]!();

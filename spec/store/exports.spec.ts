@@ -64,7 +64,7 @@ test("an object can be unpinned once for each time that its ref was written as J
   store.check();
 });
 
-test("pins from JSON and from process-owned exports end when the process is killed, and other pins stay", async () => {
+test("the pins of process-owned exports end when the process is killed, and other pins stay", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const child = startProcess(
     async ({ plasmid, say }, name, directory) => {
@@ -87,14 +87,14 @@ test("pins from JSON and from process-owned exports end when the process is kill
   const owner = store.holders(ObjectRef.parse(owned!)).filter(({ kind }) => kind === "pin");
   expect(owner).toEqual([{ pid: child.pid, kind: "pin", count: 1 }]);
   await child.kill();
-  expect(await evicted(store, json!)).toBe(true);
   expect(await evicted(store, owned!)).toBe(true);
+  expect(store.holders(json!)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
   expect(store.peek(store.parse<string>(timed!))).toBe("timed");
   expect(store.peek(store.parse<string>(plain!))).toBe("plain");
   store.check();
 });
 
-test("pins from JSON and from process-owned exports end when the process closes the store", async () => {
+test("the pins of process-owned exports end when the process closes the store, and those of JSON stay", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const child = startProcess(
     ({ plasmid, say }, name, directory) => {
@@ -107,8 +107,8 @@ test("pins from JSON and from process-owned exports end when the process closes 
   );
   const [json, owned] = await child.json<string[]>();
   await child.exited;
-  expect(await evicted(store, json!)).toBe(true);
   expect(await evicted(store, owned!)).toBe(true);
+  expect(store.holders(json!)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
   expect(store.stats().reapedTotal).toBe(0);
   store.check();
 });

@@ -45,6 +45,11 @@ export function withSegment<T>(name: string, work: (segment: Segment) => T): T {
   }
 }
 
+/** The number of objects whose bytes views keep in place. Unlike `stats().leases`, it includes detached views. */
+export function leasedCount(store: Store): number {
+  return store.holders().find(({ pid }) => pid === process.pid)?.leasedCount ?? 0;
+}
+
 /** Collects until `done`, or a while has passed. */
 export async function collected(done: () => boolean, tries = 50): Promise<boolean> {
   for (let i = 0; i < tries; i++) {

@@ -6,7 +6,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { type ObjectRef, OutOfMemoryError, type Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
-import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, collected, directory, freshStore, leasedCount, repetitions, sameStore } from "./fresh.ts";
 import { type Child, startProcess, startWorker } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
@@ -426,7 +426,7 @@ test("a view on reused memory shows the sealed bytes of the new object", async (
   expect(() => store.put(new Uint8Array(600_000))).toThrow();
   expect(view[5]).toBe(2);
   view = undefined;
-  expect(await collected(() => store.stats().leases === 0)).toBe(true);
+  expect(await collected(() => leasedCount(store) === 0)).toBe(true);
   const child = startProcess(
     ({ plasmid, say }, name: string, folder: string) => {
       using there = plasmid.Store.open(name, { directory: folder, mustExist: true });

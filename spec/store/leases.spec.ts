@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { deflate } from "node:zlib";
 import { InvalidArgumentError, NotSealedError } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
-import { cleanUpAfterEach, collected, freshStore, repetitions } from "./fresh.ts";
+import { cleanUpAfterEach, collected, freshStore, leasedCount, repetitions } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -19,9 +19,9 @@ test("the end of a `using` block detaches the views of a lease, which ends once 
   }
   expect(rows.length).toBe(0);
   // Native code may still read them: see native-readers.spec.ts.
-  expect(store.stats().leases).toBe(1);
+  expect([store.stats().leases, leasedCount(store)]).toEqual([0, 1]);
   rows = new Float64Array(0);
-  expect(await collected(() => store.stats().leases === 0)).toBe(true);
+  expect(await collected(() => leasedCount(store) === 0)).toBe(true);
   expect(store.stats().tokens).toBe(1);
   store.check();
 });
@@ -63,7 +63,7 @@ test("a view that zlib reads stays valid and leased after its block has ended", 
   }
   expect(store.stats().leases).toBe(1);
   expect(Bun.inflateSync((await compressed).subarray(2, -4) as Uint8Array<ArrayBuffer>)[1_999_999]).toBe(8);
-  expect(await collected(() => store.stats().leases === 0)).toBe(true);
+  expect(await collected(() => leasedCount(store) === 0)).toBe(true);
   store.check();
 });
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Lease, Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
-import { cleanUpAfterEach, collected, freshStore } from "./fresh.ts";
+import { cleanUpAfterEach, collected, freshStore, leasedCount } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -45,7 +45,7 @@ for (const [kind, { bytes, options }] of Object.entries(KINDS)) {
       const readings = [read(), read()];
       overwrite(store);
       expect(await Promise.all(readings)).toEqual([0, 0]);
-      expect(await collected(() => store.stats().leases === 0)).toBe(true);
+      expect(await collected(() => leasedCount(store) === 0)).toBe(true);
       store.check();
     });
   }
@@ -59,9 +59,9 @@ test("a lease whose value is read only through use() ends as soon as the promise
   // The block that took the lease may end earlier.
   lease.release();
   expect(lease.released).toBe(true);
-  expect(store.stats().leases).toBe(1);
+  expect(leasedCount(store)).toBe(1);
   expect(await reading).toBe(0);
-  expect(store.stats().leases).toBe(0);
+  expect(leasedCount(store)).toBe(0);
   expect(() => lease.use(() => 1)).toThrow("The lease has ended");
   store.check();
 });
@@ -70,14 +70,14 @@ test("a lease lasts until all of its uses have ended, even if one of them fails 
   const store = freshStore({ capacity: "8MiB" });
   const ref = store.put(new Uint8Array(1_000_000).fill(5));
   expect(store.lease(ref).use(view => view[999_999])).toBe(5);
-  expect(store.stats().leases).toBe(0);
+  expect(leasedCount(store)).toBe(0);
 
   const twice = store.lease(ref);
   const [first, second] = [50, 100].map(delay => twice.use(view => addon.read(view, 5, delay)));
   expect(await first).toBe(0);
-  expect(store.stats().leases).toBe(1);
+  expect(leasedCount(store)).toBe(1);
   expect(await second).toBe(0);
-  expect(store.stats().leases).toBe(0);
+  expect(leasedCount(store)).toBe(0);
 
   let reading!: Promise<number>;
   const freed = store.put(new Uint8Array(1_000_000).fill(6));
@@ -111,7 +111,7 @@ test("the memory of a sealed or aborted draft is not reused while native code us
     for (let i = 0; i < 100; i++) refs.push(store.put(new Uint8Array(10_000).fill(99)));
     expect(await Promise.all(works)).toEqual([0, 0]);
     for (const ref of refs) expect(store.peek(ref)!.every(byte => byte === 99)).toBe(true);
-    expect(await collected(() => store.stats().leases === 0)).toBe(true);
+    expect(await collected(() => leasedCount(store) === 0)).toBe(true);
     store.check();
   }
 });

@@ -51,6 +51,9 @@ export const ItemFlag = { REPLACE: 1, PIN: 2, ZERO: 4, PIN_NAME: 8, REMOTE: 16, 
 /** `plasmid_export_flag`. */
 export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
 
+/** `enum plasmid_shortage`. */
+export const Shortage = { MEMORY: 0, DISK: 1, SLOTS: 2 } as const;
+
 /** `plasmid_open_flag`. */
 export const OpenFlag = { EXISTING: 1, LAST_CLOSE: 2, TRAP: 4, AS_IS: 8, LRU: 16, CHECKSUM: 32, WARN: 64 } as const;
 

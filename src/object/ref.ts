@@ -157,8 +157,8 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Returns the text for JSON, which is valid until this process ends or closes the store. All JSON of a process shares one pin per object.
-   * `export` returns text that is valid for longer.
+   * Returns the text for JSON. All JSON of a process shares one pin per object. After the process has ended or closed the store, the object
+   * stays until nothing else can be evicted or spilled. `export` returns text that is valid in any case.
    *
    * @throws the errors of `export`.
    * @example `const json = JSON.stringify({ features: ref });`

@@ -1,6 +1,7 @@
 import { checkOnlyOptions, shown } from "../base/arguments.ts";
 import { type Duration, parseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { SharedClock } from "../base/fake-time.ts";
 import { Code } from "../native/code.ts";
 import { Limited } from "../native/layout.ts";
 import { checkStore } from "../store/check-store.ts";
@@ -14,6 +15,9 @@ const MOST_KEYS = 65_536;
 
 /** `PM_LIMIT_LONGEST_MS`. */
 const LONGEST_MS = 2 ** 31;
+
+/** `PLASMID_LIMIT_LEAD_AT`. */
+const CLOCK_LEAD_AT = 4;
 
 /** Longer keys are hashed, because the core takes 512 bytes. */
 const LONG_KEY = 170;
@@ -66,6 +70,7 @@ export class RateLimiter {
   readonly #groups: number;
   readonly #store: Store;
   #structure!: SharedStructure;
+  #clock!: SharedClock;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
@@ -107,14 +112,22 @@ export class RateLimiter {
     const { structures } = this.#store.internals;
     const { core, at } = structures.segment;
     const bytes = structures.writeKey(key.length <= LONG_KEY ? key : Bun.SHA256.hash(key, "hex"));
-    return core.plasmid_limit(at, this.#structure.token, bytes, uses, this.limit, this.windowMs);
+    const { token } = this.#structure;
+    const fakeTime = this.#clock.fakeTime();
+    return fakeTime === undefined
+      ? core.plasmid_limit(at, token, bytes, uses, this.limit, this.windowMs)
+      : core.plasmid_limit_at(at, token, bytes, uses, this.limit, this.windowMs, fakeTime);
   }
 
   // A limiter with another window or size has a table of its own, so a new version of a program can change them at any time.
   #open(): void {
     const settings = `${this.windowMs}/${this.#groups}`;
     const layout = { bytes: this.#groups * GROUP.bytes, stays: false, settings };
-    this.#structure = this.#store.internals.structures.open(StructureKind.limiter, this.name, layout)!;
+    const { structures } = this.#store.internals;
+    this.#structure = structures.open(StructureKind.limiter, this.name, layout)!;
+    const { ref, buffer } = this.#structure;
+    const realTime = () => structures.segment.core.plasmid_clock_ms();
+    this.#clock = new SharedClock(ref.join(), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
   }
 
   #refuse(what: string, advice: string): never {

@@ -53,7 +53,7 @@ export interface StoreStats {
   maxClients: number;
   /** The processes that have it open. */
   clients: number;
-  /** Objects that this process leases. */
+  /** Objects of which this process has an open lease or a view. Views that `using` or `seal` has detached do not count. */
   leases: number;
   /** Objects that this process has handles on. */
   handles: number;

@@ -1,6 +1,6 @@
 import { now, startTimeout } from "../../base/clock.ts";
 import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
-import { Code } from "../../native/code.ts";
+import { Code, Shortage } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
@@ -23,7 +23,8 @@ const LOOK_EVERY_MS = 100;
  *    memory.
  * 3. Repeat both without the references that the engine's compiler keeps.
  * 4. Ask every other process for the same, and wait for space in order of arrival; not if no other process has the store open.
- * 5. Throw StoreFullError or TableFullError, which name the holders; NoSpaceError if the file system is full, SpillError if the disk fails.
+ * 5. End weak pins, which refs in the JSON of ended processes have left.
+ * 6. Throw StoreFullError or TableFullError, which name the holders; NoSpaceError if the file system is full, SpillError if the disk fails.
  *
  * An object that is larger than the store goes to disk. Then the limit on disk use is short, and the garbage of others may fill that too. A
  * process over its quota takes the same steps. A collection takes some milliseconds, so after a recent one the second step comes first.
@@ -88,6 +89,7 @@ export class SpaceReclaimer {
     code = this.#spillOrPrivatize(attempt, attempt(), needed);
     if (SpaceReclaimer.isOutOfSpace(code))
       code = this.#gc.retryCompiled(() => this.#spillOrPrivatize(attempt, attempt(), needed), code);
+    if (isAlone) code = this.#endWeakPins(attempt, code, needed);
     if (!SpaceReclaimer.isOutOfSpace(code)) return code;
     if (isAlone && !this.#isUnannounced(code)) throw this.#full(code, bytes);
     const ticket = this.#queue.join(bytes);
@@ -101,15 +103,18 @@ export class SpaceReclaimer {
   // Blocks until other processes have released enough.
   #awaitOthers(attempt: () => number, needed: number, bytes: number): number {
     const { core, at } = this.#segment;
-    const deadline = now() + this.#fullTimeoutMs;
+    const begin = now();
+    const deadline = begin + this.#fullTimeoutMs;
     for (;;) {
       this.#gc.ask();
       // Wait even without time left, because a wait that times out reaps dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
       const waited = core.plasmid_wait_space(at, Math.min(left, LOOK_EVERY_MS));
-      const code = this.#spillOrPrivatize(attempt, attempt(), needed);
+      let code = this.#spillOrPrivatize(attempt, attempt(), needed);
+      const isLate = waited < 0 && now() >= deadline;
+      if (isLate || now() - begin >= LOOK_EVERY_MS) code = this.#endWeakPins(attempt, code, needed);
       if (!SpaceReclaimer.isOutOfSpace(code)) return code;
-      if (waited < 0 && now() >= deadline) throw this.#full(code, bytes);
+      if (isLate) throw this.#full(code, bytes);
     }
   }
 
@@ -138,6 +143,8 @@ export class SpaceReclaimer {
       } else if (SpaceReclaimer.isOutOfSpace(code)) {
         const isDue = looks === 2 || now() - this.#gc.at >= LOOK_EVERY_MS;
         code = this.#spillOrPrivatize(inTurn, isDue ? this.#gc.retryBriefly(inTurn, code, begin) : code, needed);
+        // By then other processes have had time to collect their garbage.
+        if (now() - begin >= LOOK_EVERY_MS) code = this.#endWeakPins(inTurn, code, needed);
       }
       if (!SpaceReclaimer.isOutOfSpace(code)) return true;
       this.#gc.ask();
@@ -149,6 +156,7 @@ export class SpaceReclaimer {
       core.plasmid_reap(at);
       code = inTurn();
       if (SpaceReclaimer.isOutOfSpace(code)) code = this.#gc.retryBriefly(inTurn, code, begin);
+      code = this.#endWeakPins(inTurn, code, needed);
       return SpaceReclaimer.isOutOfSpace(code) ? this.#full(code, bytes) : undefined;
     };
     try {
@@ -218,6 +226,25 @@ export class SpaceReclaimer {
   // Returns the code of the last attempt, or `code` if there was none.
   #spillOrPrivatize(attempt: () => number, code: number, needed: number): number {
     return this.#privatize(attempt, this.#spill(attempt, code, needed));
+  }
+
+  // Ends some weak pins and attempts again, until none is left that could help.
+  #endWeakPins(attempt: () => number, code: number, needed: number): number {
+    const { core, at } = this.#segment;
+    const end = (shortage: number) => core.plasmid_end_weak_pins(at, shortage) > 0;
+    let last = code;
+    while (SpaceReclaimer.isOutOfSpace(last)) {
+      const isDiskFull = this.#spillCode === Code.SPILL_LIMIT || this.#spillCode === Code.SPILL;
+      const hasEnded =
+        last === Code.TABLE_FULL
+          ? end(Shortage.SLOTS)
+          : last === Code.SPILL_LIMIT
+            ? end(Shortage.DISK)
+            : end(Shortage.MEMORY) || (isDiskFull && end(Shortage.DISK));
+      if (!hasEnded) break;
+      last = this.#spillOrPrivatize(attempt, attempt(), needed);
+    }
+    return last;
   }
 
   // Moves some views to private memory and attempts again, until that frees no more.

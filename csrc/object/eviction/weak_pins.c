@@ -1,0 +1,81 @@
+#include "object/eviction/weak_pins.h"
+
+#include "object/holder_bits.h"
+#include "object/lifecycle.h"
+#include "object/pin.h"
+#include "object/quota.h"
+
+#define BATCH_SHARE 16u /* one call releases this part of the heap or the table, because it walks the whole list */
+
+/* Do only weak pins, and perhaps leases, keep the object? */
+static bool is_weakly_kept(const pm_client *client, uint32_t slot) {
+	return pm_entry_at(client, slot)->contained == 0 && !pm_handled(client, slot) && pm_pins_all_weak(client, slot);
+}
+
+static bool frees_memory(const pm_client *client, uint32_t slot) {
+	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED && !pm_leased(client, slot) &&
+	       is_weakly_kept(client, slot);
+}
+
+/* The views of such an object can move to private memory, or it is on disk with its name and refs in memory. */
+static bool may_free_memory(const pm_client *client, uint32_t slot) {
+	return pm_entry_at(client, slot)->node != 0 && is_weakly_kept(client, slot);
+}
+
+static bool frees_disk(const pm_client *client, uint32_t slot) {
+	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_SPILLED && is_weakly_kept(client, slot);
+}
+
+static bool any(const pm_client *client, uint32_t slot) {
+	(void)client;
+	(void)slot;
+	return true;
+}
+
+typedef struct batch {
+	uint64_t size; /* granules, or slots */
+	bool counts_slots;
+	bool own; /* only objects that count for this client's quota */
+} batch;
+
+/* Ends the oldest weak pins whose objects pass the filter. Returns their number. */
+static uint32_t end_oldest(pm_client *client, const batch *wanted, bool (*filter)(const pm_client *, uint32_t)) {
+	uint32_t ended = 0, steps = 0, limit = client->super->pin_records;
+	uint64_t size = 0;
+	for (uint32_t slot = pm_pin_oldest_timed(client), newer; slot != 0 && size < wanted->size; slot = newer) {
+		const pm_entry *record = pm_entry_linked(client, slot);
+		PM_VERIFY(steps++ < limit);
+		newer = record->list_prev;
+		uint32_t target = pm_pin_target(record);
+		const pm_entry *object = pm_entry_linked(client, target);
+		if (!pm_pin_is_weak(record) || !filter(client, target) || (wanted->own && !pm_charged_to(client, object)))
+			continue;
+		size += wanted->counts_slots ? 1 : object->granules;
+		ended++;
+		pm_update_retention(client, pm_pin_end(client, slot));
+	}
+	return ended;
+}
+
+uint32_t pm_weak_pins_end(pm_client *client, uint32_t shortage) {
+	if (shortage == PLASMID_SHORT_OF_SLOTS) {
+		const batch slots = {.size = pm_most_objects(client) / BATCH_SHARE + 1, .counts_slots = true};
+		uint32_t ended = end_oldest(client, &slots, is_weakly_kept);
+		return ended != 0 ? ended : end_oldest(client, &slots, any);
+	}
+	const batch space = {.size = pm_heap_granules(client) / BATCH_SHARE,
+	                     .own = client->wanted != PM_WANTED_SLOT && !pm_quota_allows(client, client->wanted)};
+	if (shortage == PLASMID_SHORT_OF_DISK)
+		return end_oldest(client, &space, frees_disk);
+	uint32_t ended = end_oldest(client, &space, frees_memory);
+	return ended != 0 ? ended : end_oldest(client, &space, may_free_memory);
+}
+
+void pm_weak_pins_end_of(pm_client *client, uint32_t slot) {
+	const pm_entry *entry = pm_entry_at(client, slot);
+	if (!frees_memory(client, slot))
+		return;
+	while (entry->pin_records != 0)
+		pm_pin_end(client, entry->pin_records);
+	pm_update_retention(client, slot);
+}
