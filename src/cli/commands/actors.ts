@@ -1,7 +1,7 @@
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
-import { tableText } from "../frame/text.ts";
+import { printableTable } from "../frame/text.ts";
 
 export const actors = withTaskOptions(
   command("actors", {
@@ -23,5 +23,5 @@ export const actors = withTaskOptions(
     String(calls),
     String(restarts),
   ]);
-  print(tableText(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS"], rows));
+  print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS"], rows));
 });

@@ -8,7 +8,7 @@ import { interruptible } from "../frame/interrupt.ts";
 import { printJson } from "../frame/output.ts";
 import { Progress } from "../frame/progress.ts";
 import { storeNameOf } from "../frame/store-options.ts";
-import { titleOf } from "../frame/text.ts";
+import { objectLabel } from "../frame/text.ts";
 
 interface Options {
   store?: string;
@@ -56,7 +56,7 @@ export const cp = command("cp", {
         const ref = typeof object === "string" ? refOf(from, object) : object;
         const info = from.internals.server.objectInfo(ref);
         if (info?.structure !== undefined)
-          throw new Failure(`${titleOf(info)} belongs to its store, and cannot be copied`);
+          throw new Failure(`${objectLabel(info)} belongs to its store, and cannot be copied`);
         const newName = as ?? (typeof object === "string" ? object : info?.name);
         const copier = new ObjectCopier<ObjectRef>(from, ({ ref: copied, message, contained }) => {
           const isRoot = copied.equals(ref);

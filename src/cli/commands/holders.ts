@@ -7,7 +7,7 @@ import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
 import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { ageText, ELSEWHERE } from "../frame/text.ts";
+import { formatAge, OTHER_NAMESPACE } from "../frame/text.ts";
 
 export const holders = withStoreOptions(
   command("holders", {
@@ -38,7 +38,7 @@ function showHolders(store: Store, name: string, { json }: StoreOptions): void {
 
 function line({ pid, elsewhere, kind, count, command }: Holder & { command: string | null }): string {
   const who = pid === 0 ? "-" : String(pid);
-  return `${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)}  ${elsewhere ? ELSEWHERE : printable(command ?? "")}`.trimEnd();
+  return `${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)}  ${elsewhere ? OTHER_NAMESPACE : printable(command ?? "")}`.trimEnd();
 }
 
 function showLocks(store: Store, { json }: StoreOptions): void {
@@ -51,7 +51,7 @@ function lockLines({ kind, name, owners, waiters }: LockInfo): string[] {
   const lineOf = (verb: string) => (user: LockUser) => {
     const permits = kind === "lock" ? "" : ` ${user.permits}`;
     const command = printable(commandOf(user.pid) ?? "");
-    return `${String(user.pid).padStart(8)}  ${`${verb}${permits}`.padEnd(11)} ${ageText(user.ms).padStart(9)}  ${command}`.trimEnd();
+    return `${String(user.pid).padStart(8)}  ${`${verb}${permits}`.padEnd(11)} ${formatAge(user.ms).padStart(9)}  ${command}`.trimEnd();
   };
   return [`${kind} ${printable(name)}`, ...owners.map(lineOf("has")), ...waiters.map(lineOf("waits"))];
 }

@@ -10,7 +10,7 @@ import { interruptible } from "../frame/interrupt.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
-import { countOf } from "../frame/text.ts";
+import { formatObjectCount } from "../frame/text.ts";
 import { collect } from "../frame/values.ts";
 
 interface Options {
@@ -63,7 +63,7 @@ export const load = command("load", {
       }),
     );
     if (options.json) printJson(loaded);
-    else print(`${printable(loaded.name)}: ${countOf(loaded.objects)} loaded`);
+    else print(`${printable(loaded.name)}: ${formatObjectCount(loaded.objects)} loaded`);
   });
 
 /** The store being loaded into. */

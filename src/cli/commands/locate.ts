@@ -1,6 +1,6 @@
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import { isRefText } from "../../object/ref.ts";
-import { type ClusterOptions, nodesText, serverOf, withClusterOptions } from "../frame/cluster-server.ts";
+import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../frame/cluster-server.ts";
 import { command } from "../frame/command.ts";
 import { Failure, UsageError } from "../frame/errors.ts";
 import { print, printJson } from "../frame/output.ts";
@@ -20,6 +20,6 @@ export const locate = withClusterOptions(
     if (!isRefText(ref)) throw new UsageError(`"${ref}" is not a ref: pass the string returned by ref.export()`);
     const found = await serverOf(options).ask<NodeInfo[]>("GET", `/v1/cluster/objects?ref=${encodeURIComponent(ref)}`);
     if (options.json) for (const node of found) printJson(node);
-    else if (found.length > 0) print(nodesText(found));
+    else if (found.length > 0) print(formatNodes(found));
     else throw new Failure("no live node has the object");
   });

@@ -7,7 +7,7 @@ import { heading, printLines } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { explainEmpty } from "../frame/report.ts";
 import { noStores, openStore, type StoreOptions, withEachStore, withStoreOptions } from "../frame/store-options.ts";
-import { ageText, titleOf } from "../frame/text.ts";
+import { formatAge, objectLabel } from "../frame/text.ts";
 
 interface Options extends StoreOptions {
   stores?: true;
@@ -95,8 +95,8 @@ function* objectLines(store: Store, { prefix = "", sort, json }: Options): Gener
 
 function objectLine(info: ObjectInfo): string {
   const { bytes, made, state, pins, leases, handles } = info;
-  const age = ageText(Math.max(0, Date.now() - made.getTime()));
+  const age = formatAge(Math.max(0, Date.now() - made.getTime()));
   const held = String(Math.max(leases, handles)).padStart(4);
   const numbers = `${sizeText(bytes).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
-  return `${numbers} ${held}  ${titleOf(info)}`;
+  return `${numbers} ${held}  ${objectLabel(info)}`;
 }

@@ -1,5 +1,5 @@
 import type { NodeInfo } from "../../cluster/local-server.ts";
-import { type ClusterOptions, nodesText, serverOf, withClusterOptions } from "../frame/cluster-server.ts";
+import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../frame/cluster-server.ts";
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 
@@ -13,5 +13,5 @@ export const nodes = withClusterOptions(
 ).action(async (options: ClusterOptions) => {
   const { nodes: found } = await serverOf(options).ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
   if (options.json) for (const node of found) printJson(node);
-  else print(nodesText(found));
+  else print(formatNodes(found));
 });

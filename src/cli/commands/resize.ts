@@ -3,7 +3,7 @@ import { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { printable } from "../frame/printable.ts";
-import { type StoreOptions, storeAnd } from "../frame/store-options.ts";
+import { parseStoreArguments, type StoreOptions } from "../frame/store-options.ts";
 
 export const resize = command("resize", {
   usage: "[STORE] SIZE",
@@ -19,7 +19,7 @@ export const resize = command("resize", {
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action((first: string | undefined, second: string | undefined, options: StoreOptions) => {
-    const [name, size] = storeAnd("SIZE", first, second, options);
+    const [name, size] = parseStoreArguments("SIZE", first, second, options);
     const { directory, json } = options;
     using store = Store.open(name, { directory, mustExist: true });
     store.resize(size);

@@ -6,8 +6,8 @@ import { writingFile } from "../frame/files.ts";
 import { interruptible } from "../frame/interrupt.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { Progress } from "../frame/progress.ts";
-import { type StoreOptions, storeAnd } from "../frame/store-options.ts";
-import { countOf } from "../frame/text.ts";
+import { parseStoreArguments, type StoreOptions } from "../frame/store-options.ts";
+import { formatObjectCount } from "../frame/text.ts";
 
 export const save = command("save", {
   usage: "[STORE] FILE",
@@ -25,7 +25,7 @@ export const save = command("save", {
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action(async (first: string | undefined, second: string | undefined, options: StoreOptions) => {
-    const [name, file] = storeAnd("FILE", first, second, options);
+    const [name, file] = parseStoreArguments("FILE", first, second, options);
     const { directory, json } = options;
     using store = openMessages(name, { directory, mustExist: true, convert: false });
     const { used, diskBytes } = store.stats();
@@ -38,6 +38,8 @@ export const save = command("save", {
     // Print the summary to standard error, because standard output may be the saved file.
     const { objects, bytes, left } = saved;
     const others = left === 0 ? "" : `, without ${left} that have no name`;
-    const text = json ? jsonText(saved) : `${printable(name)}: ${countOf(objects)} saved, ${sizeText(bytes)}${others}`;
+    const text = json
+      ? jsonText(saved)
+      : `${printable(name)}: ${formatObjectCount(objects)} saved, ${sizeText(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
   });

@@ -2,7 +2,7 @@ import { sizeText } from "../../base/size-text.ts";
 import { command } from "../frame/command.ts";
 import { print, printJson } from "../frame/output.ts";
 import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
-import { tableText } from "../frame/text.ts";
+import { printableTable } from "../frame/text.ts";
 
 export const tasks = withTaskOptions(
   command("tasks", {
@@ -26,8 +26,8 @@ export const tasks = withTaskOptions(
     String(finished),
     rss === 0 ? "–" : sizeText(rss),
   ];
-  print(tableText(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
+  print(printableTable(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;
   const rows = found.map(({ task, state, pid }) => [task, state, pid === 0 ? "–" : String(pid)]);
-  print(`\n${tableText(["TASK", "STATE", "WORKER"], rows)}`);
+  print(`\n${printableTable(["TASK", "STATE", "WORKER"], rows)}`);
 });

@@ -3,8 +3,8 @@ import { sizeText } from "../../base/size-text.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import { Store } from "../../store/store.ts";
-import { cachesText } from "../frame/caches-text.ts";
-import { nodesText, serverOf } from "../frame/cluster-server.ts";
+import { formatCaches } from "../frame/caches-text.ts";
+import { formatNodes, serverOf } from "../frame/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
 import { UsageError } from "../frame/errors.ts";
 import { Interrupted, interruptible } from "../frame/interrupt.ts";
@@ -12,7 +12,7 @@ import { print, write } from "../frame/output.ts";
 import { jsonText, printable } from "../frame/printable.ts";
 import { explainEmpty } from "../frame/report.ts";
 import { noStores, storeNamesOf, withEachStore } from "../frame/store-options.ts";
-import { ageText, ELSEWHERE } from "../frame/text.ts";
+import { formatAge, OTHER_NAMESPACE } from "../frame/text.ts";
 import { time } from "../frame/values.ts";
 
 interface Options {
@@ -100,7 +100,7 @@ async function follow(names: string[], options: Options): Promise<void> {
 
 async function textOf(names: string[], options: Options): Promise<string> {
   if (options.cluster) return await clusterText(options);
-  if (options.cache) return cachesText(names, options);
+  if (options.cache) return formatCaches(names, options);
   const lines: string[] = [];
   const listed = names.length > 0 ? names : Store.list(options);
   withEachStore(listed, options.directory, store => lines.push(...linesOf(store, options)));
@@ -110,7 +110,7 @@ async function textOf(names: string[], options: Options): Promise<string> {
 async function clusterText({ directory, json }: Options): Promise<string> {
   const server = serverOf({ ...(directory !== undefined && { directory }) });
   const { nodes } = await server.ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
-  return json ? nodes.map(node => jsonText(node)).join("\n") : nodesText(nodes);
+  return json ? nodes.map(node => jsonText(node)).join("\n") : formatNodes(nodes);
 }
 
 function linesOf(store: Store, { json, sort }: Options): string[] {
@@ -125,5 +125,5 @@ function linesOf(store: Store, { json, sort }: Options): string[] {
 
 function line({ pid, elsewhere, kind, count, bytes, oldestMs }: Usage): string {
   const who = pid === 0 ? "-" : String(pid);
-  return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${sizeText(bytes).padStart(10)}  ${ageText(oldestMs)}${elsewhere ? `  ${ELSEWHERE}` : ""}`;
+  return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${sizeText(bytes).padStart(10)}  ${formatAge(oldestMs)}${elsewhere ? `  ${OTHER_NAMESPACE}` : ""}`;
 }

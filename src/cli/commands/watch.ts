@@ -4,7 +4,7 @@ import { command } from "../frame/command.ts";
 import { Interrupted, interruptible } from "../frame/interrupt.ts";
 import { print, printJson } from "../frame/output.ts";
 import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { titleOf } from "../frame/text.ts";
+import { objectLabel } from "../frame/text.ts";
 import { collect } from "../frame/values.ts";
 
 interface Options extends StoreOptions {
@@ -48,5 +48,5 @@ function lineOf(event: StoreEvent): string {
   if (event.kind === "gap") return `gap: ${event.missed} events were dropped`;
   const start = `${event.time.toISOString()} ${event.kind.padEnd(8)} ${String(event.pid).padStart(8)}`;
   if (event.kind === "death") return start;
-  return `${start} ${sizeText(event.bytes).padStart(10)}  ${titleOf(event)}`;
+  return `${start} ${sizeText(event.bytes).padStart(10)}  ${objectLabel(event)}`;
 }

@@ -4,12 +4,12 @@ import { type CacheFigures, cacheStatsOf } from "../../cache/figures.ts";
 import { Store } from "../../store/store.ts";
 import { jsonText, printable } from "./printable.ts";
 import { withEachStore } from "./store-options.ts";
-import { tableText } from "./text.ts";
+import { printableTable } from "./text.ts";
 
 const COUNTERS = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 /** Formats the statistics of the named caches (default: all) as tables or JSON Lines. Also accepts their store names. */
-export function cachesText(names: readonly string[], options: { directory?: string; json?: true }): string {
+export function formatCaches(names: readonly string[], options: { directory?: string; json?: true }): string {
   const stores =
     names.length > 0
       ? names.map(name => (cacheNameOf(name) === undefined ? storeNameOf(name) : name))
@@ -17,13 +17,13 @@ export function cachesText(names: readonly string[], options: { directory?: stri
   const texts: string[] = [];
   const caches = stores.filter(name => cacheNameOf(name) !== undefined);
   withEachStore(caches, options.directory, store => {
-    const text = cacheText(store, options.json);
+    const text = formatCache(store, options.json);
     if (text !== undefined) texts.push(text);
   });
   return texts.join("\n");
 }
 
-function cacheText(store: Store, json: true | undefined): string | undefined {
+function formatCache(store: Store, json: true | undefined): string | undefined {
   const stats = cacheStatsOf(store);
   if (stats === undefined) return undefined;
   const name = cacheNameOf(store.name)!;
@@ -31,7 +31,7 @@ function cacheText(store: Store, json: true | undefined): string | undefined {
   if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
   const row = (what: string, counters: CacheFigures) => [what, ...COUNTERS.map(counter => String(counters[counter]))];
   const rows = [...processes].map(([pid, counters]) => row(String(pid), counters));
-  const table = tableText(
+  const table = printableTable(
     ["  process", ...COUNTERS],
     [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),
   );

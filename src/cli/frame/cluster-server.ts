@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { sizeText } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
 import { DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
-import { tableText } from "./text.ts";
+import { printableTable } from "./text.ts";
 
 export interface ClusterOptions {
   socket?: string;
@@ -26,12 +26,12 @@ export function serverOf({ socket, directory }: ClusterOptions): LocalServer {
 }
 
 /** Formats a table of nodes. An asterisk marks the local one. */
-export function nodesText(nodes: readonly NodeInfo[]): string {
+export function formatNodes(nodes: readonly NodeInfo[]): string {
   const rows = nodes.map(({ id, name, address, used, capacity, isSelf }) => [
     `${isSelf ? "*" : " "} ${name}`,
     id,
     address,
     `${sizeText(used)} of ${sizeText(capacity)}`,
   ]);
-  return tableText(["  NAME", "NODE", "ADDRESS", "USED"], rows);
+  return printableTable(["  NAME", "NODE", "ADDRESS", "USED"], rows);
 }

@@ -48,7 +48,7 @@ export function storeNamesOf(names: string[], { store }: StoreOptions): string[]
 }
 
 /** Parses the arguments `[STORE] WHAT`. @throws UsageError if one of them is missing */
-export function storeAnd(
+export function parseStoreArguments(
   what: string,
   first: string | undefined,
   second: string | undefined,

@@ -3,7 +3,7 @@ import type { StructureName } from "../../store/structure-name.ts";
 import { printable } from "./printable.ts";
 
 /** Formats a duration in a single unit: `90 s`, `5 min`, `7 h`. */
-export function ageText(ms: number): string {
+export function formatAge(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 120) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);
@@ -11,15 +11,15 @@ export function ageText(ms: number): string {
 }
 
 /** `1 object`, `2 objects`. */
-export function countOf(objects: number): string {
+export function formatObjectCount(objects: number): string {
   return `${objects} ${objects === 1 ? "object" : "objects"}`;
 }
 
 /** Shown instead of the command line of a process whose pid is not valid in this namespace. */
-export const ELSEWHERE = "(in another pid namespace)";
+export const OTHER_NAMESPACE = "(in another pid namespace)";
 
 /** Labels an object by its name, by the structure it implements (such as a lock), or by its ref. */
-export function titleOf(object: {
+export function objectLabel(object: {
   name: string | undefined;
   structure: StructureName | undefined;
   ref: string;
@@ -29,7 +29,7 @@ export function titleOf(object: {
 }
 
 /** Formats a table, escaping control characters in the cells. */
-export function tableText(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+export function printableTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   return formatTable(
     headings,
     rows.map(row => row.map(printable)),
