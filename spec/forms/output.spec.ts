@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
-import { readable } from "../../src/cli/frame/readable.ts";
+import { readable } from "../../src/cli/shared/readable.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import { treeLines } from "../../src/codec/inspect/print-tree.ts";
 import { readTree } from "../../src/codec/inspect/tree.ts";

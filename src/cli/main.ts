@@ -2,11 +2,11 @@
 import { CommanderError } from "commander";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
 import { COMMANDS } from "./commands.ts";
-import { Failure, UsageError } from "./frame/errors.ts";
-import { Interrupted } from "./frame/interrupt.ts";
-import { isClosedPipe } from "./frame/output.ts";
-import { report, sanitized } from "./frame/report.ts";
 import { program } from "./program.ts";
+import { Failure, UsageError } from "./shared/errors.ts";
+import { Interrupted } from "./shared/interrupt.ts";
+import { isClosedPipe } from "./shared/output.ts";
+import { report, sanitized } from "./shared/report.ts";
 
 // Runs before the runtime's listener, which prints the warning.
 process.prependListener("warning", warning => {

@@ -1,7 +1,7 @@
-import { command } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
-import { reportOf, type TaskOptions, withTaskOptions } from "../frame/task-report.ts";
-import { printableTable } from "../frame/text.ts";
+import { command } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
+import { reportOf, type TaskOptions, withTaskOptions } from "../shared/task-report.ts";
+import { printableTable } from "../shared/text.ts";
 
 export const actors = withTaskOptions(
   command("actors", {

@@ -1,8 +1,8 @@
 import { Option } from "commander";
 import { now } from "../../base/clock.ts";
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
 
 interface Options {
   directory?: string;

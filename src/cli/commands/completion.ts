@@ -1,7 +1,7 @@
 import type { Command, Option } from "commander";
-import { command, JSON_OPTION } from "../frame/command.ts";
-import { UsageError } from "../frame/errors.ts";
-import { print, printJson } from "../frame/output.ts";
+import { command, JSON_OPTION } from "../shared/command.ts";
+import { UsageError } from "../shared/errors.ts";
+import { print, printJson } from "../shared/output.ts";
 
 export const completion = command("completion", {
   usage: "bash|zsh|fish",

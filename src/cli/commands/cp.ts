@@ -2,13 +2,13 @@ import { ObjectRef } from "../../object/ref.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { ObjectCopier } from "../../transfer/copy-objects.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { Failure, UsageError } from "../frame/errors.ts";
-import { interruptible } from "../frame/interrupt.ts";
-import { printJson } from "../frame/output.ts";
-import { Progress } from "../frame/progress.ts";
-import { storeNameOf } from "../frame/store-options.ts";
-import { objectLabel } from "../frame/text.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { Failure, UsageError } from "../shared/errors.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { printJson } from "../shared/output.ts";
+import { Progress } from "../shared/progress.ts";
+import { storeNameOf } from "../shared/store-options.ts";
+import { objectLabel } from "../shared/text.ts";
 
 interface Options {
   store?: string;

@@ -1,8 +1,8 @@
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { UsageError } from "../frame/errors.ts";
-import { printJson } from "../frame/output.ts";
-import { type StoreOptions, storeNamesOf } from "../frame/store-options.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { UsageError } from "../shared/errors.ts";
+import { printJson } from "../shared/output.ts";
+import { type StoreOptions, storeNamesOf } from "../shared/store-options.ts";
 
 export const destroy = command("destroy", {
   usage: "STORE...",

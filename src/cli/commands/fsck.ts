@@ -1,10 +1,10 @@
 import { CorruptError, type DamagedObject } from "../../base/errors.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
-import { storeNameOf, storeNamesOf, withEachStore } from "../frame/store-options.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
+import { printable } from "../shared/printable.ts";
+import { storeNameOf, storeNamesOf, withEachStore } from "../shared/store-options.ts";
 
 interface Options {
   check?: true;

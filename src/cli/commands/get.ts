@@ -8,17 +8,17 @@ import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
-import { command } from "../frame/command.ts";
-import { Failure, UsageError } from "../frame/errors.ts";
-import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../frame/file-extensions.ts";
-import { writingFile } from "../frame/files.ts";
-import { interruptible } from "../frame/interrupt.ts";
-import { print } from "../frame/output.ts";
-import { printable, printableLines } from "../frame/printable.ts";
-import { Progress } from "../frame/progress.ts";
-import { readable } from "../frame/readable.ts";
-import { type StoreOptions, storeNameOf, withStoreName } from "../frame/store-options.ts";
-import { count } from "../frame/values.ts";
+import { command } from "../shared/command.ts";
+import { Failure, UsageError } from "../shared/errors.ts";
+import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
+import { writingFile } from "../shared/files.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { print } from "../shared/output.ts";
+import { printable, printableLines } from "../shared/printable.ts";
+import { Progress } from "../shared/progress.ts";
+import { readable } from "../shared/readable.ts";
+import { type StoreOptions, storeNameOf, withStoreName } from "../shared/store-options.ts";
+import { count } from "../shared/values.ts";
 
 const KINDS = {
   json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",

@@ -3,11 +3,11 @@ import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";
-import { command } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { formatAge, OTHER_NAMESPACE } from "../frame/text.ts";
+import { command } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
+import { printable } from "../shared/printable.ts";
+import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { formatAge, OTHER_NAMESPACE } from "../shared/text.ts";
 
 export const holders = withStoreOptions(
   command("holders", {

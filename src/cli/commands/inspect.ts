@@ -3,12 +3,12 @@ import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
-import { command } from "../frame/command.ts";
-import { Failure } from "../frame/errors.ts";
-import { useCommandFor } from "../frame/files.ts";
-import { print } from "../frame/output.ts";
-import { jsonText, printable } from "../frame/printable.ts";
-import { count } from "../frame/values.ts";
+import { command } from "../shared/command.ts";
+import { Failure } from "../shared/errors.ts";
+import { useCommandFor } from "../shared/files.ts";
+import { print } from "../shared/output.ts";
+import { jsonText, printable } from "../shared/printable.ts";
+import { count } from "../shared/values.ts";
 
 interface Options {
   depth: number;

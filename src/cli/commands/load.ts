@@ -4,14 +4,14 @@ import { ObjectRef } from "../../object/ref.ts";
 import { parseSize } from "../../store/size.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { readingFile, useCommandFor } from "../frame/files.ts";
-import { interruptible } from "../frame/interrupt.ts";
-import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
-import { Progress } from "../frame/progress.ts";
-import { formatObjectCount } from "../frame/text.ts";
-import { collect } from "../frame/values.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { readingFile, useCommandFor } from "../shared/files.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { print, printJson } from "../shared/output.ts";
+import { printable } from "../shared/printable.ts";
+import { Progress } from "../shared/progress.ts";
+import { formatObjectCount } from "../shared/text.ts";
+import { collect } from "../shared/values.ts";
 
 interface Options {
   store?: string;

@@ -1,9 +1,9 @@
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import { isRefText } from "../../object/ref.ts";
-import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../frame/cluster-server.ts";
-import { command } from "../frame/command.ts";
-import { Failure, UsageError } from "../frame/errors.ts";
-import { print, printJson } from "../frame/output.ts";
+import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../shared/cluster-server.ts";
+import { command } from "../shared/command.ts";
+import { Failure, UsageError } from "../shared/errors.ts";
+import { print, printJson } from "../shared/output.ts";
 
 export const locate = withClusterOptions(
   command("locate", {

@@ -1,13 +1,13 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
-import { command } from "../frame/command.ts";
-import { UsageError } from "../frame/errors.ts";
-import { heading, printLines } from "../frame/output.ts";
-import { jsonText, printable } from "../frame/printable.ts";
-import { explainEmpty } from "../frame/report.ts";
-import { noStores, openStore, type StoreOptions, withEachStore, withStoreOptions } from "../frame/store-options.ts";
-import { formatAge, objectLabel } from "../frame/text.ts";
+import { command } from "../shared/command.ts";
+import { UsageError } from "../shared/errors.ts";
+import { heading, printLines } from "../shared/output.ts";
+import { jsonText, printable } from "../shared/printable.ts";
+import { explainEmpty } from "../shared/report.ts";
+import { noStores, openStore, type StoreOptions, withEachStore, withStoreOptions } from "../shared/store-options.ts";
+import { formatAge, objectLabel } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   stores?: true;

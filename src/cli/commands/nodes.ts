@@ -1,7 +1,7 @@
 import type { NodeInfo } from "../../cluster/local-server.ts";
-import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../frame/cluster-server.ts";
-import { command } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
+import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../shared/cluster-server.ts";
+import { command } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
 
 export const nodes = withClusterOptions(
   command("nodes", {

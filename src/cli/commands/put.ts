@@ -9,12 +9,12 @@ import { parseJsonLines } from "../../forms/parse-json.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
-import { command } from "../frame/command.ts";
-import { Failure, UsageError } from "../frame/errors.ts";
-import { optionOf, readingFile, useCommandFor } from "../frame/files.ts";
-import { interruptible } from "../frame/interrupt.ts";
-import { Progress } from "../frame/progress.ts";
-import { openStore, type StoreOptions, storeNameOf, withStoreName } from "../frame/store-options.ts";
+import { command } from "../shared/command.ts";
+import { Failure, UsageError } from "../shared/errors.ts";
+import { optionOf, readingFile, useCommandFor } from "../shared/files.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { Progress } from "../shared/progress.ts";
+import { openStore, type StoreOptions, storeNameOf, withStoreName } from "../shared/store-options.ts";
 
 const MAX_VIEW_BYTES = 2 ** 32;
 

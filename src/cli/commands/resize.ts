@@ -1,9 +1,9 @@
 import { sizeText } from "../../base/size-text.ts";
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
-import { parseStoreArguments, type StoreOptions } from "../frame/store-options.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
+import { printable } from "../shared/printable.ts";
+import { parseStoreArguments, type StoreOptions } from "../shared/store-options.ts";
 
 export const resize = command("resize", {
   usage: "[STORE] SIZE",

@@ -1,6 +1,6 @@
-import { command } from "../frame/command.ts";
-import { Failure } from "../frame/errors.ts";
-import { forEachTarget, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
+import { command } from "../shared/command.ts";
+import { Failure } from "../shared/errors.ts";
+import { forEachTarget, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
 
 export const rm = withStoreOptions(
   command("rm", {

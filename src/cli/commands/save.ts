@@ -1,13 +1,13 @@
 import { sizeText } from "../../base/size-text.ts";
 import { openMessages } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../frame/command.ts";
-import { writingFile } from "../frame/files.ts";
-import { interruptible } from "../frame/interrupt.ts";
-import { jsonText, printable } from "../frame/printable.ts";
-import { Progress } from "../frame/progress.ts";
-import { parseStoreArguments, type StoreOptions } from "../frame/store-options.ts";
-import { formatObjectCount } from "../frame/text.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
+import { writingFile } from "../shared/files.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { jsonText, printable } from "../shared/printable.ts";
+import { Progress } from "../shared/progress.ts";
+import { parseStoreArguments, type StoreOptions } from "../shared/store-options.ts";
+import { formatObjectCount } from "../shared/text.ts";
 
 export const save = command("save", {
   usage: "[STORE] FILE",

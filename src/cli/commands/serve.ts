@@ -11,12 +11,12 @@ import {
 } from "../../server/settings/resolve.ts";
 import { OccupiedError, SettingsError } from "../../server/settings/settings-error.ts";
 import { Supervisor } from "../../server/supervisor.ts";
-import { command } from "../frame/command.ts";
-import { Failure, UsageError } from "../frame/errors.ts";
-import { printJson, write } from "../frame/output.ts";
-import { printableLines } from "../frame/printable.ts";
-import { writeError } from "../frame/report.ts";
-import { collect } from "../frame/values.ts";
+import { command } from "../shared/command.ts";
+import { Failure, UsageError } from "../shared/errors.ts";
+import { printJson, write } from "../shared/output.ts";
+import { printableLines } from "../shared/printable.ts";
+import { writeError } from "../shared/report.ts";
+import { collect } from "../shared/values.ts";
 
 export const serve = command("serve", {
   usage: "NAME...",

@@ -1,9 +1,9 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
-import { command } from "../frame/command.ts";
-import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
+import { command } from "../shared/command.ts";
+import { print, printJson } from "../shared/output.ts";
+import { printable } from "../shared/printable.ts";
+import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
 
 const BYTES = new Set<keyof StoreStats>([
   "capacity",

@@ -1,10 +1,10 @@
 import { isAbsolute } from "node:path";
 import { sweepStores } from "../../store/admin/sweep.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { UsageError } from "../frame/errors.ts";
-import { print, printJson } from "../frame/output.ts";
-import { printable } from "../frame/printable.ts";
-import { collect } from "../frame/values.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { UsageError } from "../shared/errors.ts";
+import { print, printJson } from "../shared/output.ts";
+import { printable } from "../shared/printable.ts";
+import { collect } from "../shared/values.ts";
 
 interface Options {
   directory?: string;

@@ -3,17 +3,17 @@ import { sizeText } from "../../base/size-text.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import { Store } from "../../store/store.ts";
-import { formatCaches } from "../frame/caches-text.ts";
-import { formatNodes, serverOf } from "../frame/cluster-server.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../frame/command.ts";
-import { UsageError } from "../frame/errors.ts";
-import { Interrupted, interruptible } from "../frame/interrupt.ts";
-import { print, write } from "../frame/output.ts";
-import { jsonText, printable } from "../frame/printable.ts";
-import { explainEmpty } from "../frame/report.ts";
-import { noStores, storeNamesOf, withEachStore } from "../frame/store-options.ts";
-import { formatAge, OTHER_NAMESPACE } from "../frame/text.ts";
-import { time } from "../frame/values.ts";
+import { formatCaches } from "../shared/caches-text.ts";
+import { formatNodes, serverOf } from "../shared/cluster-server.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { UsageError } from "../shared/errors.ts";
+import { Interrupted, interruptible } from "../shared/interrupt.ts";
+import { print, write } from "../shared/output.ts";
+import { jsonText, printable } from "../shared/printable.ts";
+import { explainEmpty } from "../shared/report.ts";
+import { noStores, storeNamesOf, withEachStore } from "../shared/store-options.ts";
+import { formatAge, OTHER_NAMESPACE } from "../shared/text.ts";
+import { time } from "../shared/values.ts";
 
 interface Options {
   store?: string;

@@ -1,5 +1,5 @@
-import { command } from "../frame/command.ts";
-import { forEachTarget, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
+import { command } from "../shared/command.ts";
+import { forEachTarget, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
 
 export const unpin = withStoreOptions(
   command("unpin", {

@@ -1,10 +1,10 @@
 import { parseTarget } from "../../store/target.ts";
-import { command } from "../frame/command.ts";
-import { Failure } from "../frame/errors.ts";
-import { interruptible } from "../frame/interrupt.ts";
-import { printJson } from "../frame/output.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { time } from "../frame/values.ts";
+import { command } from "../shared/command.ts";
+import { Failure } from "../shared/errors.ts";
+import { interruptible } from "../shared/interrupt.ts";
+import { printJson } from "../shared/output.ts";
+import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { time } from "../shared/values.ts";
 
 interface Options extends StoreOptions {
   timeout?: number;

@@ -1,11 +1,11 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { StoreEvent } from "../../store/wait/events.ts";
-import { command } from "../frame/command.ts";
-import { Interrupted, interruptible } from "../frame/interrupt.ts";
-import { print, printJson } from "../frame/output.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../frame/store-options.ts";
-import { objectLabel } from "../frame/text.ts";
-import { collect } from "../frame/values.ts";
+import { command } from "../shared/command.ts";
+import { Interrupted, interruptible } from "../shared/interrupt.ts";
+import { print, printJson } from "../shared/output.ts";
+import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { objectLabel } from "../shared/text.ts";
+import { collect } from "../shared/values.ts";
 
 interface Options extends StoreOptions {
   kind?: string[];
