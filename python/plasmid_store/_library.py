@@ -107,6 +107,7 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "peek_name": (c_int32, [c_void_p, c_uint32]),
     "lease": (c_int32, [c_void_p, *REF]),
     "lease_private": (c_int32, [c_void_p, *REF]),
+    "end_weak_pins": (c_int32, [c_void_p, c_uint32]),
     "privatize": (c_int32, [c_void_p, c_uint64]),
     "state": (c_int32, [c_void_p, *REF]),
     "find": (c_int32, [c_void_p, c_uint32]),

@@ -16,10 +16,13 @@ from ._arrow import Stream
 from ._directory import memory_limit
 from ._encoder import Encoder
 from ._library import Item, bytes_at, core
-from ._session import OUT_OF_SPACE, SLICE_MS, STORE_FULL, Session, name_bytes
+from ._session import OUT_OF_SPACE, SLICE_MS, SPILL_LIMIT, STORE_FULL, TABLE_FULL, Session, name_bytes
 from .errors import StoreFullError
 
 _RAW = 32
+
+_SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}
+"""The values of `enum plasmid_shortage` for which a put ends weak pins, by its error."""
 
 _RIVALS_S = 5.0
 """How long a put waits for space that the unfinished puts of other threads may be using."""
@@ -135,7 +138,7 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
             core.wait_space(at, math.ceil(min((timeout - waited) * 1000, SLICE_MS)))
         elif waited < _RIVALS_S and (had_rivals or _has_rivals(session)):
             time.sleep(0.001)
-        else:
+        elif not any(core.end_weak_pins(at, kind) > 0 for kind in _SHORTAGES.get(code, (0,))):
             break
         had_rivals = _has_rivals(session)
         code = _spill(session, attempt, attempt(), size)

@@ -418,3 +418,11 @@ pythonTest("the example of the Python README runs", async () => {
   const store = freshStore({ capacity: undefined, mustExist: true }, "features");
   expect(store.peek<{ rows: Tensor }>("latest")!.rows.shape).toEqual([1000, 64]);
 });
+
+pythonTest("refs in the JSON of an ended process do not fill the store for Python", async () => {
+  const store = freshStore({ capacity: "1MiB" });
+  for (let i = 0; i < 10; i++) JSON.stringify(store.put(new Uint8Array(100_000)));
+  store.close();
+  const program = "say(Store.open(name).put(np.zeros(100_000)) is not None)";
+  expect(await runPython(program, store.name)).toBe("True");
+});
