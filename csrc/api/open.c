@@ -380,10 +380,10 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	/* This removes the files of dead processes. The store also works without it. */
 	if (r == 0 && client->spill != NULL) {
 		pm_spill_remove_orphan_files(client);
-		pm_segment_correct_spill(client, options->spill_count > 0);
+		pm_segment_clean_spill(client, options->spill_count > 0);
 	}
 	if (r == 0)
-		pm_sweep_sometimes(directory, client);
+		pm_sweep_if_due(directory, client);
 	return r == 0 && copied && (options->flags & PLASMID_OPEN_WARN) != 0 ? PLASMID_COPIED_IN_USE : r;
 }
 

@@ -69,8 +69,8 @@ static int32_t report(plasmid_store *store, const subject *at, bool repairs, boo
 	bool damaged = is_unchanged(client, at);
 	if (damaged) {
 		pm_describe(client, at->slot, row);
-		*on_disk =
-				client->locations != NULL && client->locations[at->slot].file_offset != 0 && pm_victim_may_go(client, at->slot);
+		*on_disk = client->locations != NULL && client->locations[at->slot].file_offset != 0 &&
+		           pm_victim_can_spill(client, at->slot);
 		if (repairs && (last || !*on_disk))
 			give_up(client, at->slot);
 		row->state = pm_state_of(pm_entry_at(client, at->slot));

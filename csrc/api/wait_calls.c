@@ -284,7 +284,7 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 }
 
 PLASMID_API int32_t plasmid_end_with(uint32_t parent) {
-	pm_process_end_with(parent);
+	pm_process_die_with_parent(parent);
 	return 0;
 }
 
@@ -385,7 +385,7 @@ PLASMID_API int32_t plasmid_others(plasmid_store *store) {
 	int32_t r = pm_usable(store), others = 0;
 	if (r != 0)
 		return r;
-	others += pm_io_thread_compacts(client);
+	others += pm_io_thread_is_compacting(client);
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		others += i != client->slot && pm_load(&client->records[i].state) != PM_CLIENT_FREE;
 	pm_mutex_lock(&pm_registry_mutex);

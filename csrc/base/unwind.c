@@ -21,7 +21,7 @@ static void create_key(void) {
 	pm_store(&ready, pm_thread_key_create(&key, unregister) == 0);
 }
 
-void pm_unwind_announce(void) {
+void pm_unwind_register(void) {
 	pm_call_once(&once, create_key);
 	/* If registration fails, a fault while holding the lock terminates the process. */
 	pm_unwind_here.known = pm_load(&ready) != 0 && pm_thread_set(key, &pm_unwind_here) == 0;

@@ -24,7 +24,7 @@ extern __thread pm_unwind pm_unwind_here;
 /* Registers this thread's unwind point for signal handlers. A handler must not access pm_unwind_here directly: in a
  * dynamically loaded library, a thread's first access to a thread-local variable allocates memory. So every thread that
  * acquires a lock publishes the address through pm_thread_set; reading it with pm_thread_get never allocates. */
-void pm_unwind_announce(void);
+void pm_unwind_register(void);
 
 /* Returns this thread's unwind point if it holds a segment lock, otherwise NULL. Async-signal-safe. */
 pm_unwind *pm_unwind_find(void);

@@ -30,7 +30,7 @@ void pm_process_stop(void) {
 	kill(getpid(), SIGSTOP);
 }
 
-void pm_process_end_with(uint32_t parent) {
+void pm_process_die_with_parent(uint32_t parent) {
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if ((uint32_t)getppid() != parent)
 		pm_process_kill();

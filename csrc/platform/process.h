@@ -23,7 +23,7 @@ void pm_process_stop(void);
 
 /* Arranges for this process to be killed when the thread that spawned it exits. Kills it now if `parent` is no longer
  * its parent. */
-void pm_process_end_with(uint32_t parent);
+void pm_process_die_with_parent(uint32_t parent);
 
 /* `before` runs before each fork; `parent` and `child` run after it. */
 void pm_process_at_fork(void (*before)(void), void (*parent)(void), void (*child)(void));

@@ -201,7 +201,7 @@ static int link_file(int dir_fd, const pm_client *client, const char *temporary)
 	return temporary[0] != 0 ? pm_file_link(dir_fd, temporary, name) : pm_file_link_open(client->file, dir_fd, name);
 }
 
-void pm_segment_correct_spill(pm_client *client, bool recreate) {
+void pm_segment_clean_spill(pm_client *client, bool recreate) {
 	pm_store_directory at;
 	if (client->spill == NULL || !pm_store_directory_try_lock(client, 0, &at))
 		return;

@@ -31,7 +31,7 @@ void pm_segment_close(pm_client *client);
 
 /* Removes spill files left by earlier stores with this name, unless another process is creating or destroying a store.
  * With `recreate`, also recreates this store's missing spill directories. */
-void pm_segment_correct_spill(pm_client *client, bool recreate);
+void pm_segment_clean_spill(pm_client *client, bool recreate);
 
 /* Marks the store as destroyed and unlinks its file. Returns 0, LOCK_TIMEOUT or SYSTEM; after an error, the next
  * process to open the store removes the file. */

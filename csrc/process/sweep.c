@@ -154,7 +154,7 @@ static bool is_due(const char *directory) {
 	return true;
 }
 
-void pm_sweep_sometimes(const char *directory, const pm_client *client) {
+void pm_sweep_if_due(const char *directory, const pm_client *client) {
 	if (is_due(directory))
 		sweep_directory(directory);
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)

@@ -14,6 +14,6 @@ int32_t pm_sweep_store(const char *directory, const char *name);
 
 /* Sweeps a bounded part of the directory, and removes orphans in the spill directories of `client`. Every open calls
  * this, so it runs at most once per minute per directory and process. */
-void pm_sweep_sometimes(const char *directory, const pm_client *client);
+void pm_sweep_if_due(const char *directory, const pm_client *client);
 
 #endif

@@ -33,7 +33,7 @@ extern __thread const void *pm_unwind_frame;
 		pm_unwind *point_ = &pm_unwind_here;     \
 		point_->holder = &(client)->lock_thread; \
 		if (__builtin_expect(!point_->known, 0)) \
-			pm_unwind_announce();                  \
+			pm_unwind_register();                  \
 		if (PM_UNWIND_POINT_HERE(point_) == 0)   \
 			unwound_ = (call);                     \
 		else                                     \

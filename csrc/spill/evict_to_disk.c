@@ -71,7 +71,7 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
 }
 
 /* Fallback for a full heap: moves the trailer to the front of the object's own extent and frees the rest. The object is
- * already SPILLED, with its trailer at the old position; one atomic write publishes the new one. pm_victim_may_go
+ * already SPILLED, with its trailer at the old position; one atomic write publishes the new one. pm_victim_can_spill
  * guarantees that the two do not overlap. */
 static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t granules) {
 	pm_disk_location *location = &client->locations[entry - client->entries];
@@ -119,7 +119,7 @@ static bool try_publish(pm_client *client, const pm_victim *victim, uint32_t fil
 	pm_entry *entry = pm_entry_at(client, victim->slot);
 	pm_disk_location *location = &client->locations[victim->slot];
 	if (pm_load(&entry->word) != victim->word || entry->start != victim->start ||
-	    !pm_victim_may_go(client, victim->slot) || client->super->heap.spare < MIN_SPARE_NODES)
+	    !pm_victim_can_spill(client, victim->slot) || client->super->heap.spare < MIN_SPARE_NODES)
 		return false;
 	if (file == 0) {
 		if (location->file_offset == 0)
@@ -374,7 +374,7 @@ static int32_t find_object(pm_client *client, uint32_t slot, const uint32_t id[4
 		return r;
 	r = pm_locate_sealed(client, slot, id, &found);
 	bool is_spilled = r == 0 && pm_state_of(pm_entry_at(client, found)) == PLASMID_SPILLED;
-	bool can_spill = r == 0 && pm_victim_may_go(client, found);
+	bool can_spill = r == 0 && pm_victim_can_spill(client, found);
 	if (can_spill)
 		*victim = pm_victim_at(client, found);
 	pm_unlock(client);

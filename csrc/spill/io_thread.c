@@ -276,7 +276,7 @@ void pm_io_thread_compact(pm_client *client) {
 	pm_mutex_unlock(&io_thread->mutex);
 }
 
-bool pm_io_thread_compacts(pm_client *client) {
+bool pm_io_thread_is_compacting(pm_client *client) {
 	pm_io_thread *io_thread = pm_load(&client->io_thread);
 	if (io_thread == NULL)
 		return false;

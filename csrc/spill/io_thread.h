@@ -31,7 +31,7 @@ void pm_io_thread_end_orders(pm_client *client, uint32_t store);
 void pm_io_thread_compact(pm_client *client);
 
 /* Returns whether a compaction, which may free disk space, is pending or running. */
-bool pm_io_thread_compacts(pm_client *client);
+bool pm_io_thread_is_compacting(pm_client *client);
 
 /* Stops and joins the thread. */
 void pm_io_thread_stop(pm_client *client);

@@ -16,7 +16,7 @@
 
 #define SCAN_BATCH 1024u /* slots per critical section */
 
-bool pm_victim_may_go(const pm_client *client, uint32_t slot) {
+bool pm_victim_can_spill(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_state_of(entry) != PLASMID_SEALED || pm_evictable(entry) || entry->node == 0 || pm_leased(client, slot) ||
 	    pm_promise_is_copy(client, slot))
@@ -76,7 +76,7 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 				pm_update_retention(client, slot);
 			if (pm_name_awaited(client, slot))
 				continue;
-			if (!pm_victim_may_go(client, slot) || (own && !pm_charged_to(client, entry)))
+			if (!pm_victim_can_spill(client, slot) || (own && !pm_charged_to(client, entry)))
 				continue;
 			victims[count++] = pm_victim_at(client, slot);
 		}

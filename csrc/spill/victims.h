@@ -23,6 +23,6 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims);
 pm_victim pm_victim_at(const pm_client *client, uint32_t slot);
 
 /* Returns whether the object can be spilled now. Requires the lock. */
-bool pm_victim_may_go(const pm_client *client, uint32_t slot);
+bool pm_victim_can_spill(const pm_client *client, uint32_t slot);
 
 #endif

@@ -55,7 +55,7 @@ void pm_process_kill(void) {
 
 void pm_process_stop(void) {}
 
-void pm_process_end_with(uint32_t parent) {
+void pm_process_die_with_parent(uint32_t parent) {
 	(void)parent;
 }
 
