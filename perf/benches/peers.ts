@@ -3,12 +3,13 @@
  * configuration. The order is shuffled every round, because one transfer affects the CPU caches of the next. Missing
  * peers are reported as not installed.
  */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { sizeText } from "../../src/base/size-text.ts";
 import { openLmdb } from "../peers/lmdb.ts";
 import { RedisServer } from "../peers/redis.ts";
 import { type Arrival, type Notice, sumOfPages, type Transport } from "../peers/transports.ts";
-import { sizeText } from "../probes/store.ts";
 import { destroyStore, directory, newStore, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { NotInstalled } from "../run/installed.ts";
@@ -181,7 +182,7 @@ async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number])
     if (name === "plasmid") continue;
     const theirs = us.get(name);
     report({
-      what: `${sizeText(size)} to a process that waits`,
+      what: `${sizeText(size, "short")} to a process that waits`,
       unit: "µs",
       bytes: size,
       measured: sampleOf(mine),

@@ -2,9 +2,10 @@
  * Throughput of put, get and memcpy by size. Gets are measured both with and without an existing view in the process.
  * The largest size shows the benefit of zero-copy sharing. The baseline is the faster copy method at each size.
  */
+
 import { ptr } from "bun:ffi";
 import { do_not_optimize } from "mitata";
-import { sizeText } from "../probes/store.ts";
+import { sizeText } from "../../src/base/size-text.ts";
 import { destroyStore, newStore, quick } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
 import { inRounds } from "../run/rounds.ts";
@@ -65,7 +66,7 @@ async function measure(bytes: number): Promise<void> {
     ["lease", "lease of an array not held, and its end: bytes made readable"],
   ] as const) {
     report({
-      what: `${about}, ${sizeText(bytes)}`,
+      what: `${about}, ${sizeText(bytes, "short")}`,
       unit: "GB/s",
       measured: speeds(times[line]),
       limit,
@@ -79,11 +80,17 @@ async function measure(bytes: number): Promise<void> {
       ["put", "zero-copy: bytes that a put makes sharable"],
     ] as const) {
       const ratio = sampleOf(quotients(times[best], times[line]));
-      report({ what: `${about}, ${sizeText(bytes)}`, unit: "GB/s", measured: speeds(times[line]), limit, ratio });
+      report({
+        what: `${about}, ${sizeText(bytes, "short")}`,
+        unit: "GB/s",
+        measured: speeds(times[line]),
+        limit,
+        ratio,
+      });
     }
   }
   report({
-    what: `memcpy, ${sizeText(bytes)}`,
+    what: `memcpy, ${sizeText(bytes, "short")}`,
     unit: "GB/s",
     measured: speeds(times.memcpy),
     point: { line: "memcpy", bytes },

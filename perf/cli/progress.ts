@@ -1,22 +1,23 @@
+import { ProgressLine, progressBar } from "../../src/base/progress-line.ts";
+
 const WIDTH = 24;
 
 /** A one-line progress bar, shown only if stderr is a terminal. */
 export class Progress {
   readonly #start = performance.now();
+  readonly #line = new ProgressLine();
   /** Whether there is a terminal. */
   readonly isShown = process.stderr.isTTY === true;
 
   /** Shows that `done` of `of` steps are complete, and that `what` is running. */
   show(what: string, done: number, of: number): void {
     if (!this.isShown) return;
-    const filled = of === 0 ? WIDTH : Math.round((WIDTH * done) / of);
-    const bar = "█".repeat(filled) + "░".repeat(WIDTH - filled);
-    process.stderr.write(`\r\x1b[K${bar} ${done}/${of} ${this.#left(done, of)}${what}`);
+    this.#line.update(`${progressBar(done, of, WIDTH, "░")} ${done}/${of} ${this.#left(done, of)}${what}`);
   }
 
   /** Removes the line. */
   clear(): void {
-    if (this.isShown) process.stderr.write("\r\x1b[K");
+    this.#line.clear();
   }
 
   #left(done: number, of: number): string {

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { do_not_optimize } from "mitata";
+import { sizeText } from "../../src/base/size-text.ts";
 import type { OpenOptions, Store } from "../../src/index.ts";
 import type { Batch } from "../run/slice.ts";
 import type { Probe, Tree } from "./probe.ts";
@@ -33,7 +34,7 @@ function withStore(
 
 /** A put of `bytes` bytes. Each object is freed immediately, so the pages stay warm. */
 function putOf(bytes: number): Probe {
-  const about = `put of ${sizeText(bytes)}, freed at once`;
+  const about = `put of ${sizeText(bytes, "short")}, freed at once`;
   const options = { capacity: Math.max(16 * 2 ** 20, bytes * 1.25) };
   return withStore(
     about,
@@ -51,7 +52,7 @@ function putOf(bytes: number): Probe {
 function getOf(bytes: number): Probe {
   const options = { capacity: Math.max(16 * 2 ** 20, bytes * 1.25) };
   return withStore(
-    `get of ${sizeText(bytes)}, held`,
+    `get of ${sizeText(bytes, "short")}, held`,
     options,
     store => {
       const ref = store.put(new Uint8Array(bytes).fill(7), { pin: true });
@@ -63,12 +64,6 @@ function getOf(bytes: number): Probe {
     },
     bytes,
   );
-}
-
-/** `64 B`, `4 KiB`, `1 GiB`. */
-export function sizeText(bytes: number): string {
-  const power = Math.min(3, Math.floor(Math.log2(bytes) / 10));
-  return `${bytes / 1024 ** power} ${["B", "KiB", "MiB", "GiB"][power]}`;
 }
 
 /** The store's probes by name. */

@@ -9,7 +9,7 @@ const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|grou
 const ALLOWED = [
   "src/native/{elf,library,platform,private-folder,symbols}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // stores in one process use none of them
-  "src/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
+  "src/base/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
   "src/capture/start.ts", // without user ids, no folder is private
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link}/**",

@@ -1,9 +1,3 @@
-/** Formats bytes in a readable unit. */
-export function bytesText(bytes: number): string {
-  const power = Math.min(3, Math.floor(Math.log2(bytes) / 10));
-  return `${Math.round(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB"][power]}`;
-}
-
 /** Formats nanoseconds in a readable unit. */
 export function nsText(ns: number): string {
   if (ns < 1e3) return `${threeDigits(ns)} ns`;
