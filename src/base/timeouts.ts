@@ -1,4 +1,4 @@
-/** Timeouts and intervals that specs need to shorten. All others are constants in their own modules. */
+/** Timeouts and intervals that specs can override. The others are in each subsystem's `timeouts.ts`. */
 export const DEFAULT_TIMEOUTS = {
   /** A node that has not renewed its directory entry for this long is dead. Measured on the directory's clock. */
   nodeLifeMs: 3000,

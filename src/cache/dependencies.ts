@@ -2,9 +2,7 @@ import { startTimeout } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
 import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
-
-/** A function may ask for a value without awaiting it. So only a wait that lasts this long counts, and shorter ones cost nothing. */
-const DEADLOCK_MS = 1000;
+import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
 
 /** Each group has rows for 64 waits. A wait without a row is not noticed. */
 const GROUPS = 16;
@@ -47,7 +45,7 @@ export class Dependencies {
       end();
       onCycle();
     };
-    const timer = startTimeout(check, DEADLOCK_MS);
+    const timer = startTimeout(check, DEADLOCK_SUSPICION_MS);
     return end;
   }
 

@@ -30,12 +30,10 @@ import { Flights } from "./flights.ts";
 import { Invalidations, invalidationBytes } from "./invalidations.ts";
 import { type EntryNames, failedName, isHashed } from "./names.ts";
 import { type CacheOptions, lifeOf, type Times } from "./options.ts";
+import { ERROR_TTL_MS, SWEEP_SLICE_MS } from "./timeouts.ts";
 
 /** The store of a cache has the cache's name after this. */
 const STORE_PREFIX = "cache/";
-
-/** Threads that wait for a value find its error for so long. */
-const ERROR_LIFE_MS = 10_000;
 
 /** Each group of claims serves so many bytes of capacity. Without a free row, several threads may compute one value. */
 const BYTES_PER_GROUP = 2 ** 18;
@@ -43,9 +41,6 @@ const MOST_GROUPS = 1024;
 
 /** The clocks of two threads differ by less. */
 const CLOCK_ERROR_MS = 1000;
-
-/** A sweep pauses after so long, because it runs beside the program's own work. */
-const SWEEP_MS = 2;
 
 /** @throws BadNameError if it is no text. */
 export function storeNameOf(cache: string): string {
@@ -244,7 +239,7 @@ export class Entries {
     tagSlots: readonly number[],
   ): void {
     const entryName = failedName(name);
-    const grace = Math.max(0, ERROR_LIFE_MS - errorTtl);
+    const grace = Math.max(0, ERROR_TTL_MS - errorTtl);
     const slots = [...tagSlots, this.invalidations.slotOfKey(name)];
     const madeAt = this.clock();
     const entryKey = isHashed(entryName) ? key : undefined;
@@ -291,12 +286,12 @@ export class Entries {
   sweep(prefix: string, level: number): void {
     const names = this.objects.names();
     const step = () => {
-      for (const end = now() + SWEEP_MS; now() < end; ) {
+      for (const end = now() + SWEEP_SLICE_MS; now() < end; ) {
         const { done, value } = names.next();
         if (done) return;
         if (value.startsWith(prefix)) this.#freeIfDead(value, level);
       }
-      startTimeout(attempt, SWEEP_MS).unref();
+      startTimeout(attempt, SWEEP_SLICE_MS).unref();
     };
     const attempt = () => {
       try {

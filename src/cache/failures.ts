@@ -1,12 +1,10 @@
 import { shown } from "../base/arguments.ts";
 import { now } from "../base/clock.ts";
 import type { Entry } from "./entry.ts";
+import { REFRESH_WARNING_INTERVAL_MS } from "./timeouts.ts";
 
 /** Errors whose classes a thread remembers. */
 const MAX_CLASSES = 1024;
-
-/** Minimum interval between two warnings of a cache about failed refreshes. */
-const WARNING_INTERVAL_MS = 60_000;
 
 /** What a thread knows about the failures of its own functions, beyond the errors in the cache. */
 export class Failures {
@@ -36,7 +34,7 @@ export class Failures {
   /** The callers of a refresh get the old value, so nobody else sees its error. */
   warnOfRefresh(key: string, error: unknown): void {
     if (now() < this.#nextWarningAt) return;
-    this.#nextWarningAt = now() + WARNING_INTERVAL_MS;
+    this.#nextWarningAt = now() + REFRESH_WARNING_INTERVAL_MS;
     const what = `Refreshing ${shown(key)} in the cache ${shown(this.#cache)} failed, so callers get the old value`;
     const reason = Error.isError(error) ? Error.prototype.toString.call(error) : shown(error);
     process.emitWarning(`${what}: ${reason}. stats().total.errors counts all failures.`, "PlasmidWarning");

@@ -5,9 +5,7 @@ import { race } from "../base/race.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { Dependencies, type Wanted } from "./dependencies.ts";
-
-/** How often a computation that only other threads wait for checks that they still do. */
-const LOOK_EVERY_MS = 100;
+import { WAITER_POLL_MS } from "./timeouts.ts";
 
 /** The end of a wait for another thread's computation. */
 export type Arrived = { readonly value: unknown } | { readonly error: unknown };
@@ -145,7 +143,7 @@ export class Flights {
     if (flight.callers > 0 || flight.isOver) return;
     if (flight.claim !== undefined && this.#claims.isAwaited(flight.claim)) {
       // Other threads do not tell when they give up or die.
-      flight.look = startTimeout(() => this.#abortUnlessAwaited(flight), LOOK_EVERY_MS);
+      flight.look = startTimeout(() => this.#abortUnlessAwaited(flight), WAITER_POLL_MS);
       flight.look.unref();
     } else {
       flight.abort.abort(new AbortedError("nobody waits for the value any more", { store: this.#store }));

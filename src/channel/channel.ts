@@ -16,10 +16,7 @@ import { Inbox, type Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
 import { type ChannelOptions, channelBytes, checkSendOptions, optionsOf, wordsOf } from "./options.ts";
 import { Outbox } from "./outbox.ts";
-import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
-
-/** The pause before a message is delivered again whose work has failed. It doubles with each attempt. */
-const REDELIVERY_BACKOFF_MS = { initial: 10, max: 10_000 };
+import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
 /**
  * How `each` works.

@@ -8,16 +8,13 @@ import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
-import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
+import { MESSAGES_PER_CLOCK_READ, SPACE_TIMEOUT_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Larger messages become objects before they are sent, so that the store's lock is free while they are copied. */
 const SMALL_BYTES = 16384;
 
 /** Each message is encoded at the end of the exchange's data, and several are then moved to its start. An encoder is slower if its target changes. */
 const TARGET_AT = DATA_BYTES - SMALL_BYTES;
-
-/** So long a message waits for space in the store. */
-const SPACE_TIMEOUT_MS = 10_000;
 
 /** The result of `plasmid_channel_send_object` if nobody will receive the message. */
 const UNHEARD = 2;

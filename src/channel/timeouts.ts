@@ -3,3 +3,9 @@ export const TIME_SLICE_MS = 10;
 
 /** Messages between two clock reads within a time slice. */
 export const MESSAGES_PER_CLOCK_READ = 64;
+
+/** How long a message waits for space in the store. */
+export const SPACE_TIMEOUT_MS = 10_000;
+
+/** Delay before a message whose handler failed is redelivered. */
+export const REDELIVERY_BACKOFF_MS = { initial: 10, max: 10_000 };

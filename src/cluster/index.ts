@@ -18,11 +18,9 @@ import { Store } from "../store/store.ts";
 import type { Target } from "../store/target.ts";
 import { signalOf, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { LocalServer, type NodeInfo } from "./local-server.ts";
+import { NAME_WAIT_ROUND_MS } from "./timeouts.ts";
 
 export type { NodeInfo } from "./local-server.ts";
-
-/** A wait for a name is a series of such requests, because `fetch` and the server both limit the time of one. */
-const ROUND_MS = 60_000;
 
 /**
  * How to connect: the options of `Store.open`, and the server's socket.
@@ -161,7 +159,7 @@ export class NodeConnection implements Disposable {
     const closing = this.#closing.signal;
     const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
     for (;;) {
-      const waitMs = Math.min(Math.ceil(timeUntil(end)), ROUND_MS);
+      const waitMs = Math.min(Math.ceil(timeUntil(end)), NAME_WAIT_ROUND_MS);
       const path = pathOf(name, { wait: "", timeoutMs: `${waitMs}` });
       try {
         const { ref } = await this.#server.ask<{ ref: string }>("GET", path, { waitMs, signal });
@@ -169,7 +167,7 @@ export class NodeConnection implements Disposable {
       } catch (error) {
         if (closing.aborted)
           throw new StoreClosedError("the store was closed while this was awaited", { store: this.store.name });
-        if (!(error instanceof TimedOutError) || waitMs < ROUND_MS) throw error;
+        if (!(error instanceof TimedOutError) || waitMs < NAME_WAIT_ROUND_MS) throw error;
       }
     }
   }

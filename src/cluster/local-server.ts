@@ -10,6 +10,7 @@ import {
   TimedOutError,
 } from "../base/errors.ts";
 import { directoryOf } from "../store/admin/directory.ts";
+import { LOCAL_SERVER_TIMEOUT_MS } from "./timeouts.ts";
 
 /**
  * A node of the cluster, as its server describes it.
@@ -33,9 +34,6 @@ export interface NodeInfo {
   /** Whether it is the node of this program. */
   readonly isSelf: boolean;
 }
-
-/** How long a server has for an answer that waits for nothing. A stopped process never answers. */
-const ANSWER_MS = 10_000;
 
 /** The parts of a request beside its path. */
 export interface Question {
@@ -64,7 +62,7 @@ export class LocalServer {
 
   /** `store`: its name in errors. */
   constructor(store: string | undefined, options: { directory?: string; socket?: string; answerMs?: number }) {
-    this.#answerMs = options.answerMs ?? ANSWER_MS;
+    this.#answerMs = options.answerMs ?? LOCAL_SERVER_TIMEOUT_MS;
     this.#socket = options.socket ?? join(directoryOf(options), "serve.sock");
     this.#context = store === undefined ? {} : { store };
   }

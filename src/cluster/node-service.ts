@@ -32,12 +32,7 @@ import { PublishedNames } from "./objects/published-names.ts";
 import { ReadyNotices } from "./objects/ready-notices.ts";
 import type { Report } from "./objects/report.ts";
 import { Traffic, type TrafficBytes } from "./objects/traffic.ts";
-
-/** How often the nodes hear of refs that began or ended, and of freed objects. */
-const UPDATE_MS = 200;
-
-/** How often a node with a full store asks the others for garbage collections. */
-const COLLECTION_PAUSE_MS = 500;
+import { COLLECTION_REQUEST_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
 
 /** One node, for people. */
 export interface NodeStatus extends ClusterNode, TrafficBytes {
@@ -358,12 +353,12 @@ export class NodeService {
     for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
     this.#store.internals.node.onNeedOfSpace(() => this.#askForCollections());
     this.#fetcher.run().catch(error => this.#log("fetching has ended", error));
-    this.#timer = startInterval(() => void this.#update(), UPDATE_MS);
+    this.#timer = startInterval(() => void this.#update(), REFERENCE_UPDATE_INTERVAL_MS);
   }
 
   // This store is full. The garbage of other nodes may keep objects in it.
   #askForCollections(): void {
-    if (now() - this.#collectedAt < COLLECTION_PAUSE_MS) return;
+    if (now() - this.#collectedAt < COLLECTION_REQUEST_INTERVAL_MS) return;
     this.#collectedAt = now();
     for (const node of this.#exported.counts().keys())
       this.#peers.send(node, "/v1/cluster/collect", null).catch(() => undefined);

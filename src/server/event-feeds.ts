@@ -1,11 +1,10 @@
 import { startTimeout, type Timeout } from "../base/clock.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreEvent } from "../store/wait/events.ts";
+import { FEED_LINGER_MS } from "./timeouts.ts";
 
 /** The events that a feed keeps for clients that connect again. */
 const KEPT = 16_384;
-/** How long a feed without a reader goes on. */
-const LINGER_MS = 30_000;
 
 /** An event, and its id in the feed. */
 export interface FeedEvent {
@@ -74,7 +73,7 @@ class Feed {
       signal.removeEventListener("abort", onAbort);
       this.#readers.delete(reader);
       if (this.#readers.size === 0) {
-        this.#linger = startTimeout(() => this.stop(), LINGER_MS);
+        this.#linger = startTimeout(() => this.stop(), FEED_LINGER_MS);
         this.#linger.unref();
       }
     }

@@ -5,6 +5,7 @@ import { Segment } from "../native/segment.ts";
 import { holderRows } from "../store/admin/holders.ts";
 import { requirePayloads } from "../store/admin/payloads.ts";
 import { statsOf } from "../store/admin/stats.ts";
+import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "./timeouts.ts";
 
 /** Shares of the capacity: spilling begins at the first, and ends at the second. */
 export interface Shares {
@@ -33,14 +34,11 @@ export interface Listener {
   destroyed(store: string): void;
 }
 
-/** Between two looks at the store, and so between two passes of a spill. */
-const LOOK_MS = 50;
 /** Work is due at every so many looks. */
 const SPILL_EVERY = 4;
 const COMPACT_EVERY = 200;
 /** The sum of the cache visits all objects under the lock, so the pause after it is this many times as long. */
 const SUM_PAUSE = 200;
-const LONGEST_PAUSE_MS = 10_000;
 
 /** Checks one store, and makes space in it before somebody needs it. The core reaps dead processes on a thread of its own. */
 export class Housekeeper {
@@ -59,7 +57,7 @@ export class Housekeeper {
     this.#segment = Segment.open(household.directory, household.store, settings);
     this.#household = household;
     this.#listener = listener;
-    this.#timers.push(startInterval(() => this.#look(), LOOK_MS));
+    this.#timers.push(startInterval(() => this.#look(), HOUSEKEEPING_POLL_MS));
     const { checkEvery } = household;
     if (checkEvery > 0)
       this.#timers.push(startInterval(() => this.#check(), Math.min(checkEvery * 1000, MAX_TIMER_MS)));
@@ -138,7 +136,7 @@ export class Housekeeper {
     } catch {
       return undefined;
     } finally {
-      this.#nextSumMs = start + Math.min((now() - start) * SUM_PAUSE, LONGEST_PAUSE_MS);
+      this.#nextSumMs = start + Math.min((now() - start) * SUM_PAUSE, MAX_CACHE_SUM_PAUSE_MS);
     }
   }
 

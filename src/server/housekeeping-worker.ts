@@ -1,4 +1,5 @@
 /** The thread of the housekeeping. It also evicts single objects and lists objects, because both can take long. */
+
 import { startInterval, startTimeout } from "../base/clock.ts";
 import { StoreNotFoundError } from "../base/errors.ts";
 import { ObjectRef } from "../object/ref.ts";
@@ -10,6 +11,7 @@ import type { Job, Order, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL } from "./http/send.ts";
 import { listObjects } from "./list-objects.ts";
+import { HOUSEKEEPING_RETRY_MS } from "./timeouts.ts";
 
 declare const self: Worker;
 
@@ -19,9 +21,6 @@ const listener: Listener = {
   failed: failedCheck => report({ failedCheck }),
   destroyed: destroyedStore => report({ destroyedStore }),
 };
-
-/** The time between two attempts to begin the housekeeping of a store. */
-const RETRY_MS = 5000;
 
 let directory: string | undefined;
 const housekeepers = new Map<string, Housekeeper>();
@@ -37,7 +36,7 @@ function keep(household: Household): void {
     }
     // The process may lack descriptors or memory only for a moment. The other stores still need their housekeeping.
     report({ delayed: { store: household.store, reason: (error as Error).message } });
-    startTimeout(() => keep(household), RETRY_MS);
+    startTimeout(() => keep(household), HOUSEKEEPING_RETRY_MS);
   }
 }
 

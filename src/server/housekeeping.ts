@@ -5,11 +5,11 @@ import type { Body, Job, Listing, Order, Report } from "./housekeeping-messages.
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
+import { STORE_SWEEP_INTERVAL_MS } from "./timeouts.ts";
 
 /** The path of the thread's file in the program that scripts/release/binary.ts makes. */
 const COMPILED = "/$bunfs/root/server/housekeeping-worker.js";
 
-const SWEEP_MS = 60_000;
 /** Listings take turns on one thread. More of them at once would only need more memory, and all would end late. */
 const MOST_LISTINGS = 4;
 /** Enough for the longest page, unless its names are long. */
@@ -52,7 +52,7 @@ export class Housekeeping {
     };
     worker.onmessage = ({ data }: MessageEvent<Report>) => this.#receive(data);
     worker.postMessage({ households } satisfies Order);
-    worker.postMessage({ sweep: { directory, spill, everyMs: SWEEP_MS } } satisfies Order);
+    worker.postMessage({ sweep: { directory, spill, everyMs: STORE_SWEEP_INTERVAL_MS } } satisfies Order);
     this.#worker = worker;
   }
 

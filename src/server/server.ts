@@ -34,9 +34,7 @@ import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { type ServeSettings, takeSettings } from "./settings/resolve.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
-
-/** How long a stopping server waits for running requests. */
-const STOP_MS = 10_000;
+import { SHUTDOWN_TIMEOUT_MS } from "./timeouts.ts";
 
 const DESCRIPTION: Route<ServerContext> = {
   method: "GET",
@@ -141,8 +139,8 @@ export class PlasmidServer {
   /** Refuses new requests, and waits for running ones, at most 10 seconds. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    const end = now() + STOP_MS;
-    await this.#context.tasks.stop(STOP_MS);
+    const end = now() + SHUTDOWN_TIMEOUT_MS;
+    await this.#context.tasks.stop(SHUTDOWN_TIMEOUT_MS);
     await this.#running.wait(end - now());
     await this.#context.node?.stop();
     this.#close();

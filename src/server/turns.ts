@@ -1,12 +1,10 @@
 import { AbortedError } from "../base/errors.ts";
 import { TimeSlice } from "../base/time-slice.ts";
-
-/** The longest piece of work before other requests get a turn. */
-const PIECE_MS = 1;
+import { TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Takes all steps, and lets the event loop run in between. Returns the result of the last one. @throws AbortedError */
 export async function finishInTurns<T>(steps: Iterator<void, T>, signal?: AbortSignal): Promise<T> {
-  const slice = new TimeSlice(PIECE_MS);
+  const slice = new TimeSlice(TIME_SLICE_MS);
   for (;;) {
     if (signal?.aborted) throw new AbortedError("the request has ended");
     const step = steps.next();

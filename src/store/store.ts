@@ -34,13 +34,13 @@ import { ReadMode, type Resolver } from "./read/resolver.ts";
 import type { Refs } from "./refs.ts";
 import type { Size } from "./size.ts";
 import type { Target, ValueOf } from "./target.ts";
+import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
 import { type SubscribeOptions, Subscription } from "./wait/subscription.ts";
 import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
 import { askedDraft } from "./write/asked-draft.ts";
 import type { Draft, View, ViewConstructor } from "./write/draft.ts";
 import type { DraftLayout, ViewsOf } from "./write/draft-layout.ts";
 import { publisherOf } from "./write/publisher.ts";
-import { PUT_ASYNC_TIMEOUT_MS } from "./write/put-options.ts";
 import type { Writer } from "./write/writer.ts";
 
 const PUT_OPTIONS = '{ name: "rows" }';

@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
-import { REPLY_MS, type Script } from "../../../src/cluster/directory/connection.ts";
+import type { Script } from "../../../src/cluster/directory/connection.ts";
 import * as scripts from "../../../src/cluster/directory/scripts.ts";
+import { DIRECTORY_REPLY_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join, someNode } from "./join.ts";
@@ -16,7 +17,7 @@ const faults: Record<string, (server: DirectoryServer) => Promise<unknown>> = {
   },
   frozen: async server => {
     server.freeze();
-    await Bun.sleep(REPLY_MS + 200);
+    await Bun.sleep(DIRECTORY_REPLY_TIMEOUT_MS + 200);
     server.resume();
   },
   emptied: server => server.command("FLUSHALL"),

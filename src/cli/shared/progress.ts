@@ -1,3 +1,4 @@
+import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { ProgressLine } from "../../base/progress-line.ts";
 import { sizeText } from "../../base/size-text.ts";
 import { printable } from "./printable.ts";
@@ -10,19 +11,19 @@ const REDRAW_MS = 100;
 export class Progress implements Disposable {
   readonly #what: string;
   readonly #read: () => { bytes: number; of?: number };
-  readonly #timer: Timer | undefined;
-  readonly #since = performance.now();
+  readonly #timer: Timeout | undefined;
+  readonly #since = now();
   readonly #line = new ProgressLine();
 
   /** `read` returns the bytes transferred so far, and the total if known. */
   constructor(what: string, read: () => { bytes: number; of?: number }) {
     this.#what = printable(what);
     this.#read = read;
-    if (process.stderr.isTTY) this.#timer = setInterval(() => this.#show(), REDRAW_MS);
+    if (process.stderr.isTTY) this.#timer = startInterval(() => this.#show(), REDRAW_MS);
   }
 
   #show(): void {
-    const ms = performance.now() - this.#since;
+    const ms = now() - this.#since;
     if (ms < QUIET_MS) return;
     const { bytes, of } = this.#read();
     const total = of === undefined ? "" : ` of ${sizeText(of)}`;
@@ -30,7 +31,7 @@ export class Progress implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#line.clear();
   }
 }

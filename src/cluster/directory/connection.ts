@@ -3,12 +3,8 @@ import { now } from "../../base/clock.ts";
 import { DirectoryUnavailableError, InvalidArgumentError } from "../../base/errors.ts";
 import { hidePassword } from "../../base/hide-password.ts";
 import { race } from "../../base/race.ts";
+import { DIRECTORY_REPLY_GRACE_MS, DIRECTORY_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { directoryError, replyCode } from "./failure.ts";
-
-/** The server has to reply within this time. Bun's client itself would wait forever. */
-export const REPLY_MS = 2000;
-/** A timer that is later than this shows that the process was busy. */
-const STALL_MS = 100;
 
 /** Where the directory is, and how to reach it. */
 export interface DirectoryAddress {
@@ -40,7 +36,7 @@ export class Connection {
     try {
       this.#place = placeOf(url);
       this.#client = new RedisClient(url, {
-        connectionTimeout: REPLY_MS,
+        connectionTimeout: DIRECTORY_REPLY_TIMEOUT_MS,
         autoReconnect: false,
         maxRetries: 0,
         idleTimeout,
@@ -68,7 +64,7 @@ export class Connection {
     const connection = new Connection(address, idleMs);
     try {
       // Bun tells the reason of a refused login to a command that waits for the connection, but not to connect().
-      await connection.#inTime(connection.#client.send("PING", []), REPLY_MS);
+      await connection.#inTime(connection.#client.send("PING", []), DIRECTORY_REPLY_TIMEOUT_MS);
     } catch (error) {
       connection.close();
       throw directoryError(error, connection.#place);
@@ -85,7 +81,12 @@ export class Connection {
    *
    * @throws DirectoryUnavailableError
    */
-  async run(script: Script, keys: readonly string[], args: readonly string[], timeoutMs = REPLY_MS): Promise<unknown> {
+  async run(
+    script: Script,
+    keys: readonly string[],
+    args: readonly string[],
+    timeoutMs = DIRECTORY_REPLY_TIMEOUT_MS,
+  ): Promise<unknown> {
     // Bun's client would connect again for a command.
     if (!this.isOpen)
       throw new DirectoryUnavailableError(`the connection to the directory at ${this.#place} has ended`);
@@ -110,7 +111,7 @@ export class Connection {
   /** Calls the listener for each message. The connection can do nothing else from now on. @throws DirectoryUnavailableError */
   async subscribe(channel: string, listener: (message: string) => void): Promise<void> {
     try {
-      await this.#inTime(this.#client.subscribe(channel, listener), REPLY_MS);
+      await this.#inTime(this.#client.subscribe(channel, listener), DIRECTORY_REPLY_TIMEOUT_MS);
     } catch (error) {
       throw directoryError(error, this.#place);
     }
@@ -127,7 +128,10 @@ export class Connection {
     };
     const due = now() + timeoutMs;
     // If this process was busy, the reply may have arrived but not been read yet.
-    const onTimeout = () => (now() - due < STALL_MS ? fail() : race(reply, { timeoutMs: STALL_MS, onTimeout: fail }));
+    const onTimeout = () =>
+      now() - due < DIRECTORY_REPLY_GRACE_MS
+        ? fail()
+        : race(reply, { timeoutMs: DIRECTORY_REPLY_GRACE_MS, onTimeout: fail });
     return await race(reply, { timeoutMs, onTimeout });
   }
 }

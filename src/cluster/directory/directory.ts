@@ -2,6 +2,7 @@ import { sleep } from "../../base/clock.ts";
 import { AbortedError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { checkObjectName } from "../../store/name.ts";
+import { NAME_POLL_MS, SETTLING_RETRY_MS } from "../timeouts.ts";
 import type { DirectoryAddress } from "./connection.ts";
 import { Entries } from "./entries.ts";
 import { actorField, objectField, readField } from "./fields.ts";
@@ -10,11 +11,6 @@ import { type ClusterNode, checkNode, readNode } from "./node.ts";
 import { Publications } from "./publications.ts";
 import { Registration } from "./registration.ts";
 import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
-
-/** The time between two attempts in a directory that has lost entries a moment ago. */
-const SETTLING_MS = 50;
-/** A message about a new name can get lost, so each waiter looks this often. */
-const LOOK_MS = 1000;
 
 export interface DirectoryOptions extends DirectoryAddress, MemberEvents {
   /** The name of the cluster, which is in the prefix of all keys: `plasmid:NAME:`. */
@@ -166,7 +162,7 @@ export class Directory {
       try {
         const ref = await this.lookUp(name);
         if (ref !== undefined) return ref;
-        await race(promise, { timeoutMs: LOOK_MS, signal, onAbort: () => {} });
+        await race(promise, { timeoutMs: NAME_POLL_MS, signal, onAbort: () => {} });
       } finally {
         forget();
       }
@@ -205,7 +201,7 @@ export class Directory {
     for (;;) {
       const reply = await call();
       if (reply !== "SETTLING") return reply;
-      await sleep(SETTLING_MS);
+      await sleep(SETTLING_RETRY_MS);
     }
   }
 }

@@ -1,13 +1,8 @@
 import { timeouts } from "../../base/timeouts.ts";
+import { DIRECTORY_OUTAGE_MS } from "../timeouts.ts";
 import type { ClusterNode } from "./node.ts";
 
 export const { nodeLifeMs: LIFE_MS, renewalMs: RENEWAL_MS } = timeouts;
-/** After a longer silence, entries may have expired although their nodes live. */
-export const SILENCE_MS = LIFE_MS - 1.2 * RENEWAL_MS;
-/** The time between two attempts to reach the directory. */
-export const RETRY_MS = 200;
-/** After a loss of entries, nobody can publish or miss a name before all nodes had time to restore theirs. */
-export const SETTLE_MS = RENEWAL_MS + 2 * RETRY_MS;
 
 /** Calls for the nodes that come and go. */
 export interface MemberEvents {
@@ -51,7 +46,7 @@ export class Members {
 
   /** Takes the list of a reply that came at `now` (monotonic, in milliseconds). */
   update(listed: readonly ClusterNode[], now: number): void {
-    if (now - this.#answered > SILENCE_MS) this.#steady = now;
+    if (now - this.#answered > DIRECTORY_OUTAGE_MS) this.#steady = now;
     this.#answered = now;
     const missing = new Map(this.#nodes);
     const joined: ClusterNode[] = [];

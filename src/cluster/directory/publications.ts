@@ -1,7 +1,5 @@
+import { SUBSCRIPTION_IDLE_TIMEOUT_MS } from "../timeouts.ts";
 import { Connection, type DirectoryAddress } from "./connection.ts";
-
-/** A cut link looks like silence, so a silent connection is replaced after this time. */
-const SILENCE_MS = 30_000;
 
 /** Tells when somebody publishes a name. It opens its own connection for the first waiter, and can miss messages. */
 export class Publications {
@@ -44,7 +42,7 @@ export class Publications {
       this.#connection = undefined;
     };
     try {
-      connection = await Connection.open(this.#address, SILENCE_MS);
+      connection = await Connection.open(this.#address, SUBSCRIPTION_IDLE_TIMEOUT_MS);
       await connection.subscribe(this.#channel, name => {
         for (const wake of this.#waiting.get(name) ?? []) wake();
       });

@@ -1,16 +1,18 @@
 import { now, sleep } from "../../base/clock.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
-import { Connection, type DirectoryAddress, REPLY_MS, type Script } from "./connection.ts";
+import {
+  DIRECTORY_REPLY_TIMEOUT_MS,
+  DIRECTORY_RETRY_MS,
+  DIRECTORY_SETTLE_MS,
+  LEAVE_TIMEOUT_MS,
+  MIN_RENEWAL_INTERVAL_MS,
+} from "../timeouts.ts";
+import { Connection, type DirectoryAddress, type Script } from "./connection.ts";
 import type { Entries } from "./entries.ts";
-import { LIFE_MS, type Members, RENEWAL_MS, RETRY_MS, SETTLE_MS } from "./members.ts";
+import { LIFE_MS, type Members, RENEWAL_MS } from "./members.ts";
 import { type ClusterNode, readNode, writeNode } from "./node.ts";
 import { LEAVE, REGISTER, RENEW } from "./scripts.ts";
-
-/** The least time between two renewals, however many callers need a new list. */
-const FRESH_MS = 20;
-/** The entry of a node that closes expires anyway, so a slow directory does not delay it for long. */
-const LEAVE_MS = 500;
 
 /** Keeps the entry of this node in the directory: connects, registers, renews, and writes everything again where it was lost. */
 export class Registration {
@@ -83,7 +85,7 @@ export class Registration {
     const start = now();
     for (;;) {
       if (this.#end !== undefined) throw this.#end;
-      const left = (this.isAvailable ? start : this.#answered) + REPLY_MS - now();
+      const left = (this.isAvailable ? start : this.#answered) + DIRECTORY_REPLY_TIMEOUT_MS - now();
       if (left <= 0) throw this.#failure ?? new DirectoryUnavailableError("the directory cannot be reached");
       if (!this.isAvailable) {
         await race(this.#registered?.promise ?? sleep(1), { timeoutMs: left });
@@ -104,7 +106,7 @@ export class Registration {
   /** Whether the list of nodes is from that time or later. If not, the next renewal comes early. */
   isListedSince(time: number): boolean {
     if (this.#listedAt >= time) return true;
-    if (this.isAvailable && now() - this.#listedAt > FRESH_MS) this.#wake();
+    if (this.isAvailable && now() - this.#listedAt > MIN_RENEWAL_INTERVAL_MS) this.#wake();
     return false;
   }
 
@@ -119,7 +121,7 @@ export class Registration {
   async close(): Promise<void> {
     if (this.#end !== undefined) return;
     this.#end = new DirectoryUnavailableError("the connection to the directory was closed in this process");
-    if (this.#connection?.isOpen) await this.#send(LEAVE, [], LEAVE_MS).catch(() => {});
+    if (this.#connection?.isOpen) await this.#send(LEAVE, [], LEAVE_TIMEOUT_MS).catch(() => {});
     this.#connection?.close();
     this.#wake();
   }
@@ -137,7 +139,7 @@ export class Registration {
   async #keep(): Promise<void> {
     let waitMs = RENEWAL_MS;
     while (this.#end === undefined) {
-      await this.#pause(this.isAvailable ? waitMs : Math.min(waitMs, RETRY_MS));
+      await this.#pause(this.isAvailable ? waitMs : Math.min(waitMs, DIRECTORY_RETRY_MS));
       if (this.#end !== undefined) break;
       const start = now();
       try {
@@ -147,7 +149,7 @@ export class Registration {
         this.#failure = error as Error;
         this.#connection?.close();
         this.#unregister();
-        waitMs = RETRY_MS;
+        waitMs = DIRECTORY_RETRY_MS;
       }
     }
   }
@@ -195,7 +197,7 @@ export class Registration {
     if (this.#end !== undefined) throw this.#end;
     const first = this.#session === 0 ? "1" : "0";
     this.#session++;
-    const limits = [String(LIFE_MS), String(SETTLE_MS)];
+    const limits = [String(LIFE_MS), String(DIRECTORY_SETTLE_MS)];
     const seen = [this.#origin, String(this.#version)];
     const lost = await this.#send(REGISTER, [writeNode(this.#node), ...limits, first, ...seen]);
     if (lost === "REPLACED") {

@@ -1,5 +1,6 @@
+import { DIRECTORY_OUTAGE_MS, DIRECTORY_SETTLE_MS } from "../timeouts.ts";
 import { Script } from "./connection.ts";
-import { LIFE_MS, SETTLE_MS, SILENCE_MS } from "./members.ts";
+import { LIFE_MS } from "./members.ts";
 
 /**
  * The data of the directory, below the prefix of the cluster. Every key expires, unless a living node renews it.
@@ -25,7 +26,7 @@ local origin = prefix .. 'origin'
 local own, lost = prefix .. 'node:' .. id, prefix .. 'lost:' .. id
 
 local life_left = tonumber(redis.pcall('PTTL', nodes)) or -1
-if life_left >= 0 and life_left < ${LIFE_MS - SILENCE_MS} then redis.pcall('SET', settling, '1', 'PX', ${SETTLE_MS}) end
+if life_left >= 0 and life_left < ${LIFE_MS - DIRECTORY_OUTAGE_MS} then redis.pcall('SET', settling, '1', 'PX', ${DIRECTORY_SETTLE_MS}) end
 
 local function is_current()
   return redis.call('HGET', own, 'fence') == fence and redis.call('SISMEMBER', nodes, id) == 1

@@ -3,17 +3,9 @@ import { ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
+import { EXPORT_PIN_POLL_MS, EXPORT_PIN_RENEWAL_MS, EXPORT_PIN_TTL_MS } from "../timeouts.ts";
 import { REF_WORDS, type ReferencesRequest } from "./messages.ts";
 import { joinWords, refKey } from "./ref-key.ts";
-
-/** An object's pin ends by itself after so long. Until then, the successor of a killed server has heard what other nodes need. */
-const PIN_MS = 30_000;
-
-/** A pin is replaced when it has lasted so long. */
-const RENEW_MS = 10_000;
-
-/** Pins are looked at so often, even if no object was freed. */
-const LOOK_MS = 5000;
 
 /** Objects that one call of `update` looks at, so that the event loop is not blocked. */
 const STEP = 50_000;
@@ -145,7 +137,7 @@ export class ExportedObjects {
   update(freedTotal: number): Map<string, Uint32Array> {
     if (this.#isStart) {
       const time = now();
-      if (freedTotal === this.#freedTotal && time - this.#startedAt < LOOK_MS) return new Map();
+      if (freedTotal === this.#freedTotal && time - this.#startedAt < EXPORT_PIN_POLL_MS) return new Map();
       this.#freedTotal = freedTotal;
       this.#startedAt = time;
     }
@@ -161,13 +153,13 @@ export class ExportedObjects {
       } else if (states[i] === Code.FREED || states[i] === Code.LOST) {
         this.#objects.delete(key);
         // An evicted object only left this cache. Copies elsewhere are as good as before. A pinned one can only have been freed.
-        const isPinned = object.pin !== undefined && now() - object.pinnedAt < PIN_MS;
+        const isPinned = object.pin !== undefined && now() - object.pinnedAt < EXPORT_PIN_TTL_MS;
         if (states[i] === Code.FREED || isPinned)
           for (const { node } of object.interests) push(freed, node, object.words);
       } else if (object.pin === undefined) {
         // An object that had no bytes yet, or no space for a pin.
         if (this.#pinIfNeeded(object) !== 0) this.#freedTotal = -1;
-      } else if (now() - object.pinnedAt > RENEW_MS) {
+      } else if (now() - object.pinnedAt > EXPORT_PIN_RENEWAL_MS) {
         this.#renew(object);
       }
     }
@@ -186,7 +178,7 @@ export class ExportedObjects {
   }
 
   #renew(object: Exported): number {
-    const pin = this.#access.pin(object.words, PIN_MS);
+    const pin = this.#access.pin(object.words, EXPORT_PIN_TTL_MS);
     if (typeof pin === "number") return pin;
     if (object.pin !== undefined) this.#access.unpin(object.words, object.pin);
     object.pin = pin;

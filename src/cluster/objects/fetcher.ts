@@ -19,6 +19,7 @@ import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
+import { FETCH_BACKOFF_MS, FETCH_SPACE_SLICE_MS, SILENT_NODE_RETRY_MS } from "../timeouts.ts";
 import type { Copies } from "./copies.ts";
 import type { HeldReferences } from "./held-references.ts";
 import {
@@ -42,13 +43,6 @@ const BATCH = 256;
 
 /** Messages to one node that have no answer yet. */
 const MESSAGES = 4;
-
-/** How long a fetched object waits for space before it lets others have their turn. */
-const TURN_MS = 500;
-
-/** The first pause, and the longest ones, before an object is asked for again: one without bytes so far, and one whose node is silent. */
-const FETCH_BACKOFF_MS = { initial: 20, max: 1000 };
-const SILENT_PAUSE_MS = 100;
 
 /** The payloads in answers that wait for space or for their turn. No further objects are asked for beyond that. */
 const MOST_PAYLOAD_BYTES = 32 << 20;
@@ -346,7 +340,7 @@ export class Fetcher {
     for (;;) {
       // What nobody waits for takes only free space.
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
-      const options = { timeoutMs: Math.min(TURN_MS, left), signal: this.#stop.signal };
+      const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#stop.signal };
       try {
         return await this.#transfers.run(bytes, wanted.priority, async () => {
           const object = await this.#access.receive(wanted.words, { inband, buffers, references }, options);
@@ -358,7 +352,7 @@ export class Fetcher {
         // An earlier request for it still has a draft, which may fail. Or an object in it has ended since the answer.
         if (error instanceof NotSealedError || error instanceof FreedError || error instanceof ObjectLostError)
           return this.#askLater(wanted, FETCH_BACKOFF_MS.max);
-        if (!isFull(error) || left <= TURN_MS || bytes > this.#capacity()) throw error;
+        if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
       }
     }
   }
@@ -418,7 +412,7 @@ export class Fetcher {
         next = [wanted.home, ...(await this.#peers.holders(id))].find(other => !tried.has(other));
       }
       this.#checkHome(wanted);
-      if (from === before) await sleep(SILENT_PAUSE_MS);
+      if (from === before) await sleep(SILENT_NODE_RETRY_MS);
       const answer = await this.#describeOne(wanted.home, wanted);
       if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
       if (answer?.state === "lost" && tried.size === 1) throw new ObjectLostError("the object has left its node");
@@ -440,7 +434,7 @@ export class Fetcher {
     }
     if (isLost) throw new ObjectLostError("the object has left its node");
     this.#checkHome(wanted);
-    this.#askLater(wanted, SILENT_PAUSE_MS);
+    this.#askLater(wanted, SILENT_NODE_RETRY_MS);
   }
 
   /** Returns if the home may answer later. @throws ObjectLostError, NodeUnavailableError */

@@ -1,6 +1,5 @@
+import { FREED_NOTICE_TIMEOUT_MS } from "../timeouts.ts";
 import type { Peers } from "./peers.ts";
-
-const ANSWER_MS = 5000;
 
 /** Tells other nodes which of their copies were freed at home, until they have heard it. */
 export class FreedNotices {
@@ -42,7 +41,7 @@ export class FreedNotices {
       at += list.length;
     }
     try {
-      await this.#peers.send(node, "/v1/cluster/freed", { refs }, { timeoutMs: ANSWER_MS });
+      await this.#peers.send(node, "/v1/cluster/freed", { refs }, { timeoutMs: FREED_NOTICE_TIMEOUT_MS });
     } catch {
       this.add(node, refs);
     } finally {

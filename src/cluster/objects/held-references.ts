@@ -4,14 +4,12 @@ import { nextTurn, now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { nodeText } from "../../store/remote/origins.ts";
+import { REFERENCE_BACKOFF_MS, REFERENCE_UPDATE_TIMEOUT_MS } from "../timeouts.ts";
 import { REF_WORDS, REMOTE_WORDS, type ReferencesRequest } from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 
 const NONE = new Uint32Array(0);
-
-/** A node that is slower gets the whole list later. */
-const ANSWER_MS = 3000;
 
 /** A ref of this store to an object of another node. */
 interface Held {
@@ -48,8 +46,6 @@ interface Home {
   /** Consecutive failed updates. */
   failures: number;
 }
-
-const REFERENCE_BACKOFF_MS = { initial: 100, max: 1000 };
 
 /** Tells other nodes which of their objects this one needs, and which it only has copies of. */
 export class HeldReferences {
@@ -241,7 +237,7 @@ export class HeldReferences {
 
   async #send(home: string, at: number, changes: Partial<ReferencesRequest>): Promise<void> {
     const request: ReferencesRequest = { at, whole: false, add: NONE, cache: NONE, drop: NONE, free: NONE, ...changes };
-    await this.#peers.send(home, "/v1/cluster/references", request, { timeoutMs: ANSWER_MS });
+    await this.#peers.send(home, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
   }
 
   #homeOf(home: string): Home {

@@ -7,14 +7,9 @@ import type { Directory } from "../directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkClient, type LinkOptions } from "../link/link-client.ts";
+import { HOLDER_LOOKUP_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.ts";
 import type { Download, Peers } from "./peers.ts";
 import { streamedDownload } from "./streamed-download.ts";
-
-/** The default time for an answer. */
-const ANSWER_MS = 10_000;
-
-/** The time for a list of copies. */
-const HOLDERS_MS = 500;
 
 /** Nodes that were looked for in vain and are remembered. */
 const MOST_UNKNOWN = 1000;
@@ -85,7 +80,7 @@ export class NetworkPeers implements Peers {
     options: { timeoutMs?: number; signal?: AbortSignal } = {},
   ): Promise<unknown> {
     const link = this.#linkTo(node);
-    const { timeoutMs = ANSWER_MS, signal } = options;
+    const { timeoutMs = PEER_REQUEST_TIMEOUT_MS, signal } = options;
     const onTimeout = () => {
       // The connection may be dead, although nobody has ended it.
       if (this.#links.get(node)?.client === link) this.#links.delete(node);
@@ -118,7 +113,7 @@ export class NetworkPeers implements Peers {
   async holders(id: string): Promise<string[]> {
     try {
       // Without the directory, the home is the better choice.
-      const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDERS_MS })) ?? [];
+      const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDER_LOOKUP_TIMEOUT_MS })) ?? [];
       return nodes.map(node => node.id).filter(node => node !== this.#access.number);
     } catch {
       return [];

@@ -5,11 +5,9 @@ import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { SpilledFile } from "../../store/node/spilled-file.ts";
 import type { Store } from "../../store/store.ts";
+import { SPILL_VERIFICATION_TTL_MS, SPILLED_DESCRIBE_TIMEOUT_MS } from "../timeouts.ts";
 import type { ExportedObjects } from "./exported-objects.ts";
 import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "./messages.ts";
-
-/** How long an answer may wait for objects on disk. */
-const PATIENCE_MS = 1000;
 
 /** The packed objects of one answer. Further ones get a record each. */
 const PACKED_BYTES = 1 << 20;
@@ -19,9 +17,6 @@ const MOST_PARTS = 32_768;
 
 /** An object with more refs is refused. They take both servers about 5 µs each, during which the directory hears nothing of them. */
 const MOST_REFERENCES = 262_144;
-
-/** An object's file is verified before it is described, and then not again for so long. */
-const VERIFIED_MS = 10_000;
 
 /** An object's encoded value and buffers: in memory, or in a file that has been verified. */
 export type Payload = Uint8Array[] | SpilledFile;
@@ -51,7 +46,7 @@ export class ObjectReader {
     }
     const payload = this.#gathered.slice(0, bytes);
     const objects: ObjectAnswer[] = [];
-    const end = now() + PATIENCE_MS;
+    const end = now() + SPILLED_DESCRIBE_TIMEOUT_MS;
     let parts = 0;
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
@@ -126,7 +121,7 @@ export class ObjectReader {
     const key = `${idText(ref)} ${file.place}`;
     const verified =
       this.#verified.get(key) ??
-      file.isIntact().finally(() => startTimeout(() => this.#verified.delete(key), VERIFIED_MS).unref());
+      file.isIntact().finally(() => startTimeout(() => this.#verified.delete(key), SPILL_VERIFICATION_TTL_MS).unref());
     this.#verified.set(key, verified);
     return verified;
   }

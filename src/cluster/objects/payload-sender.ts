@@ -4,15 +4,13 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../native/layout.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
+import { UPLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
 import { ChunkSums, type ObjectSums } from "./chunk-sums.ts";
 import { chunksOf } from "./chunks.ts";
 import type { ObjectReader } from "./object-reader.ts";
 import type { Traffic } from "./traffic.ts";
 
 const SUM_BYTES = 8;
-
-/** A node that takes nothing for so long is cut off. */
-const STALL_MS = 10_000;
 
 /** From this size on, a thread of the core sends a payload. */
 const THREAD_BYTES = 2 * CHUNK_BYTES;
@@ -74,7 +72,7 @@ export class PayloadSender {
     await nextTurn();
     try {
       closing.signal.throwIfAborted();
-      const transfer = { host, port, ownPort, parts, sums, offset, idleMs: STALL_MS };
+      const transfer = { host, port, ownPort, parts, sums, offset, idleMs: UPLOAD_STALL_TIMEOUT_MS };
       const progress = (bytes: number) => this.#traffic.addSent(node, bytes);
       if (!(await this.#access.upload(transfer, closing.signal, progress))) return false;
       response.end(new Uint8Array(sums.slice(-1).buffer));
@@ -92,7 +90,7 @@ export class PayloadSender {
     let isFull = false;
     let wake = () => {};
     const change = () => new Promise<void>(resolve => (wake = resolve));
-    const startStallTimer = () => startTimeout(() => response.destroy(), STALL_MS);
+    const startStallTimer = () => startTimeout(() => response.destroy(), UPLOAD_STALL_TIMEOUT_MS);
     let timer = startStallTimer();
     response.on("drain", () => {
       isFull = false;

@@ -2,9 +2,7 @@ import { now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-
-/** The pause before an object that only other nodes have is looked for again. */
-const PAUSE_MS = 1000;
+import { PUBLISHED_OBJECT_POLL_MS } from "../timeouts.ts";
 
 /** The part of the directory that this needs. */
 export interface NameList {
@@ -58,7 +56,7 @@ export class PublishedNames {
     if (code === Code.LOST) {
       this.#endedTotal = -1;
       if (now() < named.nextLook) return;
-      named.nextLook = now() + PAUSE_MS;
+      named.nextLook = now() + PUBLISHED_OBJECT_POLL_MS;
       if (await this.#list.hasCopy(idText(named.ref))) return;
     }
     // The name may have a new object by now.

@@ -1,16 +1,12 @@
 import { now } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
+import { READY_NOTICE_TIMEOUT_MS, READY_WATCH_TIMEOUT_MS } from "../timeouts.ts";
 import { REF_WORDS } from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 
-/** For so long this node waits for an object that another one has asked for. The other one asks again. */
-const WAIT_MS = 30_000;
-
 /** The objects that one node waits for. It asks for others again after a pause. */
 const MOST_WAITING = 10_000;
-
-const ANSWER_MS = 2500;
 
 /** Tells other nodes when objects are there for which they have asked too early. */
 export class ReadyNotices {
@@ -41,7 +37,7 @@ export class ReadyNotices {
     const { signal } = this.#stop;
     const waiting = this.#waiting.get(node)!;
     const words = new Map(refs.map(ref => [this.#store.internals.node.refOf(ref), ref]));
-    const end = now() + WAIT_MS;
+    const end = now() + READY_WATCH_TIMEOUT_MS;
     let pending = [...words.keys()];
     try {
       while (pending.length > 0 && this.#peers.isAlive(node)) {
@@ -52,7 +48,7 @@ export class ReadyNotices {
         const ready = found.ready.map(ref => words.get(ref)!);
         for (const ref of ready) waiting.delete(refKey(ref));
         const message = { refs: joinWords(ready, REF_WORDS) };
-        await this.#peers.send(node, "/v1/cluster/ready", message, { timeoutMs: ANSWER_MS, signal });
+        await this.#peers.send(node, "/v1/cluster/ready", message, { timeoutMs: READY_NOTICE_TIMEOUT_MS, signal });
       }
     } catch {
       // The other node asks again.

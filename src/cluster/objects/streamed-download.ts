@@ -2,11 +2,9 @@ import { startTimeout } from "../../base/clock.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
+import { DOWNLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
 
 const SUM_BYTES = 8;
-
-/** The other node has sent nothing for so long. */
-const SILENCE_MS = 5000;
 
 /** Fills destinations one after another, from an offset on. */
 class Filler {
@@ -47,7 +45,7 @@ export async function streamedDownload(
 ): Promise<number> {
   const filler = new Filler(access, destinations, from);
   const silence = new AbortController();
-  let timer = startTimeout(() => silence.abort(), SILENCE_MS);
+  let timer = startTimeout(() => silence.abort(), DOWNLOAD_STALL_TIMEOUT_MS);
   let received = from;
   const chunk = new Uint8Array(CHUNK_BYTES + SUM_BYTES);
   let filled = 0;
@@ -56,7 +54,7 @@ export async function streamedDownload(
     if (!response.ok || response.body === null) return received;
     for await (const part of response.body as unknown as AsyncIterable<Uint8Array>) {
       timer.cancel();
-      timer = startTimeout(() => silence.abort(), SILENCE_MS);
+      timer = startTimeout(() => silence.abort(), DOWNLOAD_STALL_TIMEOUT_MS);
       for (let at = 0; at < part.length; ) {
         const size = Math.min(CHUNK_BYTES, bytes - received) + SUM_BYTES;
         const piece = part.subarray(at, at + size - filled);

@@ -13,16 +13,14 @@ import type { Job } from "../../tasks/scheduler/job.ts";
 import { isPlain } from "../../tasks/scheduler/job-queue.ts";
 import type { NodeService } from "../node-service.ts";
 import type { Report } from "../objects/report.ts";
+import { NODE_POLL_MS, PEER_RETRY_MS } from "../timeouts.ts";
 import { bestNodeFor, bytesHere, decidingRefs } from "./locality.ts";
 import type { ModuleTexts } from "./module-texts.ts";
-import { NO_LOAD, Offers, PAUSE_MS } from "./offers.ts";
+import { NO_LOAD, Offers } from "./offers.ts";
 import { RemoteDispatcher } from "./remote-dispatcher.ts";
 import { RemoteExecutor } from "./remote-executor.ts";
 import { Sequencer } from "./sequencer.ts";
 import { ASK_LOAD, checkNumbers, checkRequest, TaskPath, type TaskRequests } from "./task-messages.ts";
-
-/** How often the nodes are looked at. */
-const LOOK_MS = 500;
 
 /** The tasks of a store that is a node of a cluster. They run where their parameters are, or where workers are idle. */
 export class ClusterTasks implements Placement {
@@ -56,7 +54,7 @@ export class ClusterTasks implements Placement {
       this.#away.absent.update(living, job => void this.#place(job, node.number));
       // A node that does not answer is asked again.
       this.#away.update(living).catch(() => undefined);
-    }, LOOK_MS);
+    }, NODE_POLL_MS);
   }
 
   stop(): void {
@@ -90,7 +88,7 @@ export class ClusterTasks implements Placement {
         return number === undefined ? undefined : { number, node };
       }
       // The node has just joined. This one learns its address with the next renewal.
-      await sleep(PAUSE_MS);
+      await sleep(PEER_RETRY_MS);
     }
   }
 
@@ -137,7 +135,7 @@ export class ClusterTasks implements Placement {
         () => false,
       );
       if (isOpen) return;
-      await sleep(PAUSE_MS);
+      await sleep(PEER_RETRY_MS);
     }
   }
 

@@ -3,18 +3,10 @@ import { race } from "../../base/race.ts";
 import type { Job } from "../../tasks/scheduler/job.ts";
 import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
 import type { NodeService } from "../node-service.ts";
+import { FREE_WORKER_TIMEOUT_MS, OFFER_DELAY_MS, PEER_RETRY_MS } from "../timeouts.ts";
 import type { RemoteDispatcher } from "./remote-dispatcher.ts";
 import type { RemoteExecutor } from "./remote-executor.ts";
 import { ASK_LOAD, checkLoad, type Load, TaskPath } from "./task-messages.ts";
-
-/** Jobs that have waited for so long may go to other nodes, whose workers have been idle for as long. */
-export const IDLE_MS = 10;
-
-/** The pause before another node is asked again. */
-export const PAUSE_MS = 50;
-
-/** After so long without a free worker, jobs enter the queue of their node. There they take turns with its own. */
-const PATIENCE_MS = 200;
 
 /** A node that finishes its jobs within this time gets more at once, because the messages take longer than the jobs. */
 const QUICK_MS = 20;
@@ -58,7 +50,7 @@ export class Offers {
   readonly #targets = new Map<string, Target>();
   readonly #workers = new Map<string, number>();
   #timer: Timeout | undefined;
-  /** The scheduler's queue has had jobs for `IDLE_MS`. */
+  /** The scheduler's queue has had jobs for `OFFER_DELAY_MS`. */
   #isQueueDue = false;
   #isStopped = false;
 
@@ -76,7 +68,7 @@ export class Offers {
 
   get ownLoad(): Load {
     const { arriving } = this.#guests;
-    const [free, idle] = [0, IDLE_MS].map(ms => Math.max(0, this.#scheduler.idleFor(ms) - arriving));
+    const [free, idle] = [0, OFFER_DELAY_MS].map(ms => Math.max(0, this.#scheduler.idleFor(ms) - arriving));
     return { workers: this.#scheduler.workers.size, free: free!, idle: idle! };
   }
 
@@ -98,7 +90,7 @@ export class Offers {
       this.#timer = undefined;
       this.#isQueueDue = this.#scheduler.waitingCount > 0;
       if (this.#hasJobs) for (const node of [this.#node.number, ...this.#node.others]) this.#targetOf(node);
-    }, IDLE_MS).unref();
+    }, OFFER_DELAY_MS).unref();
   }
 
   /** A node has finished jobs of this one. */
@@ -106,7 +98,7 @@ export class Offers {
     const target = this.#targets.get(node);
     if (target === undefined) return;
     if (target.jobs.size > 0) target.wake();
-    else startTimeout(() => target.wake(), IDLE_MS).unref();
+    else startTimeout(() => target.wake(), OFFER_DELAY_MS).unref();
   }
 
   /** Takes note of nodes that have come or left. */
@@ -141,7 +133,7 @@ export class Offers {
       const queued = isOwn ? [] : this.#takeQueued(node, load.idle - jobs.length);
       if (isOwn) this.#keep(jobs);
       else await this.#send(node, jobs, queued);
-      await race(promise, { timeoutMs: isOwn ? IDLE_MS : PAUSE_MS });
+      await race(promise, { timeoutMs: isOwn ? OFFER_DELAY_MS : PEER_RETRY_MS });
     }
     this.#targets.delete(node);
     this.#keep(target.take(Number.POSITIVE_INFINITY));
@@ -153,7 +145,7 @@ export class Offers {
     if (workers === 0) this.#keep(target.take(Number.POSITIVE_INFINITY));
     const time = now();
     if (free > 0) target.ahead = time - target.filledAt < QUICK_MS ? Math.min(MOST_AHEAD, target.ahead * 2) : 1;
-    const isOverdue = time - target.fullSince > PATIENCE_MS;
+    const isOverdue = time - target.fullSince > FREE_WORKER_TIMEOUT_MS;
     const turns = isOverdue ? workers - this.#away.jobCountOf(node) : 0;
     const jobs = target.take(Math.max(free * target.ahead, turns));
     if (target.jobs.size === 0) return jobs;
@@ -167,7 +159,7 @@ export class Offers {
     const isPossible = (job: Job) => node === this.#node.number || this.#canSend(node, job);
     const jobs: Job[] = [];
     for (const other of this.#targets.values())
-      if (now() - other.fullSince >= IDLE_MS) jobs.push(...other.take(count - jobs.length, isPossible));
+      if (now() - other.fullSince >= OFFER_DELAY_MS) jobs.push(...other.take(count - jobs.length, isPossible));
     if (this.#scheduler.waitingCount === 0) this.#isQueueDue = false;
     return jobs;
   }

@@ -12,6 +12,7 @@ import type { Job } from "../../tasks/scheduler/job.ts";
 import type { NodeService } from "../node-service.ts";
 import { refKey } from "../objects/ref-key.ts";
 import type { Report } from "../objects/report.ts";
+import { MODULE_REFUSAL_TTL_MS } from "../timeouts.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 import { RetryOutbox } from "./retry-outbox.ts";
@@ -51,9 +52,6 @@ interface Away {
 
 /** The results on other nodes whose tasks are known, so that an error can name them. */
 const MOST_KNOWN = 10_000;
-
-/** For so long a node is not asked again for a module. By then it may have the module, or other options. */
-const REFUSED_MS = 10_000;
 
 /** The numbers of jobs are smaller. */
 const FIRST_ACTOR_CALL = 2 ** 40;
@@ -134,7 +132,7 @@ export class RemoteDispatcher {
 
   #refuse(node: string, { call: { module } }: Job, why: string): void {
     const nodes = this.#refused.get(module) ?? new Map();
-    this.#refused.set(module, nodes.set(node, { why, until: now() + REFUSED_MS }));
+    this.#refused.set(module, nodes.set(node, { why, until: now() + MODULE_REFUSAL_TTL_MS }));
   }
 
   /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */

@@ -16,6 +16,13 @@ import type { Job } from "../../tasks/scheduler/job.ts";
 import { LIFE_MS } from "../directory/members.ts";
 import type { NodeService } from "../node-service.ts";
 import type { Report } from "../objects/report.ts";
+import {
+  ARGUMENT_ARRIVAL_MS,
+  CALL_DEDUPLICATION_MS,
+  RESULT_FETCH_WINDOW_MS,
+  RESULT_HOLD_MS,
+  RESULT_HOLD_POLL_MS,
+} from "../timeouts.ts";
 import { type BundleFile, type ModuleTexts, packageFolderOf } from "./module-texts.ts";
 import { Sequencer } from "./sequencer.ts";
 import type {
@@ -29,21 +36,6 @@ import type {
   SentLines,
 } from "./task-messages.ts";
 import { checkStrings, TaskPath } from "./task-messages.ts";
-
-/** For so long this node keeps results after the other one knows of them. By then it has told that it needs them. */
-const KEEP_MS = 3000;
-
-/** How often this node looks whether the other one needs them. */
-const LOOK_MS = 200;
-
-/** Within this time after it has heard of a result, another node asks for it if a program waits for it. */
-const FETCH_MS = 500;
-
-/** For so long this node knows that it has got a call, in case the message comes again. */
-const REMEMBER_MS = 30_000;
-
-/** For so long a worker is kept for a call whose parameters have not arrived. They may be results of tasks that need it first. */
-const ARRIVAL_MS = 1000;
 
 interface GuestCall {
   /** The results, until the other node knows of them. */
@@ -120,7 +112,10 @@ export class RemoteExecutor {
     const time = now();
     return this.#arriving
       .values()
-      .reduce((count, since) => count + Number(time - since < ARRIVAL_MS), this.#host.scheduler.heldWithin(ARRIVAL_MS));
+      .reduce(
+        (count, since) => count + Number(time - since < ARGUMENT_ARRIVAL_MS),
+        this.#host.scheduler.heldWithin(ARGUMENT_ARRIVAL_MS),
+      );
   }
 
   /** Whether another node has sent this job. */
@@ -186,7 +181,7 @@ export class RemoteExecutor {
   async settled(end: number): Promise<void> {
     for (;;) {
       await this.#telling.wait(end - now());
-      const leftMs = Math.min(end, this.#toldAt + FETCH_MS) - now();
+      const leftMs = Math.min(end, this.#toldAt + RESULT_FETCH_WINDOW_MS) - now();
       if (leftMs <= 0) return;
       await sleep(leftMs);
     }
@@ -241,7 +236,7 @@ export class RemoteExecutor {
     guest.calls.set(number, entry);
     this.#numbers.set(call, number);
     // By then, the other node has told that its reader needs the first value.
-    if (stream) startTimeout(() => (entry.results = call.results), KEEP_MS).unref();
+    if (stream) startTimeout(() => (entry.results = call.results), RESULT_HOLD_MS).unref();
     const { owner, line } = this.#programOf(peer, guest, sent.program ?? 0);
     this.#arriving.set(entry, now());
     const arrived = () => {
@@ -405,10 +400,10 @@ export class RemoteExecutor {
 
   #told(guest: Guest, numbers: readonly number[]): void {
     this.#toldAt = now();
-    this.#release(guest, numbers, KEEP_MS);
+    this.#release(guest, numbers, RESULT_HOLD_MS);
     startTimeout(() => {
       for (const number of numbers) guest.calls.delete(number);
-    }, REMEMBER_MS).unref();
+    }, CALL_DEDUPLICATION_MS).unref();
   }
 
   // Lets go of results that the other node keeps by now. After a while, it does not need the others.
@@ -421,7 +416,8 @@ export class RemoteExecutor {
       call.results = [];
       return false;
     });
-    if (left.length > 0) startTimeout(() => this.#release(guest, left, leftMs - LOOK_MS), LOOK_MS).unref();
+    if (left.length > 0)
+      startTimeout(() => this.#release(guest, left, leftMs - RESULT_HOLD_POLL_MS), RESULT_HOLD_POLL_MS).unref();
   }
 }
 

@@ -1,9 +1,7 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
+import { BUNDLE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import type { ModuleTexts } from "./module-texts.ts";
-
-/** So long a bundle waits for space in the store, as a result does. */
-const SPACE_MS = 30_000;
 
 /** The bundles of modules as objects, for other nodes. All calls of a module share one, which lives as long as they keep its ref. */
 export class StoredBundles {
@@ -24,7 +22,7 @@ export class StoredBundles {
     if (found !== undefined) return Promise.resolve(found);
     const made = this.#texts
       .bundleOf(module, version)
-      .then(text => this.#store.putAsync(text, { timeoutMs: SPACE_MS }));
+      .then(text => this.#store.putAsync(text, { timeoutMs: BUNDLE_SPACE_TIMEOUT_MS }));
     this.#bundles.set(key, made);
     made.then(
       ref => this.#bundles.set(key, new WeakRef(ref)),

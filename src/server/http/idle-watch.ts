@@ -1,8 +1,7 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
-
-const EVERY_MS = 1000;
+import { IDLE_POLL_MS } from "../timeouts.ts";
 
 /** Closes connections without a running request after a while. A client that never completes its headers is one of them. */
 export class IdleWatch {
@@ -21,7 +20,7 @@ export class IdleWatch {
         if (!socket.destroyed) this.#idle.set(socket, now());
       });
     });
-    this.#timer = startInterval(() => this.#look(now() - timeoutS * 1000), EVERY_MS);
+    this.#timer = startInterval(() => this.#look(now() - timeoutS * 1000), IDLE_POLL_MS);
     this.#timer.unref();
   }
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { inNextTurn, startTimeout } from "../../base/clock.ts";
 import { bytesIn, cutPieces, type Pieces } from "../../forms/pieces.ts";
+import { BODY_DISCARD_TIMEOUT_MS } from "../timeouts.ts";
 import { discard, isPostponed } from "./body.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
@@ -37,9 +38,6 @@ function writeJsonHead(response: ServerResponse, status: number, body: Uint8Arra
   response.writeHead(status, { "content-type": "application/json", "content-length": body.length, ...headers });
 }
 
-/** How long the rest of a refused body may take. */
-const REST_MS = 30_000;
-
 /** Whether the client may still send a part of the body. */
 function isSending(request: IncomingMessage): boolean {
   const { "transfer-encoding": coding, "content-length": length = "0" } = request.headers;
@@ -48,7 +46,7 @@ function isSending(request: IncomingMessage): boolean {
 
 /** Many clients only read a response after the last byte of their body. So the server takes the rest of a refused body before it closes. */
 function endAfterBody(response: ServerResponse): void {
-  const timer = startTimeout(() => response.destroy(), REST_MS);
+  const timer = startTimeout(() => response.destroy(), BODY_DISCARD_TIMEOUT_MS);
   response.once("close", () => timer.cancel());
   response.req.once("end", () => response.end());
   response.req.on("data", discard).resume();

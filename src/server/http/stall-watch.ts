@@ -1,8 +1,8 @@
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { STALL_POLL_MS } from "../timeouts.ts";
 
 /** A transfer slower than this is a stalled one. */
 const LEAST_BYTES_PER_SECOND = 1024;
-const EVERY_MS = 1000;
 
 interface Watched {
   /** The bytes that have moved so far. */
@@ -18,7 +18,7 @@ export class StallWatch {
   readonly #timer: Timeout;
 
   constructor(timeoutS: number) {
-    this.#timer = startInterval(() => this.#look(timeoutS * 1000), EVERY_MS);
+    this.#timer = startInterval(() => this.#look(timeoutS * 1000), STALL_POLL_MS);
     this.#timer.unref();
   }
 

@@ -8,12 +8,12 @@ import { HttpError } from "../http/http-error.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly, UNTAGGED } from "../http/preconditions.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
+import { MAX_NAME_WAIT_MS } from "../timeouts.ts";
 import { endOf, nodeOf } from "./call.ts";
 
 type ClusterCall = Call<ServerContext>;
 
 const MOST_NAME_BYTES = 4096;
-const LONGEST_WAIT_MS = 3_600_000;
 
 function infoOf({ epoch: _epoch, version: _version, ...info }: NodeStatus): object {
   return info;
@@ -44,7 +44,7 @@ async function lookUp(call: ClusterCall): Promise<void> {
   const node = nodeOf(call);
   const { query, response } = call;
   const name = nameOf(call);
-  const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? LONGEST_WAIT_MS), LONGEST_WAIT_MS);
+  const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? MAX_NAME_WAIT_MS), MAX_NAME_WAIT_MS);
   if (!(timeoutMs >= 0)) throw new HttpError(400, "ERR_PLASMID_INVALID", "timeoutMs is no number of milliseconds");
   const signal = query.has("wait") ? AbortSignal.any([endOf(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.lookUp(name, signal);

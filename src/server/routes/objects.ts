@@ -18,6 +18,7 @@ import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/prec
 import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
+import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { endOf, goneOf } from "./call.ts";
 import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
@@ -58,9 +59,6 @@ function arrival(call: ObjectCall, store: Store, text: string): Promise<unknown>
   return store.wait([target], { timeoutMs, signal: endOf(call) });
 }
 
-/** How long a request without `wait` gives an object to come from another node. */
-const ARRIVAL_MS = 30_000;
-
 /** Whether the text is a ref, and this node of a cluster does not have the object. */
 function isElsewhere({ context }: ObjectCall, store: Store, text: string): boolean {
   return context.node !== undefined && isRefText(text) && !store.contains(store.internals.server.parse(text));
@@ -68,7 +66,7 @@ function isElsewhere({ context }: ObjectCall, store: Store, text: string): boole
 
 /** Fetches the object of a ref from its node, and sends it. */
 async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promise<void> {
-  const timeoutMs = call.query.has("wait") ? seconds(call.query, "wait") * 1000 : ARRIVAL_MS;
+  const timeoutMs = call.query.has("wait") ? seconds(call.query, "wait") * 1000 : REMOTE_OBJECT_TIMEOUT_MS;
   const ref = store.parse(text);
   try {
     await store.wait([ref], { timeoutMs, signal: endOf(call) });

@@ -4,10 +4,8 @@ import type { ServerContext } from "../context.ts";
 import { copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
+import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { goneOf } from "./call.ts";
-
-/** So long a long body waits for the end of others. */
-const TURN_MS = 30_000;
 
 /**
  * Reads a body of up to `max-body` into memory. A long one holds a share of the budget until `use` settles. `use` may wait for a share of
@@ -36,7 +34,7 @@ export async function withWholeBody<T>(
 
 /** Waits for a share of the memory for request bodies. @throws HttpError */
 export function shareOf(call: Call<ServerContext>, bytes: number): Promise<Release> {
-  const signal = AbortSignal.any([goneOf(call), timeoutSignal(TURN_MS)]);
+  const signal = AbortSignal.any([goneOf(call), timeoutSignal(BODY_BUDGET_TIMEOUT_MS)]);
   return call.context.bodies.reads.take(bytes, signal).catch(() => {
     throw new HttpError(503, "ERR_PLASMID_BUSY", "other long bodies take all memory for them: send it again later");
   });

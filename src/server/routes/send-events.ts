@@ -2,10 +2,8 @@ import { once } from "node:events";
 import { startInterval } from "../../base/clock.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
+import { EVENT_HEARTBEAT_MS } from "../timeouts.ts";
 import { endOf } from "./call.ts";
-
-/** Keeps proxies from closing a quiet connection. */
-const HEARTBEAT_MS = 15_000;
 
 /** Sends the events of a store until the client closes. A slow client gets a gap, and never more memory. */
 export async function sendEvents(call: Call<ServerContext>): Promise<void> {
@@ -21,7 +19,7 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
     return;
   }
   response.write(": events\n\n");
-  const heartbeat = startInterval(() => response.write(": still here\n\n"), HEARTBEAT_MS);
+  const heartbeat = startInterval(() => response.write(": still here\n\n"), EVENT_HEARTBEAT_MS);
   try {
     for await (const { id, event } of context.feeds.read(store, last, ended)) {
       const text = `id: ${id}\nevent: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;

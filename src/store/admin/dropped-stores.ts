@@ -1,13 +1,13 @@
 import { startTimeout } from "../../base/clock.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { Segment } from "../../native/segment.ts";
+import { DROPPED_STORE_POLL_MS } from "../timeouts.ts";
 import { holderRows } from "./holders.ts";
 import { objectNamesOf } from "./object-info.ts";
 import { statsOf } from "./stats.ts";
 
 /** More are closed at once, so that a program that never closes its stores does not fill the memory. */
 const MOST = 8;
-const LOOK_EVERY_MS = 2000;
 
 /**
  * The segments of dropped Stores that stay open. A program often puts something for other processes, and then only waits for them. The engine
@@ -61,5 +61,5 @@ function lookLater(): void {
     for (const segment of kept) if (!isNeeded(segment)) kept.delete(segment);
     if (kept.size > 0) lookLater();
   };
-  startTimeout(look, LOOK_EVERY_MS).unref();
+  startTimeout(look, DROPPED_STORE_POLL_MS).unref();
 }

@@ -3,14 +3,13 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
+import { OLD_VERSION_DELAY_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 
 /** Smaller objects have no views. */
 const LARGE_BYTES = 32768;
 /** Old versions may take one of so many parts of the store before this thread collects them. */
 const PARTS = 8;
-/** The program gets a version first, and may use the one before it until then. */
-const DELAY_MS = 10;
 
 /**
  * Releases the views of old versions. The garbage collector sees small objects, so they could fill the store, and the next put would have to wait
@@ -30,7 +29,7 @@ export class OldVersions {
 
   /** The program gets this version next, and does not need the one before it. */
   replacedBy(version: ObjectRef): void {
-    if (this.#newest === undefined) startTimeout(() => this.#collect(), DELAY_MS).unref();
+    if (this.#newest === undefined) startTimeout(() => this.#collect(), OLD_VERSION_DELAY_MS).unref();
     this.#newest = version;
     this.#count++;
   }

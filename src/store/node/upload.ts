@@ -1,10 +1,8 @@
 import { startInterval } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
+import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
-
-/** How often `progress` is called. */
-const PROGRESS_MS = 200;
 
 /** Sends a payload on a thread of the core: see `NodeAccess.upload`. */
 export async function upload(
@@ -24,7 +22,7 @@ export async function upload(
     reported = Math.max(reported, send.bytes);
     return code !== undefined;
   };
-  const timer = startInterval(look, PROGRESS_MS);
+  const timer = startInterval(look, UPLOAD_PROGRESS_INTERVAL_MS);
   try {
     await waits.until(look, { signal }, () => undefined);
   } finally {

@@ -6,6 +6,7 @@ import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { areRefs, type Target, targetOf, targetText } from "../target.ts";
+import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { Readiness } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
@@ -13,8 +14,6 @@ import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.t
 import { ALL_GROUPS, type Interest, type WaitQueue } from "../wait/wait-queue.ts";
 import { type Absent, type Found, ReadMode, type Resolver, type Spilled } from "./resolver.ts";
 import { Restore } from "./restore.ts";
-
-const SYNC_TIMEOUT_MS = 60_000;
 
 /** In so many turns of the event loop a get looks for space before it fails. */
 const FULL_TURNS = 5;
@@ -89,14 +88,14 @@ export class PendingReads {
 
   /** Blocks until the target is there. */
   getSync(target: Target, options: { timeoutMs?: number } | undefined): unknown {
-    const deadline = now() + timeoutOf(options, SYNC_TIMEOUT_MS);
+    const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
     return "absent" in found ? this.#block(targetOf(target), deadline) : found.value;
   }
 
   /** Blocks until all targets of a list are there. */
   getSyncMany(targets: readonly Target[], options: { timeoutMs?: number } | undefined): unknown[] {
-    const deadline = now() + timeoutOf(options, SYNC_TIMEOUT_MS);
+    const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.BLOCKING);
     for (const i of absent) values[i] = this.#block(targetOf(targets[i]!), deadline);
     return values;

@@ -4,11 +4,8 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { type Target, targetText } from "../target.ts";
-import { SLICE_MS } from "../wait/readiness.ts";
+import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
-
-/** How long a read waits for another process that restores the same object. */
-const RESTORE_TIMEOUT_MS = 60_000;
 
 /** After so many bytes of private copies, garbage is collected once more. */
 const COPIED_MOST = 64 << 20;
@@ -54,9 +51,9 @@ export class SpilledObjects {
     const { core, at } = this.#segment;
     let isRefused = false;
     const attempt = () => {
-      const deadline = now() + RESTORE_TIMEOUT_MS;
+      const deadline = now() + OBJECT_RESTORE_TIMEOUT_MS;
       let code: number;
-      do code = core.plasmid_restore(at, slot, a, b, c, d, SLICE_MS);
+      do code = core.plasmid_restore(at, slot, a, b, c, d, MAX_BLOCKING_CALL_MS);
       while (code === Code.TIMED_OUT && now() < deadline);
       isRefused = code === Code.SPILL_LIMIT;
       return isRefused ? 0 : code;

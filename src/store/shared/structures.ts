@@ -5,17 +5,13 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import type { Refs } from "../refs.ts";
 import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
+import { STRUCTURE_POLL_MS, STRUCTURE_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { laterFormatError, STRUCTURE_VERSION, structureVersion } from "./format-versions.ts";
 
 export { StructureKind };
-
-const RESTORE_TIMEOUT_MS = 10_000;
-
-/** How often waiting threads look without a wake-up, because the process that was to wake them may be stopped. */
-const LOOK_EVERY_MS = 100;
 
 /** How a structure is made, unless it exists. */
 export interface StructureLayout {
@@ -86,7 +82,7 @@ export class SharedStructures {
     let code = attempt();
     while (code === Code.SPILLED) {
       const [slot, a, b, c, d] = new Int32Array(row.buffer, Structure.ref, 5);
-      this.segment.check(core.plasmid_restore(at, slot!, a!, b!, c!, d!, RESTORE_TIMEOUT_MS), name);
+      this.segment.check(core.plasmid_restore(at, slot!, a!, b!, c!, d!, STRUCTURE_RESTORE_TIMEOUT_MS), name);
       code = attempt();
     }
     if (code === Code.NOT_FOUND) return undefined;
@@ -173,6 +169,6 @@ export class SharedStructures {
       this.#waits.look();
       this.#lookLater();
     };
-    startTimeout(look, LOOK_EVERY_MS).unref();
+    startTimeout(look, STRUCTURE_POLL_MS).unref();
   }
 }

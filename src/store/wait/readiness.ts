@@ -4,12 +4,7 @@ import { refWords } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { areRefs, type Target, targetFailure } from "../target.ts";
-
-/**
- * The longest time that one call of the core blocks. A terminated Worker ends only when its thread is back in JavaScript, so a longer wait
- * consists of several calls.
- */
-export const SLICE_MS = 25;
+import { MAX_BLOCKING_CALL_MS } from "../timeouts.ts";
 
 /** Tells whether a target is ready to be read: its object is sealed or gone for good, or its name is bound. */
 export class Readiness {
@@ -47,13 +42,13 @@ export class Readiness {
   }
 
   /**
-   * Blocks this thread until the target is ready, another process asks for a collection, or `timeoutMs` have passed; at most `SLICE_MS`.
+   * Blocks this thread until the target is ready, another process asks for a collection, or `timeoutMs` have passed; at most `MAX_BLOCKING_CALL_MS`.
    *
    * @throws if the store cannot be used.
    */
   block(target: Target, timeoutMs: number): void {
     const { core, at } = this.#segment;
-    const ms = Math.min(Math.ceil(timeoutMs), SLICE_MS);
+    const ms = Math.min(Math.ceil(timeoutMs), MAX_BLOCKING_CALL_MS);
     let code: number;
     if (typeof target === "string") {
       code = core.plasmid_block_name(at, this.#refs.writeName(target), ms);

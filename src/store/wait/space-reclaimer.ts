@@ -4,6 +4,7 @@ import { Code, Shortage } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
+import { SPACE_POLL_MS } from "../timeouts.ts";
 import type { GcTrigger } from "./gc-trigger.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import type { WaitOptions } from "./wait-options.ts";
@@ -11,9 +12,6 @@ import type { WaitQueue } from "./wait-queue.ts";
 
 /** A collection that is not older is recent: spilling is tried before the next one. */
 const RECENT_MS = 1000;
-
-/** How often a caller looks for space that no process announces, such as that of a file system. */
-const LOOK_EVERY_MS = 100;
 
 /**
  * Makes space for an object that does not fit. The core has already released garbage, grown the heap and evicted objects. The steps are:
@@ -109,10 +107,10 @@ export class SpaceReclaimer {
       this.#gc.ask();
       // Wait even without time left, because a wait that times out reaps dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
-      const waited = core.plasmid_wait_space(at, Math.min(left, LOOK_EVERY_MS));
+      const waited = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS));
       let code = this.#spillOrPrivatize(attempt, attempt(), needed);
       const isLate = waited < 0 && now() >= deadline;
-      if (isLate || now() - begin >= LOOK_EVERY_MS) code = this.#endWeakPins(attempt, code, needed);
+      if (isLate || now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(attempt, code, needed);
       if (!SpaceReclaimer.isOutOfSpace(code)) return code;
       if (isLate) throw this.#full(code, bytes);
     }
@@ -141,10 +139,10 @@ export class SpaceReclaimer {
         code = this.#gc.retryYoung(inTurn);
         if (SpaceReclaimer.isOutOfSpace(code)) this.#lookInNextTurn();
       } else if (SpaceReclaimer.isOutOfSpace(code)) {
-        const isDue = looks === 2 || now() - this.#gc.at >= LOOK_EVERY_MS;
+        const isDue = looks === 2 || now() - this.#gc.at >= SPACE_POLL_MS;
         code = this.#spillOrPrivatize(inTurn, isDue ? this.#gc.retryBriefly(inTurn, code, begin) : code, needed);
         // By then other processes have had time to collect their garbage.
-        if (now() - begin >= LOOK_EVERY_MS) code = this.#endWeakPins(inTurn, code, needed);
+        if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(inTurn, code, needed);
       }
       if (!SpaceReclaimer.isOutOfSpace(code)) return true;
       this.#gc.ask();
@@ -201,7 +199,7 @@ export class SpaceReclaimer {
       this.#looksLater = false;
       this.#waits.look();
     };
-    startTimeout(look, LOOK_EVERY_MS).unref();
+    startTimeout(look, SPACE_POLL_MS).unref();
   }
 
   // The bytes that the heap must have; 0 for an object that goes to disk.

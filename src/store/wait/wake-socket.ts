@@ -2,9 +2,7 @@ import { fstatSync } from "node:fs";
 import type { Socket } from "bun";
 import { startTimeout } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
-
-/** How often a thread that waits checks its descriptor. */
-const CHECK_EVERY_MS = 1000;
+import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
 /** A Store as its wake socket sees it. */
 export interface WakeTarget {
@@ -177,7 +175,7 @@ export class WakeSocket {
       this.replaceIfLost();
       this.#checkLater();
     };
-    startTimeout(check, CHECK_EVERY_MS).unref();
+    startTimeout(check, WAKE_SOCKET_POLL_MS).unref();
   }
 
   /** Takes another descriptor if the program has closed this one. */

@@ -9,11 +9,12 @@ import type { ObjectCodec } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
+import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewMaker, type Views } from "./draft.ts";
-import { flagsOf, nameOf, PUT_ASYNC_TIMEOUT_MS } from "./put-options.ts";
+import { flagsOf, nameOf } from "./put-options.ts";
 
 /** The longest ArrayBuffer. */
 const LARGEST_VIEW_BYTES = 2 ** 32;

@@ -3,9 +3,6 @@ import { ItemFlag } from "../../native/code.ts";
 import { checkObjectName } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 
-/** So long `putAsync` and drafts wait for space, unless the program gives another time. */
-export const PUT_ASYNC_TIMEOUT_MS = 10_000;
-
 const utf8 = new TextEncoder();
 
 /** Converts options to bits of `ItemFlag`. */

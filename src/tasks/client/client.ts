@@ -8,6 +8,7 @@ import { freeParameters } from "../protocol/parameters.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { SentFunctions } from "./sent-functions.ts";
 import { Signals } from "./signals.ts";
@@ -25,9 +26,6 @@ interface Found<T> {
 /** `asCompleted` looks at all of its refs again for each result. With more refs than these, it pauses for a millisecond for each so many. */
 const FEW_REFS = 1000;
 const REFS_PER_MS = 500;
-
-/** How long the parameters of a task wait for space in the store. The tasks before it may take long. */
-const FULL_MS = 600_000;
 
 /** A call of a task, before its parameters are in the store. */
 interface Submission {
@@ -112,7 +110,7 @@ export abstract class PoolClient implements TaskPool {
     this.checkSpace();
     const send = this.#prepare(call);
     // Tasks that end make space for the parameters of others.
-    const given = writer.putWhenFits(call.list, { timeoutMs: FULL_MS, isBare: this.takesBareRefs });
+    const given = writer.putWhenFits(call.list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, isBare: this.takesBareRefs });
     if (!(given instanceof Promise)) return send(given);
     return given.then(stored =>
       this.#whenQueueHasSpace(() => {
@@ -233,7 +231,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal The parameters of an actor. */
   protected putForActor(args: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
-    return this.store.internals.writer.putWhenFits(args, { timeoutMs: FULL_MS });
+    return this.store.internals.writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS });
   }
 
   /** @internal */

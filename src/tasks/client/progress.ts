@@ -1,3 +1,4 @@
+import { startInterval, type Timeout } from "../../base/clock.ts";
 import { ProgressLine, progressBar, type Terminal } from "../../base/progress-line.ts";
 
 /**
@@ -26,18 +27,18 @@ const WIDTH = 30;
 export class ProgressBar {
   readonly #line: ProgressLine;
   readonly #progress: () => Progress;
-  readonly #timer: Timer;
+  readonly #timer: Timeout;
 
   constructor(terminal: Terminal, progress: () => Progress) {
     this.#line = new ProgressLine(terminal);
     this.#progress = progress;
-    this.#timer = setInterval(() => this.#draw(), EVERY_MS);
+    this.#timer = startInterval(() => this.#draw(), EVERY_MS);
     this.#timer.unref();
   }
 
   /** Shows the last numbers, and ends the line. */
   end(): void {
-    clearInterval(this.#timer);
+    this.#timer.cancel();
     this.#draw();
     this.#line.finish();
   }

@@ -3,9 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { RefWords } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
-
-/** A task may go on for so long after its signal. */
-const GRACE_MS = 1000;
+import { ABORT_GRACE_MS } from "../timeouts.ts";
 
 /** A signal with so many results forgets those that are there. */
 const LEAST_LIMIT = 64;
@@ -54,7 +52,7 @@ export class Signals {
     };
     cancel();
     // The second time ends the worker of a task that goes on.
-    startTimeout(cancel, GRACE_MS).unref();
+    startTimeout(cancel, ABORT_GRACE_MS).unref();
   }
 
   #open(results: readonly RefWords[]): RefWords[] {

@@ -10,10 +10,8 @@ import type { ActorSource, FromClient, FromWorker, WorkerReports } from "../prot
 import { freeParameters } from "../protocol/parameters.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
+import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
-
-/** The calls of an actor have so long to end by themselves. */
-const GRACE_MS = 1000;
 
 /** So many calls leave before the end of their turn, so that the actor works while its caller makes the next ones. */
 const MOST_UNSENT = 256;
@@ -125,7 +123,7 @@ export class ActorHost {
   /** Ends the process. Its calls have a moment to end before. `why`: the reason that later calls get. */
   async end(why = this.#why): Promise<void> {
     this.#why = why;
-    const graceMs = this.#hasEnded ? 0 : GRACE_MS;
+    const graceMs = this.#hasEnded ? 0 : ACTOR_STOP_GRACE_MS;
     this.#hasEnded = true;
     this.#send(this.#unsent.splice(0));
     this.#draining.set(this.#child.hasEnded ? 0 : this.#calls.size);

@@ -10,10 +10,8 @@ import type { ActorRules, ActorSource, FromClient } from "../protocol/messages.t
 import { freeParameters } from "../protocol/parameters.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
+import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
-
-/** How often the host looks for actors that nobody can call any more. */
-const LOOK_MS = 500;
 
 /** Containers of containers of an actor's proxy, behind which the search ends. */
 const MOST_DEPTH = 5;
@@ -242,7 +240,7 @@ export class Actors {
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     };
-    this.#timer ??= startInterval(look, LOOK_MS);
+    this.#timer ??= startInterval(look, UNREACHABLE_ACTOR_POLL_MS);
     this.#timer.unref();
   }
 

@@ -1,9 +1,7 @@
 import { startTimeout, type Timeout } from "../../base/clock.ts";
 import type { ToClient } from "../protocol/messages.ts";
 import type { Job } from "../scheduler/job.ts";
-
-/** How often clients hear how many of their tasks run. A message for each start would slow short tasks. */
-const RUNNING_MS = 100;
+import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
 /** A program, a worker or another node whose requests the host serves. */
 export interface Client {
@@ -54,7 +52,8 @@ export class Clients {
 
   /** Tells how many tasks run, from now until all jobs are done. */
   watch(): void {
-    if (this.#rows.size > 0) this.#timer ??= startTimeout(() => this.#tellRunning(), RUNNING_MS).unref();
+    if (this.#rows.size > 0)
+      this.#timer ??= startTimeout(() => this.#tellRunning(), RUNNING_REPORT_INTERVAL_MS).unref();
   }
 
   ended(job: Job): void {

@@ -9,10 +9,8 @@ import { cancelledMessage, Failure } from "../protocol/failure.ts";
 import { freeParameters } from "../protocol/parameters.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import { TIMEOUT_GRACE_MS } from "../timeouts.ts";
 import { type CallOutcome, runCall } from "../worker/run-call.ts";
-
-/** A task may go on for so long after its time is over. */
-const GRACE_MS = 1000;
 
 interface Job {
   readonly call: TaskCall;
@@ -100,7 +98,7 @@ export class InlineRunner {
     const late = () => {
       job.isLate = true;
       job.controller.abort();
-      timer = startUserTimeout(() => this.#drop(job), GRACE_MS);
+      timer = startUserTimeout(() => this.#drop(job), TIMEOUT_GRACE_MS);
       timer.unref();
     };
     let timer: Timeout | undefined;

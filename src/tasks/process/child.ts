@@ -4,6 +4,7 @@ import type { Subprocess } from "bun";
 import { now, startTimeout } from "../../base/clock.ts";
 import { PlatformError, VersionError } from "../../base/errors.ts";
 import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from "../protocol/messages.ts";
+import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { launchOf } from "./launch.ts";
 
 /** Set in workers, so that a module that opens a pool when it is imported fails there. */
@@ -14,9 +15,6 @@ export const POOL_CLIENTS = 256;
 
 /** Lines of a worker's errors that the error about its death shows. */
 const LAST_LINES = 20;
-
-/** A process may end by itself for so long. */
-const GRACE_MS = 1000;
 
 /** How a worker is started. */
 export interface WorkerProgram {
@@ -113,13 +111,10 @@ export function checkProgram(store: string): void {
 /** The processes of all hosts here. */
 const running = new Set<Child>();
 
-/** The end of this process waits for its workers for so long. */
-const EXIT_MS = 1000;
-
 // A `last-close` store is removed by the last process that has it open, and killed workers cannot do that.
 function endRunning(): void {
   for (const child of running) child.kill();
-  const end = now() + EXIT_MS;
+  const end = now() + WORKER_EXIT_TIMEOUT_MS;
   for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
 }
 
@@ -209,7 +204,7 @@ export class Child {
   async end(): Promise<void> {
     if (!this.hasEnded && !this.#isEnding) this.#child.disconnect();
     this.#isEnding = true;
-    const timer = startTimeout(() => this.kill(), GRACE_MS);
+    const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS);
     await this.#child.exited;
     timer.cancel();
   }

@@ -4,12 +4,9 @@ import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import type { Store } from "../../store/store.ts";
+import { FAILURE_RETRY_MS, FAILURE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import type { Failure } from "./failure.ts";
 import { wordsOf } from "./ref-words.ts";
-
-/** A failure waits so long for space in a full store. Then its readers get a short one, or an ObjectLostError. */
-const FULL_MS = 2000;
-const PAUSE_MS = 100;
 
 /**
  * Makes the failure each result that is not there yet. It never throws, because it runs where nobody can handle an error: a result that nobody
@@ -42,8 +39,8 @@ async function giveLater(store: Store, result: ObjectRef, failure: Failure): Pro
   // The next task may reuse a buffer of the error.
   const snapshot = store.internals.codec.snapshot(failure);
   let outcome = "full";
-  for (const end = now() + FULL_MS; outcome === "full" && now() < end; ) {
-    await sleep(PAUSE_MS);
+  for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {
+    await sleep(FAILURE_RETRY_MS);
     outcome = attempt(store, result, snapshot);
   }
   if (outcome !== "done" && attempt(store, result, failure.short) === "full")

@@ -10,6 +10,7 @@ import { freeParameters, futureRefs } from "../protocol/parameters.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import { TIMEOUT_GRACE_MS } from "../timeouts.ts";
 import type { Job } from "./job.ts";
 import { cancelled, cancelledJob, type End } from "./job-end.ts";
 import { JobQueue } from "./job-queue.ts";
@@ -20,9 +21,6 @@ import { type WorkerLimits, WorkerSet } from "./worker-set.ts";
 
 /** A task that waits may lose so many workers. More often, reading its parameters may be what ends them. */
 const MOST_DEATHS = 10;
-
-/** A cancelled task may end by itself for so long after its timeout. */
-const GRACE_MS = 1000;
 
 /** The scheduler looks so often within a time limit whether the task has begun. */
 const LOOKS = 20;
@@ -326,8 +324,8 @@ export class Scheduler {
   #cancelSoon(job: Job): void {
     this.#cancel(job);
     job.timer?.cancel();
-    if (job.worker !== undefined) job.timer = startTimeout(() => this.#kill(job), GRACE_MS);
-    else if (job.cancelAway !== undefined) job.timer = startTimeout(() => job.cancelAway?.(), GRACE_MS);
+    if (job.worker !== undefined) job.timer = startTimeout(() => this.#kill(job), TIMEOUT_GRACE_MS);
+    else if (job.cancelAway !== undefined) job.timer = startTimeout(() => job.cancelAway?.(), TIMEOUT_GRACE_MS);
   }
 
   // Only a task that ran wants the results of the tasks that it submitted. `isEnforced`: one that goes on ends with its worker.

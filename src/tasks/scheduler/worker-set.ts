@@ -2,13 +2,11 @@ import { startTimeout } from "../../base/clock.ts";
 import type { VersionError } from "../../base/errors.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
+import { WORKER_START_RETRY_MS } from "../timeouts.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
 
 /** Workers that end before they are ready, one after another, after which no other one starts. */
 const MOST_FALSE_STARTS = 3;
-
-/** The pause after a false start if other workers run. */
-const FALSE_START_MS = 1000;
 
 /** The workers that are started for blocked ones. */
 const MOST_BLOCKED = 128;
@@ -91,7 +89,7 @@ export class WorkerSet {
   replace({ isReady }: WorkerProcess): boolean {
     if (!isReady && [...this.#workers].some(({ isReady }) => isReady)) {
       // The others go on. Another attempt at once would fail as well.
-      startTimeout(() => this.#isClosed || this.#startMissing(), FALSE_START_MS).unref();
+      startTimeout(() => this.#isClosed || this.#startMissing(), WORKER_START_RETRY_MS).unref();
       return true;
     }
     if (!isReady && ++this.#falseStarts >= MOST_FALSE_STARTS * this.#settings.open.workers) return false;

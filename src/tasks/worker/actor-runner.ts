@@ -6,18 +6,13 @@ import type { ActorMessage, CallMessage, FromWorker } from "../protocol/messages
 import { resolveParameters } from "../protocol/parameters.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
+import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
 import { runCall } from "./run-call.ts";
 import { isIterator } from "./send-stream.ts";
 
 /** The most calls that end before a report. */
 const MOST_UNREPORTED = 256;
-
-/** A report waits so long for further calls. */
-const REPORT_MS = 2;
-
-/** After so long without a look at its messages, an actor reads them before the next call: one may cancel that call. */
-const DEAF_MS = 2;
 
 /** One actor: makes it, and runs its calls in order. */
 export class ActorRunner {
@@ -89,7 +84,7 @@ export class ActorRunner {
 
   #next(): void {
     if (this.#isListening || this.#queue.length === 0) return;
-    if (now() - this.#heardAt > DEAF_MS) {
+    if (now() - this.#heardAt > ACTOR_MESSAGE_POLL_MS) {
       void this.#listen();
       return;
     }
@@ -136,7 +131,7 @@ export class ActorRunner {
   // A message wakes the host, so calls share one. Only the death of this process makes the host look at the calls that it knows.
   #report(job: number): void {
     if (this.#done.push(job) === MOST_UNREPORTED) this.#flush();
-    else this.#timer ??= startTimeout(() => this.#flush(), REPORT_MS);
+    else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);
   }
 
   #flush(): void {

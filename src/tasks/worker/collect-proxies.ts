@@ -1,8 +1,7 @@
 import { backoffDelay } from "../../base/backoff.ts";
 import { startInterval } from "../../base/clock.ts";
 import { proxyCounts } from "../client/actor.ts";
-
-const LOOK_MS = 1000;
+import { PROXY_POLL_MS } from "../timeouts.ts";
 
 /** The number of polls between two collections. */
 const COLLECTION_BACKOFF = { initial: 2, max: 60 };
@@ -27,5 +26,5 @@ export function collectProxies(): void {
       Bun.gc(true);
     }
   };
-  startInterval(look, LOOK_MS).unref();
+  startInterval(look, PROXY_POLL_MS).unref();
 }

@@ -1,10 +1,10 @@
 import { now } from "../../base/clock.ts";
 import { currentJob } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
+import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
 
 /** The characters that a worker forwards in a period. More would delay the messages about tasks. */
 const MOST_LENGTH = 65_536;
-const PERIOD_MS = 1000;
 
 /** Takes lines that a task has written to the console. */
 export type LineListener = (lines: string, isError: boolean) => void;
@@ -15,7 +15,7 @@ export function forwardLines(send: (message: FromWorker) => void): LineListener 
   let since = Number.NEGATIVE_INFINITY;
   return (lines, isError) => {
     const time = now();
-    if (time - since >= PERIOD_MS) [since, length] = [time, 0];
+    if (time - since >= OUTPUT_WINDOW_MS) [since, length] = [time, 0];
     if (length > MOST_LENGTH) return;
     length += lines.length;
     const notice = `(pid ${process.pid}) prints too much: see the output of the server\n`;

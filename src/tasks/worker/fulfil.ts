@@ -4,15 +4,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
 import { freeParameters } from "../protocol/parameters.ts";
-
-/** How long a result waits for space. */
-const FULL_MS = 30_000;
-
-/** How long the next value of a generator waits for space. Its reader may be slow, and makes space as it goes on. */
-const SLOW_READER_MS = 600_000;
-
-/** A shorter wait for space is not worth a message. */
-const SHORT_MS = 20;
+import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 
 /** The list of parameters of a function that has returned. */
 export interface UsedParameters {
@@ -51,7 +43,7 @@ async function noticed<T>(store: Store, work: Promise<T>, used?: UsedParameters)
     if (++waiting === 1) react(true);
     if (used !== undefined)
       timer = startTimeout(() => freeParameters(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
-  }, SHORT_MS);
+  }, SPACE_WAIT_REPORT_DELAY_MS);
   try {
     return await work;
   } finally {
@@ -68,7 +60,11 @@ export async function putWhenFits(
   used: UsedParameters,
 ): Promise<MeasuredObject | undefined> {
   try {
-    return await noticed(store, store.internals.writer.putMeasured(value, { timeoutMs: SLOW_READER_MS, signal }), used);
+    return await noticed(
+      store,
+      store.internals.writer.putMeasured(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }),
+      used,
+    );
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;
@@ -82,7 +78,7 @@ export function fulfilWhenFits(
   value: unknown,
   used?: UsedParameters,
 ): Promise<unknown> | undefined {
-  const done = store.internals.writer.fulfilAsync(result, value, { timeoutMs: FULL_MS });
+  const done = store.internals.writer.fulfilAsync(result, value, { timeoutMs: RESULT_SPACE_TIMEOUT_MS });
   if (typeof done === "boolean") return undefined;
   unstored++;
   return noticed(store, done, used).finally(() => unstored--);

@@ -1,9 +1,7 @@
 import { TimedOutError } from "../../base/errors.ts";
 import type { Store } from "../../store/store.ts";
 import type { FromWorker } from "../protocol/messages.ts";
-
-/** A read that is done within this time is not worth a message. */
-const SHORT_MS = 2;
+import { BLOCKED_REPORT_DELAY_MS } from "../timeouts.ts";
 
 type GetSync = (target: never, options?: { timeoutMs?: number }) => unknown;
 
@@ -16,14 +14,14 @@ export function reportBlocking(store: Store, send: (message: FromWorker) => void
   store.getSync = ((target, options = {}) => {
     const { timeoutMs = Number.POSITIVE_INFINITY } = options;
     try {
-      return getSync(target, { timeoutMs: Math.min(timeoutMs, SHORT_MS) });
+      return getSync(target, { timeoutMs: Math.min(timeoutMs, BLOCKED_REPORT_DELAY_MS) });
     } catch (error) {
-      if (!(error instanceof TimedOutError) || timeoutMs <= SHORT_MS) throw error;
+      if (!(error instanceof TimedOutError) || timeoutMs <= BLOCKED_REPORT_DELAY_MS) throw error;
     }
     flush();
     send({ isBlocked: true });
     try {
-      return getSync(target, Number.isFinite(timeoutMs) ? { timeoutMs: timeoutMs - SHORT_MS } : {});
+      return getSync(target, Number.isFinite(timeoutMs) ? { timeoutMs: timeoutMs - BLOCKED_REPORT_DELAY_MS } : {});
     } finally {
       send({ isBlocked: false });
     }

@@ -16,21 +16,13 @@ import {
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { OwnState } from "../protocol/worker-state.ts";
+import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { type CallOutcome, runCall } from "./run-call.ts";
 
-/** How often the runner looks whether its tasks only wait. */
-const LOOK_MS = 1;
-
-/** The longest time between the beginning of a short task and its report. */
-const REPORT_MS = 1;
-
 /** The results that may wait for space while the next task begins. They take memory, and each must find space in time. */
 const MOST_UNSTORED = 8;
-
-/** How often the runner measures the memory of its process. */
-const MEMORY_MS = 100;
 
 const DEFINES_NOT = "does not define it. Define tasks at the top of their module";
 
@@ -185,8 +177,8 @@ export class Runner {
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
     // Short tasks share a report, because a message takes longer than they do. It leaves in time for the host to send the next ones.
     const count = this.#done.length / REPORT_WORDS;
-    if (2 * count >= this.#ahead || time - this.#unreportedSince > REPORT_MS) this.flush();
-    else this.#reporting ??= startTimeout(() => this.flush(), REPORT_MS);
+    if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
+    else this.#reporting ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
     this.#next();
   }
 
@@ -199,7 +191,7 @@ export class Runner {
     this.#done = [];
     const time = now();
     this.#ahead = aheadAfter(this.#ahead, done, time - this.#since);
-    if (time - this.#measured > MEMORY_MS) {
+    if (time - this.#measured > MEMORY_SAMPLE_INTERVAL_MS) {
       this.#rss = process.memoryUsage.rss();
       this.#measured = time;
     }
@@ -220,7 +212,7 @@ export class Runner {
         this.#send({ blocked });
       }
       this.#next();
-    }, LOOK_MS);
+    }, IDLE_TASK_POLL_MS);
   }
 
   // The task of a call whose module is not here yet.

@@ -1,0 +1,36 @@
+// Reads and writes
+
+/** Default time for which `putAsync` and drafts wait for space. */
+export const PUT_ASYNC_TIMEOUT_MS = 10_000;
+
+/** Default timeout of `getSync`. */
+export const GET_SYNC_TIMEOUT_MS = 60_000;
+
+/** How long a read waits for another process that is restoring the same spilled object. */
+export const OBJECT_RESTORE_TIMEOUT_MS = 60_000;
+
+/** Timeout for restoring a spilled shared structure. */
+export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
+
+/** Longer waits are split into several core calls, because a terminated Worker only stops once back in JavaScript. */
+export const MAX_BLOCKING_CALL_MS = 25;
+
+// Polling and background work
+
+/** How often waiters poll a shared structure, in case the process that should wake them is stopped. */
+export const STRUCTURE_POLL_MS = 100;
+
+/** How often a writer polls for space that no process announces, such as free space in the file system. */
+export const SPACE_POLL_MS = 100;
+
+/** How often a waiting thread checks that its wake-up socket is intact. */
+export const WAKE_SOCKET_POLL_MS = 1000;
+
+/** How often stores that the application dropped without closing are checked. */
+export const DROPPED_STORE_POLL_MS = 2000;
+
+/** How often an upload reports its progress. */
+export const UPLOAD_PROGRESS_INTERVAL_MS = 200;
+
+/** Delay before replaced versions are collected; the application may use one until it receives the next. */
+export const OLD_VERSION_DELAY_MS = 10;

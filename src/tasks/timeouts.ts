@@ -1,0 +1,78 @@
+// Timeouts and intervals of pools, workers and actors. Those that specs override are in base/timeouts.ts.
+
+// Cancellation and shutdown
+
+/** Grace period before a timed-out task is stopped by force. */
+export const TIMEOUT_GRACE_MS = 1000;
+
+/** Grace period before the worker of a task whose signal was aborted is killed. */
+export const ABORT_GRACE_MS = 1000;
+
+/** How long the pending calls of a stopping actor may take to finish. */
+export const ACTOR_STOP_GRACE_MS = 1000;
+
+/** How long a disconnected worker may take to exit before it is killed. */
+export const WORKER_STOP_GRACE_MS = 1000;
+
+/** How long an exiting process waits for its workers to die. */
+export const WORKER_EXIT_TIMEOUT_MS = 1000;
+
+// Waiting for space in a full store
+
+/** How long the arguments of a call wait for space. */
+export const ARGUMENT_SPACE_TIMEOUT_MS = 600_000;
+
+/** How long a result waits for space. */
+export const RESULT_SPACE_TIMEOUT_MS = 30_000;
+
+/** How long a generator's next value waits for space, which a slow reader frees as it advances. */
+export const STREAM_SPACE_TIMEOUT_MS = 600_000;
+
+/** How long a failure waits for space. After that, readers get a shortened one or an ObjectLostError. */
+export const FAILURE_SPACE_TIMEOUT_MS = 2000;
+
+/** Interval between two attempts to store a failure. */
+export const FAILURE_RETRY_MS = 100;
+
+// Reports from workers and hosts
+
+/** Maximum time from the start of a short task to its report. */
+export const TASK_REPORT_DELAY_MS = 1;
+
+/** How long an actor delays a report to batch it with further calls. */
+export const ACTOR_REPORT_DELAY_MS = 2;
+
+/** Shorter waits for space are not reported to the host. */
+export const SPACE_WAIT_REPORT_DELAY_MS = 20;
+
+/** Shorter blocking reads are not reported to the host. */
+export const BLOCKED_REPORT_DELAY_MS = 2;
+
+/** The window of the rate limit on a worker's forwarded output. */
+export const OUTPUT_WINDOW_MS = 1000;
+
+/** How often clients are sent their number of running tasks. A message per start would slow short tasks. */
+export const RUNNING_REPORT_INTERVAL_MS = 100;
+
+// Polling and retries
+
+/** How often a worker checks whether all its tasks are only waiting. */
+export const IDLE_TASK_POLL_MS = 1;
+
+/** How often a worker measures its memory. */
+export const MEMORY_SAMPLE_INTERVAL_MS = 100;
+
+/** A busy actor reads its messages this often between calls, because one may cancel the next call. */
+export const ACTOR_MESSAGE_POLL_MS = 2;
+
+/** How often a worker checks whether to collect garbage to release dropped actor proxies. */
+export const PROXY_POLL_MS = 1000;
+
+/** How often the host checks for actors that can no longer be called. */
+export const UNREACHABLE_ACTOR_POLL_MS = 500;
+
+/** Delay after a worker failed to start, if other workers are running. */
+export const WORKER_START_RETRY_MS = 1000;
+
+/** Timeout for connecting to a server's pool. */
+export const SERVER_CONNECT_TIMEOUT_MS = 5000;
