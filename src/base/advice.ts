@@ -72,7 +72,9 @@ export const ADVICE = {
   },
 } as const satisfies Record<string, Advice>;
 
-/** Returns the error's message with the advice for `audience`. Also covers the advice of causes that the message quotes. */
+/**
+ * Returns the error's message with the advice for `audience`. Also covers the advice of causes that the message quotes.
+ */
 export function messageFor(error: Error, audience: "cli" | "http"): string {
   let { message } = error;
   const seen = new Set<Error>();

@@ -24,9 +24,14 @@ export function checkInteger(
   max = Infinity,
   context?: FailureContext,
 ): number {
-  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  if (isIntegerIn(value, min, max)) return value;
   const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
   throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use an integer ${range}`);
+}
+
+/** The test behind `checkInteger`, for callers that throw their own error. */
+export function isIntegerIn(value: number, min: number, max = Infinity): boolean {
+  return Number.isInteger(value) && value >= min && value <= max;
 }
 
 /** Whether `value` is a non-negative safe integer. */

@@ -30,7 +30,9 @@ export function parseDuration(duration: Duration, what: string): number {
   );
 }
 
-/** Parses a duration from the command line, a file or a URL into ms. A bare number means seconds. Undefined if invalid. */
+/**
+ * Parses a duration from the command line, a file or a URL into ms. A bare number means seconds. Undefined if invalid.
+ */
 export function parseTime(text: string): number | undefined {
   return parseCached(/^[\d.\s]+$/.test(text) ? `${text}s` : text);
 }

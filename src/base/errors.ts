@@ -671,7 +671,9 @@ export interface DamagedObject {
   readonly name: string | undefined;
   /** Payload size in bytes. */
   readonly bytes: number;
-  /** Whether an intact copy exists on disk or on another node for the next read to fetch. If not, the object is lost. */
+  /**
+   * Whether an intact copy exists on disk or on another node for the next read to fetch. If not, the object is lost.
+   */
   readonly recovered: boolean;
 }
 

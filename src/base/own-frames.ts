@@ -3,7 +3,10 @@ import { dirname } from "node:path";
 // bun-ignore TS100175: the path is only compared with stack frames.
 const SOURCES = dirname(import.meta.dir);
 
-/** The source directory of an installed package, whose code its users do not need to see. Undefined in a checkout or bundle. */
+/**
+ * The source directory of an installed package, whose code its users do not need to see. Undefined in a checkout or
+ * bundle.
+ */
 const INSTALLED = SOURCES.includes("/node_modules/") && SOURCES.endsWith("/src") ? `${SOURCES}/` : undefined;
 
 /**

@@ -5,7 +5,8 @@ export const DEFAULT_TIMEOUTS = {
   /** Interval between two renewals of a node's directory entry. */
   renewalMs: 1000,
   /**
-   * A node that has been missing from the directory for this long is gone: its objects are lost, and its references are released.
+   * A node that has been missing from the directory for this long is gone: its objects are lost, and its
+   * references are released.
    * With the two values above, a server has at least 3 s to restart, and a node is gone at most 5 s after its death.
    */
   nodeGoneMs: 1000,
@@ -17,7 +18,10 @@ export const DEFAULT_TIMEOUTS = {
   fetchSilenceMs: 5000,
   /** How long a fetched object waits for space in the store. */
   fetchSpaceMs: 10_000,
-  /** How long a task may block later tasks to preserve order. Its reply or arguments may depend on them, or never arrive. */
+  /**
+   * How long a task may block later tasks to preserve order. Its reply or arguments may depend on them, or never
+   * arrive.
+   */
   taskOrderMs: 1000,
   /** How long a server caches the version of a task module before it checks the files again. */
   moduleVersionMs: 1000,

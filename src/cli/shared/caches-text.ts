@@ -8,7 +8,9 @@ import { printableTable } from "./text.ts";
 
 const COUNTERS = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
-/** Formats the statistics of the named caches (default: all) as tables or JSON Lines. Also accepts their store names. */
+/**
+ * Formats the statistics of the named caches (default: all) as tables or JSON Lines. Also accepts their store names.
+ */
 export function formatCaches(names: readonly string[], options: { directory?: string; json?: true }): string {
   const stores =
     names.length > 0

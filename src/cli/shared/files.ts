@@ -56,7 +56,9 @@ export async function writingFile<T>(
   }
 }
 
-/** Returns the descriptor for a path such as /dev/stdout. Other processes may write to it, so it must not be replaced. */
+/**
+ * Returns the descriptor for a path such as /dev/stdout. Other processes may write to it, so it must not be replaced.
+ */
 function descriptorOf(file: string): number | undefined {
   if (file === "-" || file === "/dev/stdout") return 1;
   if (file === "/dev/stderr") return 2;

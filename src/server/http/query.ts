@@ -1,3 +1,4 @@
+import { isIntegerIn } from "../../base/arguments.ts";
 import { parseTime } from "../../base/duration.ts";
 import { HttpError } from "./http-error.ts";
 
@@ -13,7 +14,7 @@ export function flag(query: URLSearchParams, name: string, choices = "true or fa
 export function wholeNumber(query: URLSearchParams, name: string, usual: number, most: number): number {
   const value = query.get(name);
   const number = Number(value ?? usual);
-  if (Number.isInteger(number) && number >= 1 && number <= most) return number;
+  if (isIntegerIn(number, 1, most)) return number;
   throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: give a whole number from 1 to ${most}`);
 }
 

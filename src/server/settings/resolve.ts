@@ -1,3 +1,4 @@
+import { isIntegerIn } from "../../base/arguments.ts";
 import { parseTime } from "../../base/duration.ts";
 import { PlasmidError } from "../../base/errors.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
@@ -150,14 +151,11 @@ function checked(settings: ServeSettings, given: GivenSettings): ServeSettings {
   if (Boolean(settings.tlsCert) !== Boolean(settings.tlsKey))
     fail("tls-cert and tls-key belong together: give both or none");
   settings.maxConnections = Number(settings.maxConnections);
-  if (!(Number.isInteger(settings.maxConnections) && settings.maxConnections > 0))
-    fail(`${from("max-connections")} is not a whole number above 0`);
+  if (!isIntegerIn(settings.maxConnections, 1)) fail(`${from("max-connections")} is not a whole number above 0`);
   settings.workers = Number(settings.workers);
-  if (!(Number.isInteger(settings.workers) && settings.workers >= 0 && settings.workers <= 1000))
-    fail(`${from("workers")} is not a whole number from 0 to 1000`);
+  if (!isIntegerIn(settings.workers, 0, 1000)) fail(`${from("workers")} is not a whole number from 0 to 1000`);
   settings.workerTasks = Number(settings.workerTasks);
-  if (!(Number.isInteger(settings.workerTasks) && settings.workerTasks >= 0))
-    fail(`${from("worker-tasks")} is not a whole number from 0 on`);
+  if (!isIntegerIn(settings.workerTasks, 0)) fail(`${from("worker-tasks")} is not a whole number from 0 on`);
   for (const resource of settings.resources)
     if (!/^[^=]+=\d+(\.\d+)?$/.test(resource))
       fail(`${from("resources")} has "${resource}": give NAME=AMOUNT, such as gpu=2`);

@@ -1,4 +1,4 @@
-import { shown } from "../../base/arguments.ts";
+import { isIntegerIn, shown } from "../../base/arguments.ts";
 import { now, startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
@@ -113,7 +113,7 @@ export class PendingReads {
     // The program may change its list while it waits.
     const targets: readonly R[] = list.slice();
     const count = options?.count ?? targets.length;
-    if (!Number.isInteger(count) || count < 0 || count > targets.length) {
+    if (!isIntegerIn(count, 0, targets.length)) {
       throw new InvalidArgumentError(`count is ${shown(count)} of ${targets.length} targets`, {
         store: this.#segment.name,
       });
