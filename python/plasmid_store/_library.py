@@ -81,9 +81,15 @@ class Stats(ctypes.Structure):
     ]
 
 
-# A flag and a result of plasmid_open.
-OPEN_EXISTING = 1
+# Constants of plasmid.h, without the PLASMID_ prefix. spec/python/bindings.spec.ts checks them.
+OPEN_EXISTING, OPEN_LAST_CLOSE, OPEN_WARN = 1, 2, 64
+ITEM_REPLACE, ITEM_PIN, ITEM_PIN_NAME, ITEM_RAW = 1, 2, 8, 32
+EVENT_COLLECT = 2
 COPIED_IN_USE = 1
+
+# `struct` formats of plasmid_buffer_row and plasmid_reference_row.
+BUFFER_ROW = "<3Q"
+REFERENCE_ROW = "<6IQ"
 
 # plasmid_exchange: the header up to `reference_rows`, then the name and the data.
 EXCHANGE_HEADER = "<5I5I3Q"
@@ -98,6 +104,7 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "close": (c_int32, [c_void_p]),
     "destroy": (c_int32, [c_char_p, c_char_p]),
     "exchange_of": (c_void_p, [c_void_p]),
+    "error_name": (c_char_p, [c_int32]),
     "error_message": (c_char_p, [c_int32]),
     "put_small": (c_int32, [c_void_p, c_uint32]),
     "put_many": (c_int32, [c_void_p, POINTER(Item), c_uint32]),

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import struct
 import time
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ._finalizer import Finalizer
-from ._library import bytes_at, core
-from ._ref import ObjectRef
+from ._library import BUFFER_ROW, REFERENCE_ROW, bytes_at, core
+from ._ref import ObjectRef, RefOwner
 from ._session import (
     FREED,
     LARGE,
@@ -24,9 +23,6 @@ from ._session import (
     TIMED_OUT,
     Session,
 )
-
-if TYPE_CHECKING:
-    from ._store import Store
 
 Parts = tuple[bytes, list[np.ndarray], list[ObjectRef]]
 
@@ -48,7 +44,7 @@ class _Lease:
         }
 
 
-def read(session: Session, target: str | ObjectRef, store: Store) -> Parts | None:
+def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | None:
     """The parts of a sealed object, or None."""
     while True:
         if isinstance(target, str):
@@ -85,12 +81,12 @@ class _Leased:
         """For `Session.acquire`: those of the buffers, of the refs, and of the in-band part."""
         self._header = session.header()
         buffers, references, token, _, _, rows, reference_rows = self._header[6:]
-        self._buffers = _rows("<3Q", rows, 24 * buffers)
-        self._references = _rows("<6IQ", reference_rows, 32 * references)
+        self._buffers = _rows(BUFFER_ROW, rows, buffers)
+        self._references = _rows(REFERENCE_ROW, reference_rows, references)
         contexts = [row[-1] for row in self._buffers + self._references if row[-1]]
         return [*contexts, *session.token(token)] if token else contexts
 
-    def parts(self, session: Session, store: Store) -> Parts:
+    def parts(self, session: Session, store: RefOwner) -> Parts:
         """Each array ends its own lease, and each ref its handle."""
         inband, inband_at = self._header[5], self._header[10]
         data = bytes_at(inband_at, inband) if inband_at else session.data(inband)
@@ -111,7 +107,8 @@ class _Leased:
         return data, arrays, refs
 
 
-def _rows(layout: str, address: int, size: int) -> list[tuple[int, ...]]:
+def _rows(layout: str, address: int, count: int) -> list[tuple[int, ...]]:
+    size = count * struct.calcsize(layout)
     return list(struct.iter_unpack(layout, bytes_at(address, size))) if size else []
 
 

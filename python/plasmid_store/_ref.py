@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
 from ._finalizer import Finalizer, hide_from_collector
 from ._session import REF_TEXT
 from .errors import InvalidArgumentError
 
-if TYPE_CHECKING:
-    from ._store import Store
+
+class RefOwner(Protocol):
+    """The part of Store that a ref uses."""
+
+    def pin(self, target: ObjectRef) -> None: ...
 
 
 class ObjectRef:
@@ -19,10 +22,11 @@ class ObjectRef:
 
     __slots__ = ("words", "store", "_handle")
 
-    def __init__(self, words: tuple[int, ...], store: Store, handle: Finalizer | None) -> None:
+    def __init__(self, words: tuple[int, ...], store: RefOwner, handle: Finalizer | None) -> None:
         self.words = words
         """The slot, which is a hint, and the four words of the id."""
-        self.store = store
+        self.store: Any = store
+        """The Store that returned this ref."""
         self._handle = handle
         if handle is not None:
             hide_from_collector(handle)

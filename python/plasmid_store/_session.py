@@ -67,7 +67,8 @@ def failure(
 ) -> errors.StoreError:
     """The exception for a negative code; by default one that this thread's last call returned."""
     what = cause or _cause(code, next(details))
-    return errors.BY_CODE.get(code, errors.SystemError)(what, store, object)
+    name = core.error_name(code).decode()
+    return errors.BY_CODE.get(f"ERR_PLASMID_{name}", errors.SystemError)(what, store, object)
 
 
 def _cause(code: int, said: bytes) -> str:

@@ -12,7 +12,17 @@ from typing import Any, Literal, Union
 from ._decoder import Decoder
 from ._directory import default_capacity, directory_of, parse_size
 from ._encoder import Encoder
-from ._library import OPEN_EXISTING, Options, Stats, core
+from ._library import (
+    ITEM_PIN,
+    ITEM_PIN_NAME,
+    ITEM_REPLACE,
+    OPEN_EXISTING,
+    OPEN_LAST_CLOSE,
+    OPEN_WARN,
+    Options,
+    Stats,
+    core,
+)
 from ._pool import Pool, in_lasting_thread
 from ._read import Parts, read
 from ._ref import ObjectRef, parse
@@ -39,9 +49,6 @@ from .errors import (
 
 Target = Union[str, ObjectRef]
 """An object: its ref, the text of one, or the name that it is bound to."""
-
-_OPEN_LAST_CLOSE, _OPEN_WARN = 2, 64
-_REPLACE, _PIN, _PIN_NAME = 1, 2, 8
 
 
 class Store:
@@ -103,9 +110,9 @@ class Store:
             capacity=size,
             max_objects=max_objects,
             max_clients=max_clients,
-            flags=_OPEN_WARN
+            flags=OPEN_WARN
             | (OPEN_EXISTING if must_exist else 0)
-            | (_OPEN_LAST_CLOSE if lifetime == "last-close" else 0),
+            | (OPEN_LAST_CLOSE if lifetime == "last-close" else 0),
         )
         is_any = capacity is None and not must_exist
         session = in_lasting_thread(
@@ -145,7 +152,8 @@ class Store:
             raise InvalidArgumentError(f'pin is {pin!r}, not True or "name"', self.name)
         encoder = Encoder()
         message = encoder.encode(value)
-        flags = (_REPLACE if replace else 0) | (_PIN_NAME if pin == "name" else _PIN if pin else 0)
+        pin_flag = ITEM_PIN_NAME if pin == "name" else ITEM_PIN if pin else 0
+        flags = pin_flag | (ITEM_REPLACE if replace else 0)
         return self._pool.run(self._put, encoder, message, name, flags)
 
     def _put(

@@ -12,10 +12,8 @@ from itertools import chain
 from types import TracebackType
 
 from ._finalizer import Finalizer
-from ._library import OPEN_EXISTING, Options, core
+from ._library import EVENT_COLLECT, OPEN_EXISTING, Options, core
 from ._session import open_session
-
-_EVENT_COLLECT = 2
 
 _SLICE_S = 1.0
 """The core wakes a waiter. This is how soon it notices that its Store was closed."""
@@ -78,6 +76,6 @@ class Waiter:
         seconds = min(_NESTED_SLICE_S if self._is_nested else _SLICE_S, deadline - time.monotonic())
         for socket, _ in self._poll.poll(max(0, seconds * 1000)):
             os.read(socket, 64)
-        if core.events(self._session.at) & _EVENT_COLLECT:
+        if core.events(self._session.at) & EVENT_COLLECT:
             gc.collect()  # another process needs space, which cycles here may keep
             core.drain(self._session.at)

@@ -15,11 +15,9 @@ import numpy as np
 from ._arrow import Stream
 from ._directory import memory_limit
 from ._encoder import Encoder
-from ._library import Item, bytes_at, core
+from ._library import ITEM_RAW, Item, bytes_at, core
 from ._session import OUT_OF_SPACE, SLICE_MS, SPILL_LIMIT, STORE_FULL, TABLE_FULL, Session, name_bytes
 from .errors import StoreFullError
-
-_RAW = 32
 
 _SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}
 """The values of `enum plasmid_shortage` for which a put ends weak pins, by its error."""
@@ -99,7 +97,7 @@ def _put_item(
 
 def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream]) -> int:
     """Copies the pieces of streams into place, because the core only takes contiguous buffers."""
-    item.flags |= _RAW
+    item.flags |= ITEM_RAW
     try:
         draft = session.acquire(Session.token, core.create, item)
         if draft < 0:

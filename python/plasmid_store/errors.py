@@ -240,35 +240,6 @@ class DecodeError(PlasmidError, ValueError):
         self.path = path
 
 
-# The core's codes (PLASMID_ERRORS in plasmid.h). Those that a caller never sees are missing.
-BY_CODE: dict[int, type[StoreError]] = {
-    -1: InvalidArgumentError,
-    -2: ObjectNotFoundError,
-    -3: TimedOutError,
-    -5: NameTakenError,
-    -6: NotSealedError,
-    -9: FreedError,
-    -10: ObjectLostError,
-    -11: StoreFullError,
-    -12: TableFullError,
-    -13: ClientsFullError,
-    -14: LockTimeoutError,
-    -15: BadSegmentError,
-    -16: VersionError,
-    -17: StoreDestroyedError,
-    -18: StoreClosedError,
-    -19: PlatformError,
-    -20: NoSpaceError,
-    -21: SystemError,
-    -22: CapacityError,
-    -23: StoreNotFoundError,
-    -24: BadNameError,
-    -25: ForkedError,
-    -26: CorruptError,
-    -27: OutOfMemoryError,
-    -28: NotPinnedError,
-    -32: SpillError,
-    -33: SpillError,
-    -34: SpillOptionsError,
-    -36: OutOfMemoryError,
-}
+BY_CODE: dict[str, type[StoreError]] = {kind.code: kind for kind in StoreError.__subclasses__()}
+"""The class for each `ERR_PLASMID_<name>`, where the name is from PLASMID_ERRORS in plasmid.h."""
+BY_CODE |= {"ERR_PLASMID_SPILL_LIMIT": SpillError, "ERR_PLASMID_NO_VIEW": OutOfMemoryError}

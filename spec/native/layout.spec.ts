@@ -1,24 +1,21 @@
 import { expect, test } from "bun:test";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import {
   Code,
   Event,
   EventKind,
+  ExportFlag,
   HoldKind,
   ItemFlag,
   Mine,
   ObjectState,
   OpenFlag,
+  ReceiveFlag,
   ServerChange,
   Waits,
 } from "../../src/native/code.ts";
 import * as layout from "../../src/native/layout.ts";
-import { symbols } from "../../src/native/symbols.ts";
-
-const INCLUDE = join(import.meta.dir, "..", "..", "csrc", "include");
-const COMPILER = Bun.which("cc") ?? Bun.which("gcc") ?? Bun.which("clang");
+import { SIGNATURES, symbols } from "../../src/native/symbols.ts";
+import { COMPILER, ERROR_CODES, evaluate, FUNCTIONS } from "./header.ts";
 
 const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_options: layout.Options,
@@ -57,22 +54,6 @@ function snake(name: string): string {
   return name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`);
 }
 
-/** Returns the values of C expressions. */
-function compiled(expressions: string[]): number[] {
-  const folder = mkdtempSync(join(tmpdir(), "plasmid-layout-"));
-  try {
-    const lines = expressions.map(expression => `printf("%lld\\n", (long long)(${expression}));`);
-    const source = `#include <stddef.h>\n#include <stdio.h>\n#include "plasmid.h"\nint main(void) {${lines.join("\n")}}\n`;
-    writeFileSync(join(folder, "layout.c"), source);
-    const program = join(folder, "layout");
-    const { exitCode, stderr } = Bun.spawnSync([COMPILER!, `-I${INCLUDE}`, "-o", program, join(folder, "layout.c")]);
-    if (exitCode !== 0) throw new Error(stderr.toString());
-    return Bun.spawnSync([program]).stdout.toString().trim().split("\n").map(Number);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-}
-
 test.skipIf(COMPILER === null)("every struct size and offset equals that of the C compiler", () => {
   const ours: Record<string, number> = {};
   for (const [struct, fields] of Object.entries(STRUCTS)) {
@@ -80,20 +61,19 @@ test.skipIf(COMPILER === null)("every struct size and offset equals that of the 
       ours[field === "size" ? `sizeof(${struct})` : `offsetof(${struct}, ${snake(field)})`] = at;
     }
   }
-  ours.PLASMID_NAME_BYTES = layout.NAME_BYTES;
-  ours.PLASMID_COPIED_IN_USE = layout.COPIED_IN_USE;
-  ours.PLASMID_DATA_BYTES = layout.DATA_BYTES;
-  ours.PLASMID_CHUNK_BYTES = layout.CHUNK_BYTES;
-  ours.PLASMID_LENT_BYTES = layout.LENT_BYTES;
-  const keys = Object.keys(ours);
-  const theirs = compiled(keys);
-  expect(Object.fromEntries(keys.map((key, i) => [key, theirs[i]!]))).toEqual(ours);
+  for (const [name, value] of Object.entries(layout)) {
+    if (typeof value === "number") ours[`PLASMID_${name}`] = value;
+    if (typeof value === "object") expect(Object.values(STRUCTS), `${name} is missing in STRUCTS`).toContain(value);
+  }
+  expect(ours).toEqual(evaluate(Object.keys(ours)));
 });
 
 test.skipIf(COMPILER === null)("every code and flag equals its value in the C header", () => {
   const ours: Record<string, number> = {};
   for (const [name, code] of Object.entries(Code)) ours[`PLASMID_E_${name}`] = code;
   for (const [name, bit] of Object.entries(ItemFlag)) ours[`PLASMID_ITEM_${name}`] = bit;
+  for (const [name, bit] of Object.entries(ExportFlag)) ours[`PLASMID_EXPORT_${name}`] = bit;
+  for (const [name, bit] of Object.entries(ReceiveFlag)) ours[`PLASMID_RECEIVE_${name}`] = bit;
   for (const [name, change] of Object.entries(ServerChange)) ours[`PLASMID_SERVER_${name}`] = change;
   for (const [name, bit] of Object.entries(OpenFlag)) ours[`PLASMID_OPEN_${name}`] = bit;
   for (const [name, bit] of Object.entries(Event)) ours[`PLASMID_EVENT_${name}`] = bit;
@@ -111,16 +91,26 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   ObjectState.forEach((name, state) => {
     ours[`PLASMID_${name.toUpperCase()}`] = state;
   });
-  const keys = Object.keys(ours);
-  const theirs = compiled(keys);
-  expect(Object.fromEntries(keys.map((key, i) => [key, theirs[i]!]))).toEqual(ours);
+  expect(ours).toEqual(evaluate(Object.keys(ours)));
+});
+
+test("every function signature matches its declaration in the C header", () => {
+  // Signedness does not affect how a 32-bit argument is passed.
+  const argumentType = (type: string): string => (type === "u32" ? "i32" : type);
+  for (const [name, { args, returns }] of Object.entries(SIGNATURES)) {
+    // A context is an integer in C, but toArrayBuffer takes it as a pointer.
+    const result = name === "plasmid_context" ? "u64" : returns === "cstring" ? "ptr" : returns;
+    const declared = FUNCTIONS[name];
+    expect<unknown>([name, args.map(argumentType), result]).toEqual([name, declared?.args.map(argumentType), declared?.returns]);
+  }
 });
 
 test("the library and the package know the same error codes", () => {
   const core = symbols();
-  for (const [name, code] of Object.entries(Code)) expect(String(core.plasmid_error_name(code))).toContain(name);
-  const least = Math.min(...Object.values(Code));
-  const unknown = String(core.plasmid_error_name(least - 1));
+  expect(ERROR_CODES).toMatchObject(Code);
+  for (const [name, code] of Object.entries(ERROR_CODES)) expect(String(core.plasmid_error_name(code))).toBe(name);
+  const lowest = Math.min(...Object.values(ERROR_CODES));
+  const unknown = String(core.plasmid_error_name(lowest - 1));
   expect(String(core.plasmid_error_name(-1000))).toBe(unknown);
 });
 

@@ -6,6 +6,7 @@ import { Code } from "../../src/native/code.ts";
 import { failure } from "../../src/native/failure.ts";
 import { Remote } from "../../src/native/layout.ts";
 import { hostTarget } from "../../src/native/platform.ts";
+import { ERROR_CODES } from "../native/header.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, withSegment } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 
@@ -52,7 +53,7 @@ function awaitPromised(node: number, reason?: number): void {
 }
 
 /** Causes each error code through the public API. */
-const provoke: Partial<Record<keyof typeof Code, () => unknown>> = {
+const provoke: Partial<Record<string, () => unknown>> = {
   INVALID: () => freshStore({ capacity: "lots" }),
   NOT_FOUND: () => freshStore().lease("nothing"),
   TIMED_OUT: () => freshStore().getSync("nothing", { timeoutMs: 1 }),
@@ -191,7 +192,7 @@ const provoke: Partial<Record<keyof typeof Code, () => unknown>> = {
 /** A test cannot cause these errors, because Bun survives neither a fork without exec nor a lack of memory. */
 const UNREACHABLE = ["FORKED", "NO_MEMORY"];
 
-for (const [name, code] of Object.entries(Code)) {
+for (const [name, code] of Object.entries(ERROR_CODES)) {
   if (name === "LARGE" || name === "SPILLED" || name === "SPILL_LIMIT" || name === "NO_VIEW") continue;
   if (name === "TRANSFER") continue;
   const Class = failure(code).constructor as new () => plasmid.StoreError;
@@ -206,7 +207,7 @@ for (const [name, code] of Object.entries(Code)) {
     if (UNREACHABLE.includes(name)) return;
     let error: unknown;
     try {
-      await provoke[name as keyof typeof Code]!();
+      await provoke[name]!();
     } catch (thrown) {
       error = thrown;
     }
@@ -220,7 +221,7 @@ test("every exported error class has an error code", () => {
   const classes = Object.values(plasmid).filter(
     value => typeof value === "function" && value.prototype instanceof plasmid.StoreError,
   );
-  const made = new Set(Object.values(Code).map(code => failure(code).constructor));
+  const made = new Set(Object.values(ERROR_CODES).map(code => failure(code).constructor));
   // No call of the core returns this error.
   made.add(plasmid.DeadlockError as never);
   expect(classes.filter(one => !made.has(one as never))).toEqual([]);

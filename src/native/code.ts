@@ -14,35 +14,21 @@ export const Code = {
   TABLE_FULL: -12,
   CLIENTS_FULL: -13,
   LOCK_TIMEOUT: -14,
-  BAD_SEGMENT: -15,
-  VERSION: -16,
   DESTROYED: -17,
-  CLOSED: -18,
-  PLATFORM: -19,
   NO_SPACE: -20,
   SYSTEM: -21,
   CAPACITY: -22,
-  NO_STORE: -23,
   BAD_NAME: -24,
-  FORKED: -25,
-  CORRUPT: -26,
   NO_MEMORY: -27,
-  NOT_PINNED: -28,
-  NOT_DRAFT: -29,
   /** Not a failure: the object must be leased. */
   LARGE: -30,
   /** Not a failure: the object must be restored from disk. */
   SPILLED: -31,
   SPILL_LIMIT: -32,
-  SPILL: -33,
-  SPILL_OPTIONS: -34,
-  SUBSCRIPTIONS_FULL: -35,
   /** Not a failure of a get: it collects garbage, or reads a copy of the object. */
   NO_VIEW: -36,
   NODE_UNAVAILABLE: -37,
   DIRECTORY_UNAVAILABLE: -38,
-  /** Not a failure of a get: another node may have the object. */
-  TRANSFER: -39,
 } as const;
 
 /** `plasmid_item_flag`. */
@@ -56,6 +42,9 @@ export const Shortage = { MEMORY: 0, DISK: 1, SLOTS: 2 } as const;
 
 /** `plasmid_open_flag`. */
 export const OpenFlag = { EXISTING: 1, LAST_CLOSE: 2, TRAP: 4, AS_IS: 8, LRU: 16, CHECKSUM: 32, WARN: 64 } as const;
+
+/** `plasmid_receive_flag`. */
+export const ReceiveFlag = { PROGRESS: 1 } as const;
 
 /** `plasmid_server_change`. */
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;

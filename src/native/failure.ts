@@ -2,46 +2,23 @@ import * as errors from "../base/errors.ts";
 import { Code } from "./code.ts";
 import { symbols } from "./symbols.ts";
 
-type Make = new (what: string, context?: errors.FailureContext) => errors.StoreError;
+type ErrorClass = new (what: string, context?: errors.FailureContext) => errors.StoreError;
 
-const CLASSES: Record<number, Make> = {
-  [Code.INVALID]: errors.InvalidArgumentError,
-  [Code.NOT_FOUND]: errors.ObjectNotFoundError,
-  [Code.TIMED_OUT]: errors.TimedOutError,
-  [Code.ABORTED]: errors.AbortedError,
-  [Code.NAME_TAKEN]: errors.NameTakenError,
-  [Code.NOT_SEALED]: errors.NotSealedError,
-  [Code.ALREADY_SEALED]: errors.AlreadySealedError,
-  [Code.DRAFT_BUSY]: errors.DraftBusyError,
-  [Code.FREED]: errors.FreedError,
-  [Code.LOST]: errors.ObjectLostError,
-  [Code.STORE_FULL]: errors.StoreFullError,
-  [Code.TABLE_FULL]: errors.TableFullError,
-  [Code.CLIENTS_FULL]: errors.ClientsFullError,
-  [Code.LOCK_TIMEOUT]: errors.LockTimeoutError,
-  [Code.BAD_SEGMENT]: errors.BadSegmentError,
-  [Code.VERSION]: errors.VersionError,
-  [Code.DESTROYED]: errors.StoreDestroyedError,
-  [Code.CLOSED]: errors.StoreClosedError,
-  [Code.PLATFORM]: errors.PlatformError,
-  [Code.NO_SPACE]: errors.NoSpaceError,
-  [Code.SYSTEM]: errors.SystemError,
-  [Code.CAPACITY]: errors.CapacityError,
-  [Code.NO_STORE]: errors.StoreNotFoundError,
-  [Code.BAD_NAME]: errors.BadNameError,
-  [Code.FORKED]: errors.ForkedError,
-  [Code.CORRUPT]: errors.CorruptError,
-  [Code.NO_MEMORY]: errors.OutOfMemoryError,
-  [Code.NOT_PINNED]: errors.NotPinnedError,
-  [Code.NOT_DRAFT]: errors.NotDraftError,
-  [Code.SPILL_LIMIT]: errors.SpillError,
-  [Code.SPILL]: errors.SpillError,
-  [Code.SPILL_OPTIONS]: errors.SpillOptionsError,
-  [Code.SUBSCRIPTIONS_FULL]: errors.SubscriptionsFullError,
-  [Code.NODE_UNAVAILABLE]: errors.NodeUnavailableError,
-  [Code.DIRECTORY_UNAVAILABLE]: errors.DirectoryUnavailableError,
-  [Code.NO_VIEW]: errors.OutOfMemoryError, // only for drafts, which cannot be copies
-};
+/** Codes that share the class of another code. NO_VIEW only fails for drafts, which cannot fall back to a copy. */
+const ALIASES: Record<string, string> = { SPILL_LIMIT: "SPILL", NO_VIEW: "NO_MEMORY" };
+
+let classes: Map<string, ErrorClass> | undefined;
+
+/** Returns the class whose `code` is `ERR_PLASMID_<name>`, for a name in PLASMID_ERRORS. */
+function classOf(name: string): ErrorClass {
+  // `code` is an instance property, so each class is instantiated once, on the first failure.
+  classes ??= new Map(
+    Object.values<unknown>(errors)
+      .filter((value): value is ErrorClass => typeof value === "function" && value.prototype instanceof errors.StoreError)
+      .map(Class => [new Class("").code, Class]),
+  );
+  return classes.get(`ERR_PLASMID_${ALIASES[name] ?? name}`) ?? errors.SystemError;
+}
 
 // The core leaves no detail for these codes: a detail would be that of an earlier call.
 const WITHOUT_DETAIL = new Set<number>([
@@ -82,7 +59,7 @@ export function failure(
 ): errors.StoreError {
   const core = symbols();
   const detail = detailed ? String(core.plasmid_detail()) : "";
-  const Class = CLASSES[code] ?? errors.SystemError;
+  const Class = classOf(String(core.plasmid_error_name(code)));
   return (
     knownFailure(code, detail, context) ??
     new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context)

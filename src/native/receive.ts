@@ -1,12 +1,10 @@
 import { ptr } from "bun:ffi";
+import { ReceiveFlag } from "./code.ts";
 import { Receive as Order, Received, Span, setU64, u64 } from "./layout.ts";
 import type { Segment } from "./segment.ts";
 
 /** `plasmid_receive_poll`: the order has not ended. */
 const UNDER_WAY = 1;
-
-/** `PLASMID_RECEIVE_PROGRESS`. */
-const PROGRESS = 1;
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
@@ -91,7 +89,7 @@ export class Receive {
     order[Order.port / 4] = transfer.port;
     order[Order.connectMs / 4] = transfer.connectMs ?? 0;
     order[Order.idleMs / 4] = transfer.idleMs ?? 0;
-    order[Order.flags / 4] = transfer.progress === true ? PROGRESS : 0;
+    order[Order.flags / 4] = transfer.progress === true ? ReceiveFlag.PROGRESS : 0;
     this.#state.fill(0);
     this.#order = this.#segment.check(this.#segment.core.plasmid_receive_begin(this.#segment.at, order));
     return this.#order !== 0;

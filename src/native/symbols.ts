@@ -7,7 +7,8 @@ import type { MemoryHost } from "./memory/core.ts";
 // Ids and tokens go as i32: the same bits, and the cheapest conversion. Addresses come back as numbers ("ptr"), 0 as null.
 const id = ["i32", "i32", "i32", "i32", "i32"] as const;
 
-const SIGNATURES = {
+/** `spec/native/layout.spec.ts` checks these against plasmid.h. */
+export const SIGNATURES = {
   plasmid_open: { args: ["ptr", "ptr", "ptr", "ptr"], returns: "i32" },
   plasmid_resize: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_close: { args: ["ptr"], returns: "i32" },
