@@ -1,4 +1,4 @@
-"""Builds the package for pip (PEP 517) with nothing but Python, so that it installs offline."""
+"""A PEP 517 build backend without dependencies, so that the package installs offline."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ METADATA = f"""\
 Metadata-Version: 2.1
 Name: plasmid-store
 Version: {VERSION}
-Summary: Immutable objects in shared memory, in common with Bun: read in place as numpy arrays
+Summary: Immutable objects in shared memory, shared with Bun and read in place as numpy arrays
 License: MIT
 Requires-Python: >=3.9
 Requires-Dist: numpy>=1.21
@@ -30,7 +30,7 @@ Description-Content-Type: text/markdown
 
 
 def build_wheel(folder: str, settings: Any = None, metadata: str | None = None) -> str:
-    """Packs the modules, and the cores in prebuilds/ of the checkout if it has any."""
+    """Packs the modules, and any native libraries in the checkout's prebuilds/."""
     package = HERE / "plasmid_store"
     files = {f"plasmid_store/{path.name}": path.read_bytes() for path in _sources(package)}
     for root in (HERE.parent / "prebuilds", package / "prebuilds"):
@@ -40,12 +40,12 @@ def build_wheel(folder: str, settings: Any = None, metadata: str | None = None) 
 
 
 def build_editable(folder: str, settings: Any = None, metadata: str | None = None) -> str:
-    """Packs only the path of this folder."""
+    """Packs only a .pth file that points to this directory."""
     return _write_wheel(folder, {"plasmid_store.pth": f"{HERE}\n".encode()})
 
 
 def build_sdist(folder: str, settings: Any = None) -> str:
-    """Packs this folder, without built cores."""
+    """Packs the sources, without native libraries."""
     name = f"{STEM}.tar.gz"
     with tarfile.open(Path(folder, name), "w:gz", format=tarfile.PAX_FORMAT) as archive:
         for path in [*_sources(HERE), *_sources(HERE / "plasmid_store")]:

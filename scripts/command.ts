@@ -4,21 +4,21 @@ export interface CommandResult {
   code: number;
   /** Standard output and standard error, in that order. */
   output: string;
-  /** Seconds of processor time, of the program and of those that it has waited for. */
-  processorS?: number;
+  /** CPU seconds used by the process and the children it waited for. */
+  cpuS?: number;
 }
 
 interface RunOptions {
   /** The working directory. Default: the checkout. */
   cwd?: string;
   env?: Record<string, string>;
-  /** After this time, the program and the processes that it started are ended. */
+  /** Kills the process and its descendants after this time. */
   timeoutMs?: number;
-  /** Ends the program when it aborts. With a signal, the caller handles Ctrl-C, which otherwise ends this process. */
+  /** Kills the process on abort. With a signal the caller handles Ctrl-C; without one, Ctrl-C exits this process. */
   signal?: AbortSignal;
 }
 
-/** Runs a program to its end, without a terminal and without input. */
+/** Runs a command to completion, without a terminal or stdin. */
 export async function run(
   command: string[],
   { cwd = root, env = {}, timeoutMs, signal }: RunOptions = {},
@@ -29,10 +29,10 @@ export async function run(
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",
-    // In its own process group, so that one signal ends all that it has started.
+    // Use a new process group, so that one signal kills all descendants.
     detached: true,
   });
-  const endGroup = () => {
+  const killGroup = () => {
     try {
       process.kill(-child.pid, "SIGKILL");
     } catch {
@@ -40,17 +40,17 @@ export async function run(
     }
   };
   const interrupted = (name: NodeJS.Signals) => process.exit(name === "SIGINT" ? 130 : 143);
-  process.prependOnceListener("exit", endGroup);
+  process.prependOnceListener("exit", killGroup);
   if (signal === undefined) process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
   else {
-    signal.addEventListener("abort", endGroup, { once: true });
-    if (signal.aborted) endGroup();
+    signal.addEventListener("abort", killGroup, { once: true });
+    if (signal.aborted) killGroup();
   }
-  let late = false;
+  let timedOut = false;
   const timer = setTimeout(
     () => {
-      late = true;
-      endGroup();
+      timedOut = true;
+      killGroup();
     },
     timeoutMs ?? 2 ** 31 - 1,
   );
@@ -58,14 +58,14 @@ export async function run(
   const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
   const code = await child.exited;
   clearTimeout(timer);
-  process.off("SIGINT", interrupted).off("SIGTERM", interrupted).off("exit", endGroup);
-  signal?.removeEventListener("abort", endGroup);
-  const processorS = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
-  return { code, processorS, output: stdout + stderr + epitaph(child.signalCode, late ? timeoutMs : undefined) };
+  process.off("SIGINT", interrupted).off("SIGTERM", interrupted).off("exit", killGroup);
+  signal?.removeEventListener("abort", killGroup);
+  const cpuS = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
+  return { code, cpuS, output: stdout + stderr + killReason(child.signalCode, timedOut ? timeoutMs : undefined) };
 }
 
-/** Says why a program was ended, which its own output cannot. */
-function epitaph(signal: NodeJS.Signals | number | null, timeoutMs: number | undefined): string {
+/** Describes why a process was killed, which its own output does not show. */
+function killReason(signal: NodeJS.Signals | number | null, timeoutMs: number | undefined): string {
   if (timeoutMs !== undefined) return `did not end within ${timeoutMs / 1000} s\n`;
   return signal ? `ended by ${signal}\n` : "";
 }
@@ -76,8 +76,8 @@ export async function runInForeground(script: string, args: string[]): Promise<n
     cwd: root,
     stdio: ["inherit", "inherit", "inherit"],
   });
-  // The child cleans up on these signals, so they are passed on and this process waits. A terminal sends SIGINT to both; a second one would
-  // interrupt the clean-up.
+  // Forward these signals and wait for the child to clean up. A terminal already sends SIGINT to both processes, and a
+  // second one would interrupt the cleanup.
   process.on("SIGINT", () => {
     if (!process.stdin.isTTY) child.kill("SIGINT");
   });
@@ -86,7 +86,7 @@ export async function runInForeground(script: string, args: string[]): Promise<n
   return await child.exited;
 }
 
-/** The last lines of a text, where most programs report errors. */
+/** The last lines of some output, where most tools report errors. */
 export function tail(text: string, lines: number): string {
   return text.trimEnd().split("\n").slice(-lines).join("\n");
 }
@@ -94,7 +94,7 @@ export function tail(text: string, lines: number): string {
 const EXCERPT_LINES = 60;
 const EXCERPT_COLUMNS = 2000;
 
-/** The start and the end of a long text. An error message may be at either. */
+/** Shortens long output to its start and end, since an error message may be at either. */
 export function excerpt(text: string): string {
   const lines = text.trim().split("\n");
   const omitted = lines.length - 2 * EXCERPT_LINES;

@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
 
-/** The folder of the checkout. */
+/** The root directory of the checkout. */
 export const root = resolve(import.meta.dir, "..");
 
 /** The presets of CMakePresets.json. */

@@ -1,4 +1,4 @@
-"""Immutable objects in shared memory, in common with Bun: see README.md."""
+"""A shared-memory store of immutable objects, shared with Bun processes. See README.md."""
 
 from ._ref import ObjectRef
 from ._store import Store

@@ -18,7 +18,7 @@ _MIN_PYARROW = 16
 
 
 class Stream:
-    """An IPC stream in pieces. Most of them are the table's own buffers."""
+    """An Arrow IPC stream as a list of chunks, most of which are the table's own buffers."""
 
     def __init__(self, pieces: list[np.ndarray]) -> None:
         self.pieces = pieces
@@ -67,7 +67,7 @@ def stream_of(value: Any) -> Stream:
 
 def _reader(pa: Any, value: Any) -> Any:
     if isinstance(value, pa.RecordBatchReader):
-        return value  # the C interface would turn the exceptions of its generator into text
+        return value  # the C interface would turn its generator's exceptions into strings
     # The stream of a Series would lack its name and its index.
     if _is_of(type(value), "pandas", "Series") or _is_of(type(value), "polars", "Series"):
         value = value.to_frame("value" if value.name is None or value.name == "" else value.name)
@@ -91,7 +91,7 @@ def _of_pandas(pa: Any, frame: Any) -> Any:
         table = pa.Table.from_pandas(frame)
     except (ValueError, TypeError, OverflowError) as error:
         raise _unconvertible(frame, error) from None
-    # pyarrow takes the Timestamps and Timedeltas in a column of objects for microseconds.
+    # pyarrow truncates Timestamps and Timedeltas in an object column to microseconds.
     for (name, column), kind in zip(frame.items(), table.schema.types):
         is_time = pa.types.is_timestamp(kind) or pa.types.is_duration(kind)
         if is_time and column.dtype == object and any(map(_has_nanoseconds, column)):

@@ -28,14 +28,14 @@ _ALIASES = {
     **{f"tD{letter}": f"duration[{unit}]" for letter, unit in _UNITS.items()},
     **dict.fromkeys(("tiM", "tiD", "tin"), "month_day_nano_interval"),
 }
-"""pyarrow's names of the formats without parameters."""
+"""Maps Arrow format strings without parameters to pyarrow's type names."""
 
 _LISTS = {"+l": "list_", "+L": "large_list", "+vl": "list_view", "+vL": "large_list_view"}
 _INTERVAL = np.dtype([("months", "<i4"), ("days", "<i4"), ("nanoseconds", "<i8")])
 
 
 def table_of_stream(data: np.ndarray) -> Any:
-    """The table of an IPC stream or file."""
+    """Reads a table from an IPC stream or file."""
 
     def build(pa: Any) -> Any:
         is_file = data[:6].tobytes() == b"ARROW1"
@@ -45,12 +45,12 @@ def table_of_stream(data: np.ndarray) -> Any:
 
 
 def table_of_batches(schema: _Stored, batches: list[_Stored]) -> Any:
-    """The table of a schema and the buffers of its batches."""
+    """Builds a table from a stored schema and the buffers of its batches."""
     return _checked(lambda pa: _Builder(pa).table(schema, batches))
 
 
 def _checked(build: Callable[[Any], Any]) -> Any:
-    """pyarrow trusts offsets and indexes, so damaged ones would make it read any memory."""
+    """Builds and validates a table, since corrupt offsets would let pyarrow read any memory."""
     pa = pyarrow()
     try:
         table = build(pa)
@@ -58,10 +58,10 @@ def _checked(build: Callable[[Any], Any]) -> Any:
         for field, column in zip(table.schema, table.columns):
             _validate(pa, field.type, column)
     except (pa.ArrowException, OSError) as error:
-        # pyarrow reports damage as an OSError. A subclass is that of a signal handler.
+        # pyarrow reports corruption as a plain OSError. A subclass comes from a signal handler.
         if not isinstance(error, pa.ArrowException) and type(error) is not OSError:
             raise
-        raise Fault(f"a damaged Arrow table: {error}") from None
+        raise Fault(f"corrupt Arrow table: {error}") from None
     return table
 
 
@@ -72,7 +72,7 @@ def _validate(pa: Any, kind: Any, column: Any) -> None:
     try:
         column.validate(full=True)
     except pa.ArrowInvalid:
-        # Libraries write values that pyarrow objects to, such as a date64 with a time of day.
+        # Some libraries write values that pyarrow rejects, such as a date64 with a time of day.
         for chunk in getattr(column, "chunks", [column]):
             chunk.view(_layout_of(pa, kind)).validate(full=True)
 
@@ -91,7 +91,7 @@ def _validate_dictionaries(pa: Any, chunks: list[Any]) -> None:
 
 
 def _layout_of(pa: Any, kind: Any) -> Any:
-    """A type with the same buffers, which allows any value of a fixed width."""
+    """Returns a type with the same buffer layout that accepts any fixed-width value."""
     if isinstance(kind, pa.BaseExtensionType):
         return _layout_of(pa, kind.storage_type)
     if pa.types.is_dictionary(kind):
@@ -132,14 +132,14 @@ class _Builder:
         for batch in batches:
             length, columns = batch["length"], self._children(row, fields, batch["columns"])
             if any(len(column) != length for column in columns):
-                raise Fault("a damaged Arrow table: the columns of a batch differ in length")
+                raise Fault("corrupt Arrow table: the columns of a batch differ in length")
             rows = pa.Array.from_buffers(row, length, [None], children=columns)
             built.append(pa.RecordBatch.from_struct_array(rows))
         return pa.Table.from_batches(built, schema)
 
     def _field(self, stored: _Stored) -> Any:
         if id(stored) in self._seen:  # back references could describe an exponential schema
-            raise Fault("a damaged Arrow table: a field occurs twice")
+            raise Fault("corrupt Arrow table: a field occurs twice")
         self._seen.add(id(stored))
         kind = self._type(stored)
         if "dictionary" in stored:
@@ -180,7 +180,7 @@ class _Builder:
 
     def _children(self, kind: Any, fields: list[_Stored], columns: list[_Stored]) -> list[Any]:
         if not len(columns) == len(fields) == kind.num_fields:
-            raise Fault("a damaged Arrow table: it lacks some of its columns")
+            raise Fault("corrupt Arrow table: it lacks some of its columns")
         return [self._array(kind.field(i).type, fields[i], columns[i]) for i in range(len(fields))]
 
     def _array(self, kind: Any, field: _Stored, column: _Stored) -> Any:
@@ -198,9 +198,9 @@ class _Builder:
             values = self._dictionary(kind.value_type, field["dictionary"], column["dictionary"])
             return pa.DictionaryArray.from_arrays(indices, values, ordered=kind.ordered, safe=False)
         children = self._children(kind, field.get("children", []), column.get("children", []))
-        # pyarrow aborts the process for these.
+        # pyarrow would abort the process on a null key.
         if pa.types.is_map(kind) and (children[0].null_count or children[0].field(0).null_count):
-            raise Fault("a damaged Arrow table: a map has a null key")
+            raise Fault("corrupt Arrow table: a map has a null key")
         return pa.Array.from_buffers(kind, length, buffers, children=children)
 
     def _dictionary(self, kind: Any, field: _Stored, parts: list[_Stored]) -> Any:
@@ -214,7 +214,7 @@ class _Builder:
 
 
 def _metadata(stored: _Stored) -> dict[bytes, bytes] | None:
-    """Bytes that are not UTF-8 are stored as lone surrogates."""
+    """Decodes stored metadata, in which lone surrogates stand for bytes that are not UTF-8."""
     pairs = stored.get("metadata", {}).items()
     return {_bytes(key): _bytes(value) for key, value in pairs} or None
 
@@ -224,7 +224,7 @@ def _bytes(text: str) -> bytes:
 
 
 def _widened(data: np.ndarray, format: str, length: int) -> np.ndarray:
-    """Copies intervals of months, or of days and milliseconds, into pyarrow's only interval."""
+    """Converts year-month or day-time intervals to pyarrow's month_day_nano_interval."""
     width = 1 if format == "tiM" else 2
     numbers = np.frombuffer(data, "<i4", length * width).reshape(length, width)
     wide = np.zeros(length, _INTERVAL)

@@ -1,4 +1,4 @@
-"""Reads a message: see docs/format.md."""
+"""Decodes a message. See docs/format.md."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import numpy as np
 
 from . import _arrow, _instant
 from ._arrow_read import table_of_batches, table_of_stream
-from ._encoder import SAFE
+from ._encoder import MAX_SAFE_INTEGER
 from ._fault import Fault
 from .errors import DecodeError
 from .types import BigInt, Map, undefined
@@ -18,7 +18,7 @@ from .types import BigInt, Map, undefined
 _DTYPES = tuple(
     np.dtype(code) for code in "i1 u1 u1 <i2 <u2 <i4 <u4 <f2 <f4 <f8 <i8 <u8 u1 u1".split()
 )
-"""The types of elements by the kind of a view."""
+"""Element types, indexed by view kind."""
 
 _DATA_VIEW = 12
 _TENSOR = ("Tensor", "plasmid-store/tensor")
@@ -30,7 +30,7 @@ _TENSOR_DTYPES = frozenset(
     "bool int8 uint8 int16 uint16 int32 uint32 int64 uint64 float16 float32 float64".split()
 )
 
-_FOREIGN = {
+_UNSUPPORTED = {
     10: "a symbol",
     40: "a class",
     42: "an Error",
@@ -47,10 +47,10 @@ _FOREIGN = {
     82: "code",
     83: "a built-in",
 }
-"""Values of JavaScript without a counterpart in Python, by their extension type."""
+"""JavaScript values that have no Python equivalent, by extension type."""
 
 
-_DAMAGE = (
+_CORRUPTION_ERRORS = (
     ArithmeticError,
     AttributeError,
     LookupError,
@@ -62,7 +62,7 @@ _DAMAGE = (
 
 
 class _Buffer:
-    """An ArrayBuffer. Views lie over its bytes."""
+    """An ArrayBuffer, whose bytes several views may share."""
 
     def __init__(self, data: np.ndarray) -> None:
         self.data = data
@@ -77,7 +77,7 @@ class _Name(tuple):  # type: ignore[type-arg]
 
 
 class Decoder:
-    """One message, with the buffers and refs that the store keeps for it."""
+    """Decodes one message, given the buffers and refs that were stored with it."""
 
     def __init__(
         self, data: bytes, buffers: Sequence[np.ndarray] = (), refs: Sequence[object] = ()
@@ -90,16 +90,16 @@ class Decoder:
         self._is_graph = False
 
     def decode(self) -> Any:
-        """Returns the value. Raises DecodeError with the path of what Python has no type for."""
+        """Returns the value. Raises DecodeError with the path of an unsupported value."""
         try:
             return self._message()
         except Fault as fault:
             raise DecodeError(fault.what, "$" + "".join(reversed(fault.path))) from None
         except RecursionError:
             raise DecodeError("the value is nested too deeply for Python", "$") from None
-        except _DAMAGE as error:
-            # Parts that do not fit together fail where they are used: text for a length, say.
-            raise DecodeError(f"a damaged message: {error!r}", "$") from error
+        except _CORRUPTION_ERRORS as error:
+            # Corrupt data fails where it is used, for example a string in place of a length.
+            raise DecodeError(f"corrupt message: {error!r}", "$") from error
 
     def _message(self) -> Any:
         data = self._data
@@ -121,7 +121,7 @@ class Decoder:
     def _take(self, size: int) -> bytes:
         end = self._at + size
         if end > len(self._data):
-            self._fail("a damaged message: it is cut off")
+            self._fail("corrupt message: it is truncated")
         part = self._data[self._at : end]
         self._at = end
         return part
@@ -132,8 +132,8 @@ class Decoder:
             return self._data[self._at - 1]
         return int.from_bytes(self._take(size), "big")
 
-    def _number(self, value: Any) -> Any:
-        """Gives an object its number."""
+    def _register(self, value: Any) -> Any:
+        """Registers an object as the target of later back references."""
         if self._is_graph:
             self._objects.append(value)
         return value
@@ -151,7 +151,7 @@ class Decoder:
             return self._array(lead & 15)
         if lead < 0xC0:
             begin = self._at
-            self._at = begin + (lead & 31)  # a text that is cut off ends the message, too
+            self._at = begin + (lead & 31)  # `_message` detects a truncated string
             return self._data[begin : self._at].decode()
         if lead >= 0xE0:
             return lead - 256
@@ -168,18 +168,18 @@ class Decoder:
             return struct.unpack(">f", self._take(4))[0]
         if 0xCC <= lead <= 0xD3:
             value = int.from_bytes(self._take(1 << (lead & 3)), "big", signed=lead >= 0xD0)
-            return value if abs(value) <= SAFE else BigInt(value)
+            return value if abs(value) <= MAX_SAFE_INTEGER else BigInt(value)
         if 0xD9 <= lead <= 0xDB:
             return self._take(self._uint(1 << lead - 0xD9)).decode()
         if 0xDC <= lead <= 0xDF:
             count = self._uint(4 if lead & 1 else 2)
             return self._array(count) if lead < 0xDE else self._map(count)
         if lead == 0xC1:
-            self._fail("a damaged message: MessagePack has no byte c1")
+            self._fail("corrupt message: MessagePack has no byte c1")
         return self._extension(lead)
 
     def _array(self, count: int) -> list[Any]:
-        array: list[Any] = self._number([])
+        array: list[Any] = self._register([])
         try:
             for _ in range(count):
                 array.append(self._value())
@@ -189,7 +189,7 @@ class Decoder:
         return array
 
     def _map(self, count: int) -> dict[Any, Any]:
-        value: dict[Any, Any] = self._number({})
+        value: dict[Any, Any] = self._register({})
         key: Any = ""
         try:
             for _ in range(count):
@@ -203,31 +203,31 @@ class Decoder:
             raise
         return value
 
-    def _foreign_map(self, begun: dict[Any, Any], key: Any, count: int) -> dict[Any, Any]:
-        """The rest of a map with other keys than text, which only other encoders write."""
+    def _foreign_map(self, partial: dict[Any, Any], key: Any, count: int) -> dict[Any, Any]:
+        """Reads the rest of a map with non-string keys, which only third-party encoders write."""
         if self._is_graph:
-            self._fail("a damaged message: a key is not text")
-        entries = [*begun.items(), (key, self._value())]
+            self._fail("corrupt message: a key is not a string")
+        entries = [*partial.items(), (key, self._value())]
         entries += [(self._value(), self._value()) for _ in range(count - len(entries))]
         return self._filled(Map(), entries)
 
-    def _text(self) -> str:
+    def _string(self) -> str:
         value = self._value()
-        return value if isinstance(value, str) else self._fail("a damaged message: no text")
+        return value if isinstance(value, str) else self._fail("corrupt message: expected a string")
 
-    def _parts(self, fix: int, lead16: int) -> int:
-        """The length of the array (90, dc) or map (80, de) in an extension, which has no number."""
+    def _container_length(self, fix: int, lead16: int) -> int:
+        """Reads an array (0x90, 0xdc) or map (0x80, 0xde) header without registering it."""
         lead = self._uint(1)
         if fix <= lead < fix + 16:
             return lead - fix
         if lead not in (lead16, lead16 + 1):
-            self._fail("a damaged message: another container is expected")
+            self._fail("corrupt message: unexpected container type")
         return self._uint(4 if lead & 1 else 2)
 
     # ---- extensions ---------------------------------------------------------------------------
 
     def _header(self, lead: int) -> tuple[int, int]:
-        """The size and type of an extension."""
+        """Reads an extension's size and type."""
         size = 1 << lead - 0xD4 if lead >= 0xD4 else self._uint(1 << lead - 0xC7)
         return size, self._uint(1)
 
@@ -235,19 +235,19 @@ class Decoder:
         size, code = self._header(lead)
         end = self._at + size
         if end > len(self._data):
-            self._fail("a damaged message: it is cut off")
+            self._fail("corrupt message: it is truncated")
         reader = _READERS.get(code)
         if reader is None:
             self._refuse(code)
         value = reader(self, size)
         if self._at != end:
-            self._fail(f"a damaged message: an extension of type {code} has another length")
+            self._fail(f"corrupt message: an extension of type {code} has the wrong length")
         return value
 
     def _refuse(self, code: int) -> NoReturn:
-        if code not in _FOREIGN:
+        if code not in _UNSUPPORTED:
             self._fail(f"a newer version wrote this value (extension type {code})")
-        self._fail(f"{_FOREIGN[code]} has no counterpart in Python: put plain data instead")
+        self._fail(f"{_UNSUPPORTED[code]} has no counterpart in Python: put plain data instead")
 
     def _constant(self, _: int) -> Any:
         if self._uint(1) > 1:
@@ -257,26 +257,26 @@ class Decoder:
     def _bigint(self, size: int) -> BigInt:
         return BigInt(int.from_bytes(self._take(size), "big", signed=True))
 
-    def _wide(self, size: int) -> str:
+    def _utf16_string(self, size: int) -> str:
         return self._take(size).decode("utf-16-le", "surrogatepass")
 
-    def _back(self, size: int) -> Any:
-        known = self._known(self._uint(size))
+    def _back_reference(self, size: int) -> Any:
+        known = self._object_at(self._uint(size))
         if isinstance(known, _Name):
             self._refuse(40)
         return known.value if isinstance(known, _Buffer) else known
 
-    def _known(self, number: int) -> Any:
+    def _object_at(self, number: int) -> Any:
         if number >= len(self._objects) or self._objects[number] is None:
-            self._fail(f"a damaged message: it has no object {number}")
+            self._fail(f"corrupt message: back reference to unknown object {number}")
         return self._objects[number]
 
     def _reference(self, size: int) -> Any:
         return self._refs[self._uint(size)]
 
     def _extras(self, _: int) -> Any:
-        """An object that is frozen, or has more than its type tells."""
-        count = self._parts(0x90, 0xDC)
+        """Reads an object with extra state. Only flags such as frozen can be ignored."""
+        count = self._container_length(0x90, 0xDC)
         value = self._value()
         if self._data[self._at] != 0xC0:
             self._fail("an instance of a class has no counterpart in Python: put a plain object")
@@ -287,27 +287,27 @@ class Decoder:
         return value
 
     def _instance(self, _: int) -> NoReturn:
-        self._number(None)
-        self._parts(0x80, 0xDE)
+        self._register(None)
+        self._container_length(0x80, 0xDE)
         self._value()
         self._fail(f"an instance of the class {self._name()[0]}: put a plain object instead")
 
     def _name(self) -> _Name:
         size, code = self._header(self._uint(1))
         if code == 3:
-            return self._known(self._uint(size))
+            return self._object_at(self._uint(size))
         if code != 40:
             self._refuse(code)
         end, index = self._at + size, len(self._objects)
-        self._number(None)
-        name = _Name((self._text(), self._text() if self._at < end else None))
+        self._register(None)
+        name = _Name((self._string(), self._string() if self._at < end else None))
         if self._is_graph:
             self._objects[index] = name
         return name
 
     def _mapping(self, _: int) -> Map:
-        value = self._number(Map())
-        count = self._parts(0x80, 0xDE)
+        value = self._register(Map())
+        count = self._container_length(0x80, 0xDE)
         return self._filled(value, [(self._value(), self._value()) for _ in range(count)])
 
     def _filled(self, value: Map, entries: list[tuple[Any, Any]]) -> Map:
@@ -323,8 +323,10 @@ class Decoder:
         return value
 
     def _set(self, _: int) -> set[Any]:
-        value = self._number(set())
-        return self._filled_set(value, [self._value() for _ in range(self._parts(0x90, 0xDC))])
+        value = self._register(set())
+        return self._filled_set(
+            value, [self._value() for _ in range(self._container_length(0x90, 0xDC))]
+        )
 
     def _filled_set(self, value: set[Any], members: list[Any]) -> set[Any]:
         try:
@@ -341,15 +343,15 @@ class Decoder:
         return value
 
     def _null_object(self, _: int) -> dict[Any, Any]:
-        return self._map(self._parts(0x80, 0xDE))
+        return self._map(self._container_length(0x80, 0xDE))
 
     def _sparse(self, _: int) -> NoReturn:
-        self._fail("an array of mostly empty slots has no counterpart in Python: put a Map")
+        self._fail("a sparse array has no counterpart in Python: put a Map")
 
     # ---- dates --------------------------------------------------------------------------------
 
     def _invalid_date(self, _: int) -> np.datetime64:
-        return self._number(_instant.value_of(None))
+        return self._register(_instant.value_of(None))
 
     def _timestamp(self, size: int) -> Any:
         if size == 12:
@@ -357,32 +359,32 @@ class Decoder:
         elif size in (4, 8):
             nanos, seconds = divmod(self._uint(size), 1 << 34)
         else:
-            self._fail("a damaged message: a timestamp has 4, 8 or 12 bytes")
-        return self._number(_instant.value_of(seconds * 10**9 + nanos))
+            self._fail("corrupt message: a timestamp has 4, 8 or 12 bytes")
+        return self._register(_instant.value_of(seconds * 10**9 + nanos))
 
     def _temporal(self, _: int) -> Any:
-        self._parts(0x90, 0xDC)
-        if self._text() != "Instant":
-            self._fail("a Temporal value has no counterpart in Python: put an Instant or text")
-        return self._number(_instant.value_of(_instant.parse(self._text())))
+        self._container_length(0x90, 0xDC)
+        if self._string() != "Instant":
+            self._fail("a Temporal value has no counterpart in Python: put an Instant or a string")
+        return self._register(_instant.value_of(_instant.parse(self._string())))
 
     # ---- arrays and buffers -------------------------------------------------------------------
 
     def _own_view(self, kind: int, data: bytes) -> Any:
-        """A view of all of its buffer, which only it shows. Both take numbers."""
+        """Returns a view that spans a buffer of its own, and numbers both."""
         buffer = _Buffer(np.frombuffer(data, np.uint8))
-        value = self._number(_view(buffer, kind, 0, len(data) // _DTYPES[kind].itemsize))
-        self._number(buffer)
+        value = self._register(_view(buffer, kind, 0, len(data) // _DTYPES[kind].itemsize))
+        self._register(buffer)
         return value
 
     def _inline_view(self, size: int) -> Any:
         return self._own_view(self._uint(1), self._take(size - 1))
 
     def _buffer(self, size: int) -> _Buffer:
-        return self._number(_Buffer(np.frombuffer(self._take(size), np.uint8)))
+        return self._register(_Buffer(np.frombuffer(self._take(size), np.uint8)))
 
-    def _given_buffer(self, size: int) -> _Buffer:
-        return self._number(_Buffer(self._buffers[self._uint(size)]))
+    def _out_of_band_buffer(self, size: int) -> _Buffer:
+        return self._register(_Buffer(self._buffers[self._uint(size)]))
 
     def _resizable(self, size: int) -> _Buffer:
         begin = self._at
@@ -390,27 +392,27 @@ class Decoder:
         return self._buffer(size - (self._at - begin))
 
     def _any_buffer(self) -> _Buffer:
-        """The buffer of a view: here, or earlier in the message."""
+        """Reads a view's buffer, which is either inline or a back reference."""
         size, code = self._header(self._uint(1))
-        buffer = self._known(self._uint(size)) if code == 3 else _BUFFERS[code](self, size)
-        return buffer if isinstance(buffer, _Buffer) else self._fail("a damaged message")
+        buffer = self._object_at(self._uint(size)) if code == 3 else _BUFFERS[code](self, size)
+        return buffer if isinstance(buffer, _Buffer) else self._fail("corrupt message")
 
-    def _later_view(self, tracks: bool) -> Any:
-        """A view and its buffer. The view has the first number, but needs the buffer."""
+    def _buffer_view(self, tracks_length: bool) -> Any:
+        """Reads a view. Its number is reserved first, because it precedes its buffer's number."""
         index = len(self._objects)
-        self._number(None)
+        self._register(None)
         kind, offset = self._uint(1), self._value()
-        length = None if tracks else self._value()
+        length = None if tracks_length else self._value()
         value = _view(self._any_buffer(), kind, offset, length)
         if self._is_graph:
             self._objects[index] = value
         return value
 
     def _reduced(self, _: int) -> Any:
-        """A Tensor or a table. Other objects of this kind belong to classes of JavaScript."""
+        """Reads a Tensor or a table. Any other reduced object needs a JavaScript class."""
         index = len(self._objects)
-        self._number(None)
-        self._parts(0x90, 0xDC)
+        self._register(None)
+        self._container_length(0x90, 0xDC)
         name = self._name()
         build = _tensor if name == _TENSOR else _TABLES.get(name)
         if build is None:
@@ -423,27 +425,27 @@ class Decoder:
     # ---- packed lists -------------------------------------------------------------------------
 
     def _packed_array(self, _: int) -> list[Any]:
-        value: list[Any] = self._number([])
+        value: list[Any] = self._register([])
         value.extend(self._packed())
         return value
 
     def _packed_map(self, _: int) -> Map:
-        value = self._number(Map())
+        value = self._register(Map())
         keys = self._packed()
         return self._filled(value, list(zip(keys, self._packed())))
 
     def _packed_set(self, _: int) -> set[Any]:
-        value = self._number(set())
+        value = self._register(set())
         return self._filled_set(value, self._packed())
 
     def _packed(self) -> list[Any]:
         lead = self._data[self._at]
         if not (0xC7 <= lead <= 0xC9 or 0xD4 <= lead <= 0xD8):
-            return [self._value() for _ in range(self._parts(0x90, 0xDC))]
+            return [self._value() for _ in range(self._container_length(0x90, 0xDC))]
         self._at += 1
         size, code = self._header(lead)
         if code == 6:
-            return self._packed_texts()
+            return self._packed_strings()
         if code == 8:
             return self._packed_records()
         if code == 12:
@@ -455,10 +457,10 @@ class Decoder:
         if code == 7:
             scale = 10**9 if kind == 6 else 10**6
             dates = [None if at != at else int(at) * scale for at in items.tolist()]
-            return [self._number(_instant.value_of(date)) for date in dates]
+            return [self._register(_instant.value_of(date)) for date in dates]
         if code == 9:
             none = np.iinfo(items.dtype).max
-            return [None if n == none else self._known(n) for n in items.tolist()]
+            return [None if n == none else self._object_at(n) for n in items.tolist()]
         self._fail(f"a newer version wrote this list (extension type {code})")
 
     def _lengths(self) -> list[int | None]:
@@ -468,11 +470,12 @@ class Decoder:
         none = np.iinfo(dtype).max
         return [None if length == none else length for length in lengths.tolist()]
 
-    def _packed_texts(self) -> list[str | None]:
-        lengths, text = self._lengths(), self._text()
+    def _packed_strings(self) -> list[str | None]:
+        lengths, text = self._lengths(), self._string()
         texts: list[str | None] = []
         at = 0
-        # Lengths are in UTF-16 units. Most characters are one unit, and then slices are simpler.
+        # Lengths are in UTF-16 code units. Without surrogate pairs, the string can be sliced
+        # directly.
         if not text or max(text) <= "\uffff":
             for length in lengths:
                 texts.append(None if length is None else text[at : at + length])
@@ -486,42 +489,42 @@ class Decoder:
         return texts
 
     def _packed_records(self) -> list[dict[str, Any]]:
-        keys = [self._text() for _ in range(self._parts(0x90, 0xDC))]
+        keys = [self._string() for _ in range(self._container_length(0x90, 0xDC))]
         count = self._value()
         if count * len(keys) > len(self._data) - self._at:
-            self._fail("a damaged message: it has fewer records than it says")
-        records = [self._number(dict.fromkeys(keys)) for _ in range(count)]
+            self._fail("corrupt message: the record count exceeds the data")
+        records = [self._register(dict.fromkeys(keys)) for _ in range(count)]
         for key in keys:
             column = self._packed()
             if len(column) != count:
-                self._fail("a damaged message: records have values of other numbers")
+                self._fail("corrupt message: a column's length differs from the record count")
             for record, value in zip(records, column):
                 record[key] = value
         return records
 
     def _packed_arrays(self) -> list[list[Any] | None]:
         lengths = self._lengths()
-        arrays = [None if length is None else self._number([]) for length in lengths]
+        arrays = [None if length is None else self._register([]) for length in lengths]
         elements, at = self._packed(), 0
         for array, length in zip(arrays, lengths):
             if array is not None and length is not None:
                 array.extend(elements[at : at + length])
                 at += length
         if at != len(elements):
-            self._fail("a damaged message: packed arrays have other lengths")
+            self._fail("corrupt message: packed array lengths do not match their elements")
         return arrays
 
 
 def _tensor(data: np.ndarray, shape: list[int], strides: list[int], dtype: str) -> np.ndarray:
     if dtype not in _TENSOR_DTYPES or np.dtype(dtype).itemsize != data.itemsize:
-        raise Fault(f"a damaged message: a Tensor of {dtype!r}")
+        raise Fault(f"corrupt message: a Tensor of {dtype!r}")
     elements = data.view(dtype)
     steps = [stride * data.itemsize for stride in strides]
     return np.ndarray(shape, elements.dtype, elements, strides=steps)
 
 
 def _hashable(value: Any) -> Any:
-    """The tuple, frozenset or bytes that a list, set or array was, if it is a key or member."""
+    """Converts a list, set or byte array to a tuple, frozenset or bytes, for use as a key."""
     if type(value) is list:
         return tuple(map(_hashable, value))
     if type(value) is set:
@@ -532,11 +535,11 @@ def _hashable(value: Any) -> Any:
 
 
 def _numbers(items: np.ndarray) -> list[Any]:
-    """Integers become int, as in a list that is not packed."""
+    """Converts packed numbers to a list. Whole floats become ints, as in an unpacked list."""
     values: list[Any] = items.tolist()
     if items.dtype.kind != "f":
         return values
-    whole = (items == np.rint(items)) & (np.abs(items) <= SAFE)
+    whole = (items == np.rint(items)) & (np.abs(items) <= MAX_SAFE_INTEGER)
     whole &= (items != 0) | ~np.signbit(items)
     if not whole.any():
         return values
@@ -544,13 +547,13 @@ def _numbers(items: np.ndarray) -> list[Any]:
 
 
 def _view(buffer: _Buffer, kind: int, offset: int, length: int | None) -> Any:
-    """An array over a part of a buffer. A DataView is plain memory."""
+    """Returns an array over part of a buffer, or a memoryview for a DataView."""
     dtype = _DTYPES[kind]
     end = buffer.data.size if length is None else offset + length * dtype.itemsize
     if length is None:
         end -= (end - offset) % dtype.itemsize
     if not 0 <= offset <= end <= buffer.data.size:
-        raise Fault("a damaged message: a view is outside of its buffer")
+        raise Fault("corrupt message: a view is outside of its buffer")
     part = buffer.data[offset:end]
     return part.data if kind == _DATA_VIEW else part.view(dtype)
 
@@ -559,18 +562,18 @@ def _buffer_value(read: Any) -> Any:
     return lambda decoder, size: read(decoder, size).value
 
 
-_BUFFERS = {17: Decoder._buffer, 18: Decoder._given_buffer, 45: Decoder._resizable}
+_BUFFERS = {17: Decoder._buffer, 18: Decoder._out_of_band_buffer, 45: Decoder._resizable}
 
 _READERS: dict[int, Any] = {
     0: Decoder._constant,
     1: Decoder._bigint,
-    2: Decoder._wide,
-    3: Decoder._back,
+    2: Decoder._utf16_string,
+    3: Decoder._back_reference,
     4: Decoder._reference,
     11: Decoder._extras,
     16: Decoder._invalid_date,
     **{code: _buffer_value(read) for code, read in _BUFFERS.items()},
-    19: lambda decoder, _: decoder._later_view(tracks=False),
+    19: lambda decoder, _: decoder._buffer_view(tracks_length=False),
     20: Decoder._inline_view,
     21: Decoder._mapping,
     22: Decoder._set,
@@ -580,9 +583,9 @@ _READERS: dict[int, Any] = {
     26: Decoder._packed_map,
     27: Decoder._packed_set,
     41: Decoder._instance,
-    46: lambda decoder, _: decoder._later_view(tracks=True),
+    46: lambda decoder, _: decoder._buffer_view(tracks_length=True),
     51: Decoder._temporal,
     53: Decoder._reduced,
     255: Decoder._timestamp,
 }
-"""Reads the payload of an extension, by its type."""
+"""Payload readers, by extension type."""

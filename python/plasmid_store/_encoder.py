@@ -1,4 +1,4 @@
-"""Writes a value as a message: see docs/format.md."""
+"""Encodes a value as a message. See docs/format.md."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from .errors import EncodeError
 from .types import BigInt, Map, Undefined
 
 BUFFER_BYTES = 32768
-"""Arrays from this size on are buffers behind the message (PLASMID_BUFFER_BYTES)."""
+"""Arrays of at low this many bytes are stored as out-of-band buffers (PLASMID_BUFFER_BYTES)."""
 
-PACKED_LEAST = 64
-PACKED_DEPTH = 120
-"""Lists of numbers are packed from this length on, and only in so many other containers."""
+MIN_PACKED_LENGTH = 64
+MAX_PACKED_DEPTH = 120
+"""A list of numbers is packed if it has at low this length and at most this nesting depth."""
 
-SAFE = 2**53 - 1
-_TOO_LONG = "the value takes 4 GiB or more beside its arrays: store long text as bytes"
+MAX_SAFE_INTEGER = 2**53 - 1
+_TOO_LONG = "the value takes 4 GiB or more without its arrays: store long strings as bytes"
 
 KINDS = {
     "i1": 0,
@@ -39,11 +39,11 @@ KINDS = {
     "i8": 10,
     "u8": 11,
 }
-"""The kinds of views by the type of their elements."""
+"""Maps a numpy element type to the format's view kind."""
 
 
 class Encoder:
-    """One message. `out` is the message, `buffers` and `refs` are what it refers to."""
+    """Encodes one message into `out`, and collects the `buffers` and `refs` that it refers to."""
 
     def __init__(self) -> None:
         self.out = bytearray()
@@ -51,17 +51,17 @@ class Encoder:
         self.refs: list[ObjectRef] = []
         self._next = 0
         self._numbers: dict[int, int] = {}
-        self._alive: list[object] = []  # so that no id is used again
+        self._alive: list[object] = []  # prevents id() values from being reused
         self._is_graph = False
         self._depth = 0
 
     def encode(self, value: object) -> bytes:
-        """Returns the message. Raises EncodeError with the path of what cannot be stored."""
+        """Returns the message. Raises EncodeError with the path of an unsupported value."""
         try:
             self._write(value)
-        except Fault as refusal:
-            path = "$" + "".join(reversed(refusal.path))
-            raise EncodeError(refusal.what, path) from None
+        except Fault as fault:
+            path = "$" + "".join(reversed(fault.path))
+            raise EncodeError(fault.what, path) from None
         except RecursionError:
             raise EncodeError("the value is nested too deeply for Python", "$") from None
         except struct.error:  # a length that needs more than 32 bits
@@ -75,7 +75,7 @@ class Encoder:
     def _write(self, value: Any) -> None:
         kind = type(value)
         if kind is str:
-            self._text(value)
+            self._string(value)
         elif kind is int:
             self._integer(value)
         elif kind is float:
@@ -126,7 +126,7 @@ class Encoder:
         elif isinstance(value, (list, tuple)):
             self._list(value)
         elif isinstance(value, str):
-            self._text(_plain(value, str, str.__str__))
+            self._string(_plain(value, str, str.__str__))
         elif isinstance(value, int):
             self._integer(_plain(value, int, int.__int__))
         elif isinstance(value, float):
@@ -137,7 +137,7 @@ class Encoder:
 
     # ---- plain data ---------------------------------------------------------------------------
 
-    def _text(self, text: str) -> None:
+    def _string(self, text: str) -> None:
         try:
             data = text.encode()
         except UnicodeEncodeError:  # a lone surrogate
@@ -151,7 +151,7 @@ class Encoder:
         self.out += data
 
     def _size(self, size: int, lead8: int) -> None:
-        """The header of text (lead8 d9) or bytes (c4)."""
+        """Writes a length header. `lead8` is 0xd9 for a string, or 0xc4 for bytes."""
         if size < 256:
             self.out += bytes((lead8, size))
         elif size < 65536:
@@ -162,7 +162,7 @@ class Encoder:
     def _integer(self, value: int) -> None:
         if 0 <= value < 128 or -32 <= value < 0:
             self.out.append(value & 255)
-        elif not -SAFE <= value <= SAFE:
+        elif not -MAX_SAFE_INTEGER <= value <= MAX_SAFE_INTEGER:
             self._big(value)
         elif value >= 0:
             power = 0 if value < 256 else 1 if value < 65536 else 2 if value < 2**32 else 3
@@ -176,7 +176,7 @@ class Encoder:
         self._extension(1, int(value).to_bytes(size, "big", signed=True))
 
     def _count(self, count: int, fix: int, lead16: int) -> None:
-        """The header of an array (90, dc) or a map (80, de)."""
+        """Writes an array header (`fix` 0x90, `lead16` 0xdc) or a map header (0x80, 0xde)."""
         if count < 16:
             self.out.append(fix | count)
         elif count < 65536:
@@ -205,10 +205,10 @@ class Encoder:
     def _end(self, begin: int) -> None:
         struct.pack_into(">I", self.out, begin - 5, len(self.out) - begin)
 
-    # ---- objects, which have numbers ----------------------------------------------------------
+    # ---- objects, numbered for back references ------------------------------------------------
 
-    def _known(self, value: object, numbers: int = 1) -> bool:
-        """Writes a back reference if the object occurred before. Otherwise gives it its number."""
+    def _write_if_seen(self, value: object, numbers: int = 1) -> bool:
+        """Writes a back reference and returns True for a repeated object; numbers a new one."""
         number = self._numbers.get(id(value))
         if number is not None:
             self._is_graph = True
@@ -221,11 +221,11 @@ class Encoder:
 
     def _list(self, value: Any) -> None:
         if len(value) == 0 and isinstance(value, tuple):
-            self._next += 1  # all empty tuples are one object, which means nothing
-        elif self._known(value):
+            self._next += 1  # CPython shares the empty tuple, so ignore its identity
+        elif self._write_if_seen(value):
             return
         members = tuple(value)
-        is_long = len(members) >= PACKED_LEAST and self._depth <= PACKED_DEPTH
+        is_long = len(members) >= MIN_PACKED_LENGTH and self._depth <= MAX_PACKED_DEPTH
         numbers = _packed_numbers(members) if is_long else None
         if numbers is None:
             self._members(members)
@@ -235,20 +235,20 @@ class Encoder:
         self._end(begin)
 
     def _members(self, members: tuple[Any, ...]) -> None:
-        """Writes a copy of a container, because another thread may change that meanwhile."""
+        """Writes an array. `members` is a copy, since another thread may mutate the original."""
         self._count(len(members), 0x90, 0xDC)
         at = 0
         self._depth += 1
         try:
             for at, member in enumerate(members):  # noqa: B007
                 self._write(member)
-        except Fault as refusal:
-            refusal.path.append(f"[{at}]")
+        except Fault as fault:
+            fault.path.append(f"[{at}]")
             raise
         self._depth -= 1
 
     def _dict(self, value: dict[Any, Any]) -> None:
-        if self._known(value):
+        if self._write_if_seen(value):
             return
         entries = tuple(value.items())
         if isinstance(value, Map) or not all(isinstance(key, str) for key, _ in entries):
@@ -266,21 +266,21 @@ class Encoder:
             for key, member in entries:
                 self._write(key)
                 self._write(member)
-        except Fault as refusal:
+        except Fault as fault:
             is_name = isinstance(key, str) and key.isidentifier()
-            refusal.path.append(f".{key}" if is_name else f"[{key!r:.40}]")
+            fault.path.append(f".{key}" if is_name else f"[{key!r:.40}]")
             raise
         self._depth -= 1
 
     def _set(self, value: Any) -> None:
-        if self._known(value):
+        if self._write_if_seen(value):
             return
         begin = self._begin(22)
         self._members(tuple(value))
         self._end(begin)
 
     def _instant(self, value: datetime.datetime | np.datetime64) -> None:
-        """Writes a Date, or a Temporal.Instant if there are digits after the microseconds."""
+        """Writes a Date, or a Temporal.Instant if the value has sub-microsecond precision."""
         self._next += 1
         nanoseconds = _instant.nanoseconds_of(value)
         if nanoseconds is None:
@@ -310,7 +310,7 @@ class Encoder:
         elif isinstance(value, np.datetime64):
             self._instant(value)
         elif isinstance(value, np.str_):  # item() would drop trailing NULs
-            self._text(str.__str__(value))
+            self._string(str.__str__(value))
         elif isinstance(value, np.bytes_):
             self._write(b"".join([memoryview(value)]))
         else:
@@ -324,21 +324,22 @@ class Encoder:
         if array.dtype.byteorder == ">":
             array = array.astype(array.dtype.newbyteorder("<"))
         if array.ndim == 1 and array.dtype != np.bool_:
-            if not self._known(identity, 2):
+            if not self._write_if_seen(identity, 2):
                 self._view(np.ascontiguousarray(array))
-        elif not self._known(identity):
+        elif not self._write_if_seen(identity):
             self._tensor(array)
 
     def _bytes(self, value: bytes | bytearray) -> None:
-        # Python shares short constants. In JavaScript, shared arrays would change together.
+        # CPython shares short bytes constants. Don't preserve that identity: in JavaScript they
+        # become mutable arrays.
         if isinstance(value, bytes) and len(value) < 256:
             self._next += 2
-        elif self._known(value, 2):
+        elif self._write_if_seen(value, 2):
             return
         self._view(np.frombuffer(value, np.uint8))
 
     def _view(self, array: np.ndarray) -> None:
-        """Writes a contiguous array with one dimension. It and its buffer have their numbers."""
+        """Writes a contiguous 1-D array. The caller has already numbered it and its buffer."""
         kind = KINDS[array.dtype.str[1:]]
         data = array.view(np.uint8)
         if data.size >= BUFFER_BYTES:
@@ -358,18 +359,18 @@ class Encoder:
         self.buffers.append(data)
 
     def _begin_reduced(self, builder: str, module: str, arguments: int) -> int:
-        """Begins an object that a function of Bun builds. Its arguments and `_end` must follow."""
+        """Begins an object that Bun rebuilds with `builder`. Arguments and `_end` must follow."""
         begin = self._begin(53)
         self.out.append(0x92)
         name = self._begin(40)
-        self._text(builder)
-        self._text(module)
+        self._string(builder)
+        self._string(module)
         self._end(name)
         self.out.append(0x90 | arguments)
         return begin
 
     def _table(self, value: object) -> None:
-        if self._known(value, 5):  # also the name, the arguments, the stream and its buffer
+        if self._write_if_seen(value, 5):  # plus name, arguments, stream and buffer
             return
         stream = _arrow.stream_of(value)
         begin = self._begin_reduced("tableOfStream", _arrow.MODULE, 1)
@@ -380,7 +381,7 @@ class Encoder:
         self._end(begin)
 
     def _tensor(self, array: np.ndarray) -> None:
-        """Writes the Tensor of Bun. Fortran's order stays; other gaps and orders need a copy."""
+        """Writes a Tensor. C and Fortran order are preserved; other layouts are copied."""
         is_fortran = array.flags.f_contiguous and not array.flags.c_contiguous
         array = array if is_fortran else np.ascontiguousarray(array).reshape(array.shape)
         flat = array.reshape(-1, order="F" if is_fortran else "C")
@@ -391,15 +392,15 @@ class Encoder:
         for numbers in (array.shape, strides):
             self._next += 1
             self._members(tuple(numbers))
-        self._text(array.dtype.name)
+        self._string(array.dtype.name)
         self._end(begin)
 
     def _memory(self, value: memoryview) -> None:
-        """Writes plain memory, which is an ArrayBuffer."""
+        """Writes a memoryview: plain bytes as an ArrayBuffer, anything else as an array."""
         if value.format != "B" or value.ndim != 1:
             self._array(np.asarray(value), value)
             return
-        if self._known(value):
+        if self._write_if_seen(value):
             return
         data = np.ascontiguousarray(np.frombuffer(value, np.uint8) if value.contiguous else value)
         if data.size >= BUFFER_BYTES:
@@ -410,29 +411,33 @@ class Encoder:
 
 
 def _plain(value: Any, base: type, convert: Callable[[Any], Any]) -> Any:
-    """The contents of a subclass's instance, whatever its own `__str__` or `__int__` returns."""
-    return convert(value) if issubclass(type(value), base) else base(value)  # or of a proxy
+    """Converts a subclass instance to `base`, ignoring any overridden `__str__` or `__int__`."""
+    return (
+        convert(value) if issubclass(type(value), base) else base(value)
+    )  # base() handles proxies
 
 
 def _packed_numbers(values: Any) -> bytes | None:
-    """The numbers of a packed list, if all are integers of up to 32 bits, or all are fractions:
-    a reader takes a whole number in a packed list for an int."""
+    """Packs a list that has only 32-bit integers or only non-integral floats; else returns None.
+
+    Whole floats are excluded because the decoder would read them back as ints.
+    """
     kind = type(values[0])
     if kind not in (int, float) or set(map(type, values)) != {kind}:
         return None
     if kind is float:
         array = np.array(values, "<f8")
         return None if (array == np.rint(array)).any() else b"\x09" + array.tobytes()
-    least, most = min(values), max(values)
+    low, high = min(values), max(values)
     for dtype in ("u1", "i1", "<u2", "<i2", "<i4"):
         limits = np.iinfo(dtype)
-        if limits.min <= least and most <= limits.max:
+        if limits.min <= low and high <= limits.max:
             return bytes((KINDS[dtype[-2:]],)) + np.array(values, dtype).tobytes()
     return None
 
 
 def _strides(shape: tuple[int, ...]) -> list[int]:
-    """The strides of elements without gaps, the last index first. numpy's own may be negative."""
+    """Returns contiguous row-major strides, in elements. numpy's own strides may be negative."""
     strides, step = [], 1
     for length in reversed(shape):
         strides.append(step)

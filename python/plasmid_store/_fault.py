@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 class Fault(Exception):
-    """Goes up through the containers of a value, which add their keys to the path."""
+    """Propagates up through a value's containers, each of which appends its key to `path`."""
 
     def __init__(self, what: str) -> None:
         self.what = what

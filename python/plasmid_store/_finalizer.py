@@ -22,6 +22,7 @@ class Finalizer(functools.partial):  # type: ignore[type-arg]
 hide_from_collector: Any = ctypes.PYFUNCTYPE(None, ctypes.py_object)(
     ("PyObject_GC_UnTrack", ctypes.pythonapi)
 )
-"""Delays a Finalizer until its owner is really freed. The cycle collector finalizes garbage in any
-order, so the program's own `__del__` could otherwise use a ref or store that is already released.
+"""Untracks a Finalizer, so that it runs only when its owner is deallocated. The cycle collector
+finalizes garbage in arbitrary order, so an application's `__del__` could otherwise use a ref or
+store that was already released.
 """

@@ -1,4 +1,4 @@
-"""Converts points in time to and from nanoseconds since 1970, without rounding."""
+"""Converts timestamps to and from nanoseconds since 1970, without rounding."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def _of_datetime64(value: np.datetime64) -> int:
         unit, count = "D", int(value.astype("datetime64[D]").astype(np.int64))
     nanoseconds, rest = divmod(count * _ATTOSECONDS.get(unit, _ATTOSECONDS["W"]), 10**9)
     if rest or abs(nanoseconds) > _MAX_NANOSECONDS:
-        raise Fault("this datetime64 is finer than nanoseconds, or no Date can hold it")
+        raise Fault("this datetime64 is finer than nanoseconds, or outside the range of a Date")
     _check_range(nanoseconds)
     return nanoseconds
 
@@ -65,8 +65,10 @@ def _check_range(nanoseconds: int) -> None:
 
 
 def value_of(nanoseconds: int | None) -> Any:
-    """A datetime in UTC. With nanoseconds it is a pandas.Timestamp, if pandas is installed. What
-    neither can hold is a datetime64."""
+    """Returns a UTC datetime, or a pandas.Timestamp if there are nanoseconds.
+
+    Falls back to a datetime64 if pandas is missing or the value is out of range.
+    """
     if nanoseconds is None:
         return np.datetime64("NaT", "us")
     if nanoseconds % 1000:
@@ -82,13 +84,13 @@ def value_of(nanoseconds: int | None) -> Any:
 
 
 def text_of(nanoseconds: int) -> str:
-    """The text of a Temporal.Instant."""
+    """Formats a timestamp as a Temporal.Instant string."""
     return f"{np.datetime64(nanoseconds, 'ns')}".rstrip("0") + "Z"
 
 
 def parse(text: str) -> int:
     match = _TEXT.fullmatch(text)
     if match is None:
-        raise Fault(f"a damaged message: {text!r:.40} is not an instant")
+        raise Fault(f"corrupt message: {text!r:.40} is not an instant")
     seconds = int(np.datetime64(match[1], "s").astype(np.int64))
     return seconds * 10**9 + int((match[2] or "").ljust(9, "0"))

@@ -1,4 +1,4 @@
-"""Finds and loads the core, and declares its functions: see csrc/include/plasmid.h."""
+"""Finds and loads the native library, and declares its functions. See csrc/include/plasmid.h."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import Any
 from .errors import PlatformError
 
 REF = [c_uint32] * 5
-"""The arguments for a ref: its slot, and the four words of its id."""
+"""A ref as arguments: its slot, then the four words of its id."""
 
 
 class Options(ctypes.Structure):
@@ -145,7 +145,7 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
 
 
 class Core:
-    """The functions of the core, without their prefix. Other Python threads run meanwhile."""
+    """The library's functions, without the `plasmid_` prefix. Calls release the GIL."""
 
     def __init__(self, library: ctypes.CDLL) -> None:
         for name, (result, arguments) in _FUNCTIONS.items():
@@ -155,7 +155,7 @@ class Core:
 
 
 def _host() -> str:
-    """linux-x64 or linux-arm64, which names the core of the package."""
+    """Returns linux-x64 or linux-arm64, the name of the prebuilt library for this machine."""
     machine = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine())
     if sys.platform != "linux" or machine is None:
         what = f"plasmid needs Linux on x64 or arm64, but this is {sys.platform} on {machine}"
@@ -164,7 +164,7 @@ def _host() -> str:
 
 
 def _is_glibc() -> bool:
-    """Asks the C library of this process. musl does not know the question."""
+    """Checks the C library of this process. musl does not support this confstr name."""
     try:
         return (os.confstr("CS_GNU_LIBC_VERSION") or "").startswith("glibc")
     except (OSError, ValueError):
@@ -172,24 +172,24 @@ def _is_glibc() -> bool:
 
 
 def library_path() -> Path:
-    """The built core: PLASMID_LIBRARY, the one in this package, or that of the checkout."""
+    """Finds the library: PLASMID_LIBRARY if set, else in this package, else in the checkout."""
     host = _host()
-    # Bun compiles the second one in the first use of a package from a git URL.
+    # The second name is for a library that Bun compiled on first use after a git install.
     names = [host, f"{host}-{'glibc' if _is_glibc() else 'musl'}"]
     here = Path(__file__).resolve().parent
     checkout = here.parent.parent
-    asked = os.environ.get("PLASMID_LIBRARY")
-    places = [
+    override = os.environ.get("PLASMID_LIBRARY")
+    candidates = [
         *(here / "prebuilds" / name / "libplasmid.so" for name in names),
         checkout / "build" / "release" / "libplasmid.so",
         *(checkout / "prebuilds" / name / "libplasmid.so" for name in names),
     ]
-    for place in [Path(asked)] if asked else places:
-        if place.exists():
-            return place
+    for candidate in [Path(override)] if override else candidates:
+        if candidate.exists():
+            return candidate
     raise PlatformError(
         f"the built library for {host} is missing"
-        + (f": there is no {asked}" if asked else "")
+        + (f": {override} does not exist" if override else "")
         + ". Set PLASMID_LIBRARY to its path, such as "
         f"node_modules/plasmid-store/prebuilds/{host}/libplasmid.so"
     )
@@ -203,15 +203,15 @@ def _load() -> tuple[ctypes.CDLL, ctypes.PyDLL]:
         raise PlatformError(f"the library {path} cannot be loaded: {error}") from error
 
 
-_library, _quick_library = _load()
+_library, _gil_library = _load()
 core: Any = Core(_library)
 
-# These functions take no lock, so they need not let other Python threads run.
-release = _quick_library.plasmid_release
+# These functions never block on a lock, so they are called without releasing the GIL.
+release = _gil_library.plasmid_release
 release.restype, release.argtypes = None, [c_void_p, c_void_p]
-drop = _quick_library.plasmid_drop
+drop = _gil_library.plasmid_drop
 drop.restype, drop.argtypes = None, [c_void_p, c_void_p]
-_detail = _quick_library.plasmid_detail
+_detail = _gil_library.plasmid_detail
 _detail.restype, _detail.argtypes = c_void_p, []
 
 
@@ -221,7 +221,7 @@ class _Thread(threading.local):
 
 
 details: Iterator[bytes] = map(attrgetter("detail.value"), repeat(_Thread()))
-"""Each item is the cause of this thread's last failure. Reading one runs no Python code."""
+"""Each `next()` returns this thread's last error detail, without running Python bytecode."""
 
 bytes_at = ctypes.PYFUNCTYPE(ctypes.py_object, c_void_p, ctypes.c_ssize_t)(
     ("PyBytes_FromStringAndSize", ctypes.pythonapi)

@@ -1,4 +1,4 @@
-"""The sessions of a Store, which serve its threads and its nested calls."""
+"""A pool of sessions, so that a Store supports concurrent and re-entrant calls."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Pool:
         self._forks = _forks
         self._idle = deque([first])
         self._openings: list[Opening] = []
-        # In one step: removes an idle session, and creates the loan whose end puts it back.
+        # Atomically pops an idle session and wraps it in a loan that returns it when dropped.
         sessions = starmap(self._idle.popleft, repeat(()))
         self._loans = map(Finalizer, repeat(self._idle.append), sessions)
 
@@ -48,7 +48,7 @@ class Pool:
             session: Session = loan.args[0]
             if self.closed:
                 raise self._closed_error()
-            if session.is_unsettled:  # a second interrupt cut the cleanup below short
+            if session.is_unsettled:  # a second interrupt aborted an earlier call's cleanup
                 session.settle()
             result = work(session, *arguments)
             if session.is_unsettled:
@@ -59,7 +59,7 @@ class Pool:
                 loan.args[0].settle()
             raise
         finally:
-            del loan  # a traceback would keep it
+            del loan  # otherwise a traceback would keep the loan alive
             if self.closed:
                 self.close()
 
@@ -81,18 +81,19 @@ class Pool:
     def _borrow(self) -> Finalizer | None:
         try:
             return next(self._loans)
-        except IndexError:  # another call was faster
+        except IndexError:  # another call took the last session
             return None
 
     def _grow(self) -> None:
         """Adds an idle session, unless another call takes it first."""
         if self.closed:
             raise self._closed_error()
-        # Opening can outlast a fast timer's interval. Its handler must be able to use the result,
-        # or each handler would start to open a session and be interrupted by the next.
+        # Opening can take longer than a fast timer's interval. The timer's signal handler must be
+        # able to reuse the result, or each handler would start another open and be interrupted by
+        # the next.
         if not self._openings:
             options = Options(flags=OPEN_EXISTING)
-            in_lasting_thread(
+            in_persistent_thread(
                 lambda: open_into(self._openings, self._directory, self._name, options)
             )
         try:
@@ -110,50 +111,50 @@ class Pool:
         return StoreClosedError("the store was closed in this process", self._name)
 
 
-_Order = tuple[Callable[[], Any], "queue.SimpleQueue[Any]"]
+_Request = tuple[Callable[[], Any], "queue.SimpleQueue[Any]"]
 
-_orders: queue.SimpleQueue[_Order] = queue.SimpleQueue()
-_keepers: set[int] = set()
-"""The threads that serve `_orders`. A race can start a second one, which does no harm."""
+_requests: queue.SimpleQueue[_Request] = queue.SimpleQueue()
+_opener_threads: set[int] = set()
+"""Ids of the threads that serve `_requests`. A race can start a second one, which is harmless."""
 
 _forks = 0
-"""How often this process was forked off. A Store belongs to the process that opened it."""
+"""Incremented in each forked child, so that a Store can detect use after a fork."""
 
 
-def _forked() -> None:
-    global _orders, _keepers, _forks
-    _orders, _keepers = queue.SimpleQueue(), set()
+def _reset_after_fork() -> None:
+    global _requests, _opener_threads, _forks
+    _requests, _opener_threads = queue.SimpleQueue(), set()
     _forks += 1
 
 
-os.register_at_fork(after_in_child=_forked)
+os.register_at_fork(after_in_child=_reset_after_fork)
 
 
 def _serve() -> None:
     while True:
-        work, answer = _orders.get()
+        work, reply = _requests.get()
         try:
-            answer.put((work(), None))
+            reply.put((work(), None))
         except BaseException as error:  # the caller raises it
-            answer.put((None, error))
-        del work, answer
+            reply.put((None, error))
+        del work, reply
 
 
-def in_lasting_thread(work: Callable[[], T]) -> T:
+def in_persistent_thread(work: Callable[[], T]) -> T:
     """Runs `work` on a thread that never exits, because a session is closed with its thread."""
     is_main = _thread.get_native_id() == os.getpid()
     # Started early, because Python 3.12 starts no threads once the main script has finished.
-    if not _keepers:
+    if not _opener_threads:
         try:
-            _keepers.add(_thread.start_new_thread(_serve, ()))
+            _opener_threads.add(_thread.start_new_thread(_serve, ()))
         except RuntimeError:
             if not is_main:
                 raise
-    if is_main or _thread.get_ident() in _keepers:
+    if is_main or _thread.get_ident() in _opener_threads:
         return work()
-    answer: queue.SimpleQueue[Any] = queue.SimpleQueue()
-    _orders.put((work, answer))
-    result, error = answer.get()
+    reply: queue.SimpleQueue[Any] = queue.SimpleQueue()
+    _requests.put((work, reply))
+    result, error = reply.get()
     if error is not None:
         raise error
     return result

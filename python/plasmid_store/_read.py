@@ -30,7 +30,7 @@ _RESTORE_S = 60.0
 
 
 class _Lease:
-    """Keeps the bytes of an array in place. numpy's array refers to it."""
+    """The base object of a numpy array. Holds the lease on the array's bytes."""
 
     __slots__ = ("__array_interface__", "_hold")
 
@@ -45,7 +45,7 @@ class _Lease:
 
 
 def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | None:
-    """The parts of a sealed object, or None."""
+    """Returns a sealed object's message, buffers and refs, or None if it is not ready."""
     while True:
         if isinstance(target, str):
             code = core.peek_name(session.at, session.write_name(target))
@@ -63,11 +63,11 @@ def read(session: Session, target: str | ObjectRef, store: RefOwner) -> Parts | 
             code = _restore(session, words, code)
             if code == SPILLED:
                 continue
-            if code in (NO_VIEW, *OUT_OF_SPACE):  # no space for it, or for its view
+            if code in (NO_VIEW, *OUT_OF_SPACE):  # cannot restore it, or map its view
                 code = session.acquire(leased.contexts, core.lease_private, *words)
         if code >= 0:
             return leased.parts(session, store)
-        # A name may have got another object since the lookup.
+        # The name may have been rebound since the lookup; if so, retry.
         if not isinstance(target, str) or code not in (FREED, LOST, NOT_SEALED):
             raise session.failure(code, repr(target) if isinstance(target, str) else str(target))
 
@@ -78,7 +78,7 @@ class _Leased:
     __slots__ = ("_header", "_buffers", "_references")
 
     def contexts(self, session: Session, _: int) -> list[int]:
-        """For `Session.acquire`: those of the buffers, of the refs, and of the in-band part."""
+        """A `Contexts` function: the contexts of the buffers, the refs, and the in-band part."""
         self._header = session.header()
         buffers, references, token, _, _, rows, reference_rows = self._header[6:]
         self._buffers = _rows(BUFFER_ROW, rows, buffers)
@@ -87,7 +87,7 @@ class _Leased:
         return [*contexts, *session.token(token)] if token else contexts
 
     def parts(self, session: Session, store: RefOwner) -> Parts:
-        """Each array ends its own lease, and each ref its handle."""
+        """Each returned array owns its lease, and each ref owns its handle."""
         inband, inband_at = self._header[5], self._header[10]
         data = bytes_at(inband_at, inband) if inband_at else session.data(inband)
         holds = iter(session.holds)
@@ -103,7 +103,7 @@ class _Leased:
             refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
         if inband_at:
             session.settle()
-            core.drain(session.at)  # an idle process must not keep the copied part leased
+            core.drain(session.at)  # release the copied part now, in case this process goes idle
         return data, arrays, refs
 
 
@@ -113,7 +113,7 @@ def _rows(layout: str, address: int, count: int) -> list[tuple[int, ...]]:
 
 
 def _restore(session: Session, words: tuple[int, ...], code: int) -> int:
-    """Reads an object back from disk. SPILLED: it may be read again now."""
+    """Restores a spilled object. Returns SPILLED if the caller should retry the read."""
     deadline = time.monotonic() + _RESTORE_S
     while code == SPILLED:
         result = session.acquire(Session.nothing, core.restore, *words, SLICE_MS)

@@ -1,4 +1,4 @@
-"""Refs to objects."""
+"""References to stored objects."""
 
 from __future__ import annotations
 
@@ -16,15 +16,17 @@ class RefOwner(Protocol):
 
 
 class ObjectRef:
-    """A reference to one object, for ever. The object stays in the store as long as a program has
-    a ref to it. Refs can be part of other values. `export()` gives a text for other processes.
+    """A reference to one immutable object.
+
+    The object stays in the store while any process holds a ref to it. Refs can be nested in stored
+    values. Use `export()` to pass a ref to another process as a string.
     """
 
     __slots__ = ("words", "store", "_handle")
 
     def __init__(self, words: tuple[int, ...], store: RefOwner, handle: Finalizer | None) -> None:
         self.words = words
-        """The slot, which is a hint, and the four words of the id."""
+        """The table slot (only a lookup hint), then the four words of the id."""
         self.store: Any = store
         """The Store that returned this ref."""
         self._handle = handle
@@ -32,7 +34,7 @@ class ObjectRef:
             hide_from_collector(handle)
 
     def export(self) -> str:
-        """Pins the object, and returns text for `store.parse` in any process, Bun's included."""
+        """Pins the object and returns a string for `store.parse` in any Python or Bun process."""
         self.store.pin(self)
         return str(self)
 
@@ -56,14 +58,14 @@ class ObjectRef:
         return self
 
     def __reduce__(self) -> tuple[object, ...]:
-        raise TypeError("a ref cannot be pickled: pass ref.export(), and store.parse() it there")
+        raise TypeError("a ref cannot be pickled: send ref.export(), and call store.parse() on it")
 
 
 def parse(text: str) -> tuple[tuple[int, ...], tuple[int, int, int]]:
-    """Returns the words of an exported ref, and the name of its pin; zeros if it has none."""
+    """Returns the words of an exported ref and the id of its pin (zeros if it has no pin)."""
     match = REF_TEXT.fullmatch(text) if isinstance(text, str) else None
     if match is None:
-        raise InvalidArgumentError(f"this is not the text of a ref: {text!r:.80}")
+        raise InvalidArgumentError(f"not a valid ref string: {text!r:.80}")
     words, slot, pin, first, second = match.groups()
     name = (0, 0, 0) if pin is None else (int(pin), int(first, 16), int(second, 16))
     return (int(slot), *(int(words[at : at + 8], 16) for at in (0, 8, 16, 24))), name

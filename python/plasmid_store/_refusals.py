@@ -1,4 +1,4 @@
-"""Detects values that would lose information in a store, and says what to store instead."""
+"""Detects values that would lose information when stored, and suggests what to store instead."""
 
 from __future__ import annotations
 
@@ -33,11 +33,11 @@ _TABLE_HINTS = {
     "pandas": 'store a table, such as pandas.DataFrame({"value": value})',
     "pyarrow": 'store a table, such as pyarrow.table({"value": value})',
 }
-"""For the arrays of these packages, whose nulls and types numpy cannot hold."""
+"""Hints for arrays from these packages, whose nulls and types numpy cannot represent."""
 
 _BUILT_IN = (dict, list, tuple, set, frozenset, str, int, float)
 _HARMLESS_PACKAGES = ("builtins", "collections", "datetime", "numpy", "pandas", "plasmid_store")
-"""The attributes of their subclasses, such as `numpy.memmap`, are not part of the value."""
+"""Subclasses from these packages, such as `numpy.memmap`, hold no data in their attributes."""
 
 
 def package_of(kind: type) -> str:
@@ -45,7 +45,7 @@ def package_of(kind: type) -> str:
 
 
 def refuse_records(value: object) -> None:
-    """Refuses objects that look like plain data, but would lose their names or their type."""
+    """Rejects objects that look like plain data, but would lose their field names or type."""
     name = type(value).__name__
     if dataclasses.is_dataclass(type(value)):
         raise Fault(f"{name} is a dataclass: store dataclasses.asdict(value)")
@@ -58,7 +58,7 @@ def refuse_records(value: object) -> None:
 
 
 def check_subclass(value: object) -> None:
-    """Warns about the attributes of a stored value, such as the unit of an array subclass."""
+    """Warns if a value's attributes will be lost, such as the unit of an array subclass."""
     kind = type(value)
     if package_of(kind) in _HARMLESS_PACKAGES:
         return
@@ -71,13 +71,13 @@ def check_subclass(value: object) -> None:
 def unsupported(value: object) -> str:
     name = type(value).__name__
     if isinstance(value, np.ma.MaskedArray):
-        return "a masked array has no counterpart in a store: store its .data and its .mask"
+        return "a masked array cannot be stored: store its .data and its .mask"
     hint = _HINTS.get(name)
     if hint is None and hasattr(value, "__array__"):
         only_elements = "store numpy.asarray(value), and any labels, units or masks separately"
         hint = _TABLE_HINTS.get(package_of(type(value)), only_elements)
-    hint = hint or "store dicts, lists, text, numbers, arrays and tables"
-    return f"{name} has no counterpart in a store: {hint}"
+    hint = hint or "store dicts, lists, strings, numbers, arrays and tables"
+    return f"{name} cannot be stored: {hint}"
 
 
 def unsupported_elements(dtype: np.dtype) -> str:

@@ -1,4 +1,4 @@
-"""One open store of the core, and the memory for its arguments and results."""
+"""A native store handle, and the buffer through which calls exchange arguments and results."""
 
 from __future__ import annotations
 
@@ -50,40 +50,40 @@ NO_VIEW = -36
 OUT_OF_SPACE = (STORE_FULL, TABLE_FULL, NO_SPACE, SPILL_LIMIT)
 
 SLICE_MS = 100
-"""The longest wait inside the core, where Python cannot run signal handlers."""
+"""Maximum wait per native call, because Python cannot run signal handlers during one."""
 
-# The core leaves no detail for these codes: a detail would be that of an earlier call.
+# The core sets no detail for these codes, so the current detail would be a stale one.
 _WITHOUT_DETAIL = {NOT_FOUND, TIMED_OUT, NOT_SEALED, FREED, LOST}
 
 
 _RELEASE, _NULL = repeat(release), repeat(None)
 
 Contexts = Callable[["Session", int], Iterable[int]]
-"""Returns the contexts of the leases, handles or drafts that a call took, given its result."""
+"""Given a call's result, returns the release contexts of the leases, handles or drafts it took."""
 
 
 def failure(
     code: int, store: str | None = None, object: str | None = None, cause: str | None = None
 ) -> errors.StoreError:
-    """The exception for a negative code; by default one that this thread's last call returned."""
+    """Builds the exception for an error code. `cause` defaults to this thread's last detail."""
     what = cause or _cause(code, next(details))
     name = core.error_name(code).decode()
     return errors.BY_CODE.get(f"ERR_PLASMID_{name}", errors.SystemError)(what, store, object)
 
 
-def _cause(code: int, said: bytes) -> str:
-    is_useful = said and code not in _WITHOUT_DETAIL
-    return (said if is_useful else core.error_message(code)).decode(errors="replace")
+def _cause(code: int, detail: bytes) -> str:
+    is_useful = detail and code not in _WITHOUT_DETAIL
+    return (detail if is_useful else core.error_message(code)).decode(errors="replace")
 
 
 Opening = tuple[int, bytes, ctypes.c_void_p, Finalizer]
-"""The result of plasmid_open, its detail, the store's address, and what drops the store."""
+"""plasmid_open's result code, its error detail, the store's address, and the store's finalizer."""
 
 
 def open_into(openings: list[Opening], directory: str, name: str, options: Options) -> None:
-    """Opens a store and appends the outcome in one step, before a signal handler can run."""
+    """Opens a store and appends the outcome atomically with respect to signal handlers."""
     at = ctypes.c_void_p()
-    # The core closes and frees a store that is dropped. `filter` skips one that never opened.
+    # plasmid_drop closes and frees the store. `filter` skips it if the open failed.
     dropper = Finalizer(list, map(drop, [None], filter(None, [at])))
     hide_from_collector(dropper)
     codes = map(core.open, [os.fsencode(directory)], [name.encode()], [options], [at])
@@ -97,12 +97,12 @@ def open_session(directory: str, name: str, options: Options) -> Session:
 
 
 class Session:
-    """Serves one call at a time. The core closes it when the thread that opened it exits."""
+    """Handles one call at a time. The core closes it when the thread that opened it exits."""
 
     def __init__(self, name: str, opening: Opening) -> None:
-        code, said, at, self._dropper = opening
+        code, detail, at, self._dropper = opening
         if code < 0:
-            raise failure(code, name, cause=_cause(code, said))
+            raise failure(code, name, cause=_cause(code, detail))
         if code == COPIED_IN_USE:
             warnings.warn(
                 f'the store "{name}" is a copy, made while a process had the store open or after '
@@ -115,9 +115,10 @@ class Session:
         self.at = self._as_parameter_ = at.value
         self.name = name
         self.client: int = core.context(at, 0)
-        """The base of all contexts; the same for all sessions of this process on one segment."""
+        """Base of the release contexts; shared by this process's sessions on one segment.
+        """
         self.holds: list[Finalizer] = []
-        """The leases, handles and drafts that the current call has taken, in order."""
+        """The leases, handles and drafts that the current call has acquired, in order."""
         self.is_unsettled = False
         self._results: list[tuple[int, bytes]] = []
         self._last = (0, b"")
@@ -127,16 +128,17 @@ class Session:
         self._memory = memoryview(exchange).cast("B")
 
     def acquire(self, contexts_of: Contexts, function: Callable[..., int], *arguments: Any) -> int:
-        """Calls the core, adds what it took to `holds`, and returns its result."""
+        """Calls the core, adds the resources it acquired to `holds`, and returns its result."""
         self.is_unsettled = True
         self._contexts_of = contexts_of
-        # One step, so that no interrupt loses the result, and no nested call replaces the detail.
+        # A single C-level step, so an interrupt cannot lose the result, and a nested call cannot
+        # overwrite the detail.
         self._results.extend(zip(starmap(function, ((self.at, *arguments),)), details))
         self._claim(contexts_of)
         return self._last[0]
 
     def _claim(self, contexts_of: Contexts) -> None:
-        """Creates each hold exactly once, even if this is interrupted anywhere and repeated."""
+        """Creates each hold exactly once, even if this method is interrupted and called again."""
         if self._results:
             code, _ = self._last = self._results[0]
             self._unclaimed = iter(contexts_of(self, code) if code >= 0 else ())
@@ -145,7 +147,7 @@ class Session:
         self._contexts_of = None
 
     def settle(self) -> None:
-        """Ends a call: releases what it took, unless a ref or an array now owns that."""
+        """Finishes a call: releases its holds, except those that a ref or an array now owns."""
         if self._contexts_of is not None:
             self._claim(self._contexts_of)
         self.holds.clear()
@@ -153,11 +155,11 @@ class Session:
         self.is_unsettled = False
 
     def token(self, token: int) -> tuple[int]:
-        """For `acquire`: the result is a token."""
+        """A `Contexts` function for calls that return a token."""
         return (self.client + token,)
 
     def nothing(self, _: int) -> tuple[()]:
-        """For `acquire`: the call takes nothing."""
+        """A `Contexts` function for calls that acquire nothing."""
         return ()
 
     def close(self) -> None:
@@ -172,7 +174,7 @@ class Session:
         return failure(code, self.name, object, self.cause(code))
 
     def check(self, code: int, object: str | None = None) -> int:
-        """Returns the code if it is not negative, and else raises its error."""
+        """Raises the error for a negative code, and returns any other code."""
         if code < 0:
             raise self.failure(code, object)
         return code
@@ -183,7 +185,7 @@ class Session:
         return stats
 
     def write_name(self, name: str) -> int:
-        """Puts the name of an object where the next call finds it. Returns its length."""
+        """Writes an object name to the exchange buffer, and returns its length in bytes."""
         data = name_bytes(name)
         self._memory[EXCHANGE_NAME : EXCHANGE_NAME + len(data)] = data
         return len(data)
@@ -199,7 +201,7 @@ class Session:
         return struct.unpack_from(EXCHANGE_HEADER, self._memory)
 
     def ref(self) -> tuple[int, ...]:
-        """The object that the last call made or found."""
+        """The ref of the object that the last call created or found."""
         return struct.unpack_from("<5I", self._memory)
 
     def fits(self, size: int) -> bool:
@@ -208,9 +210,9 @@ class Session:
 
 @functools.lru_cache(1024)
 def name_bytes(name: Any) -> bytes:
-    """Checks the name of an object: any text of 1 to 512 bytes, except the text of a ref."""
+    """Validates and encodes an object name: 1 to 512 bytes of UTF-8, and not a ref string."""
     if not isinstance(name, str):
-        raise errors.BadNameError(f"the name of an object is {type(name).__name__}, not text")
+        raise errors.BadNameError(f"an object name must be a string, got {type(name).__name__}")
     try:
         data = name.encode()
     except UnicodeEncodeError:
@@ -218,12 +220,10 @@ def name_bytes(name: Any) -> bytes:
     if not 0 < len(data) <= NAME_BYTES:
         raise errors.BadNameError(f"the name {name!r:.80} has {len(data)} bytes, not 1 to 512")
     if is_ref_text(name):
-        raise errors.BadNameError(
-            f"{name!r:.80} is the text of a ref, and always means that object"
-        )
+        raise errors.BadNameError(f"{name!r:.80} is a ref string, which cannot be used as a name")
     return data
 
 
 def is_ref_text(text: object) -> bool:
-    """Whether this is the text of a ref, which is never a name."""
+    """Returns whether this is a ref string. Such a string is never treated as a name."""
     return isinstance(text, str) and REF_TEXT.fullmatch(text) is not None

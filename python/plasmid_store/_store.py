@@ -23,7 +23,7 @@ from ._library import (
     Stats,
     core,
 )
-from ._pool import Pool, in_lasting_thread
+from ._pool import Pool, in_persistent_thread
 from ._read import Parts, read
 from ._ref import ObjectRef, parse
 from ._session import (
@@ -48,14 +48,14 @@ from .errors import (
 )
 
 Target = Union[str, ObjectRef]
-"""An object: its ref, the text of one, or the name that it is bound to."""
+"""Identifies an object: a ref, a ref string, or a name that is bound to the object."""
 
 
 class Store:
-    """A store of immutable objects in shared memory. Any process of this user may open it by name.
+    """A store of immutable objects in shared memory. The user's other processes open it by name.
 
-    All threads of a process can use one Store, and so can signal handlers and finalizers. A forked
-    child must open it again.
+    A Store is thread-safe, and can be used from signal handlers and finalizers. A forked child
+    must open the store again.
 
     >>> with Store.open("features", capacity="1GiB") as store:
     ...     ref = store.put({"id": 7, "rows": numpy.zeros(1_000_000)}, name="latest")
@@ -63,7 +63,7 @@ class Store:
     """
 
     def __init__(self, session: Session, directory: str, full_timeout: float) -> None:
-        """Programs call `Store.open`."""
+        """Internal. Use `Store.open`."""
         self.name = session.name
         self._pool = Pool(session, directory)
         self._directory = directory
@@ -82,15 +82,15 @@ class Store:
         max_clients: int = 0,
         full_timeout: float = 0.1,
     ) -> Store:
-        """Opens the store of this name, or makes it.
+        """Opens the named store, creating it if it does not exist.
 
-        capacity: bytes, or text like "2GiB". By default that of the existing store. A new one gets
-            the least of 1 GiB, half of the file system, and half of the memory.
-        directory: by default PLASMID_DIRECTORY, or this user's directory in /dev/shm.
-        must_exist: raises StoreNotFoundError instead of making the store.
-        lifetime: "last-close" ends a new store with its last process.
-        max_objects, max_clients: limits of a new store; 0 selects the defaults.
-        full_timeout: how many seconds a put may wait for space.
+        capacity: bytes, or a string like "2GiB". Defaults to the existing store's capacity, or for
+            a new store to the smallest of 1 GiB, half the file system, and half the memory.
+        directory: defaults to PLASMID_DIRECTORY, or this user's directory in /dev/shm.
+        must_exist: raise StoreNotFoundError instead of creating the store.
+        lifetime: with "last-close", a new store is destroyed when the last process closes it.
+        max_objects, max_clients: limits for a new store; 0 selects the defaults.
+        full_timeout: seconds that a put may wait for space.
         """
         _check_store_name(name)
         if lifetime not in ("explicit", "last-close"):
@@ -114,15 +114,15 @@ class Store:
             | (OPEN_EXISTING if must_exist else 0)
             | (OPEN_LAST_CLOSE if lifetime == "last-close" else 0),
         )
-        is_any = capacity is None and not must_exist
-        session = in_lasting_thread(
-            lambda: (_open_any if is_any else open_session)(path, name, options)
+        accepts_any_capacity = capacity is None and not must_exist
+        session = in_persistent_thread(
+            lambda: (_open_any if accepts_any_capacity else open_session)(path, name, options)
         )
         return cls(session, path, full_timeout)
 
     @staticmethod
     def destroy(name: str, *, directory: str | os.PathLike[str] | None = None) -> None:
-        """Ends the store for every process. Arrays that were read from it stay good."""
+        """Destroys the store for all processes. Arrays that were already read stay valid."""
         _check_store_name(name)
         code = core.destroy(os.fsencode(directory_of(directory)), name.encode())
         if code < 0:
@@ -142,11 +142,15 @@ class Store:
         replace: bool = False,
         pin: bool | Literal["name"] = False,
     ) -> ObjectRef:
-        """Puts a value, and returns its ref. Large arrays and tables are copied once, into place.
+        """Stores a value and returns its ref. Large arrays and tables are copied only once.
 
-        name: binds the object to this name. replace: also if it is taken.
-        pin: keeps the object until `unpin` or `free`; "name": as long as its name is bound to it.
-        Raises EncodeError with the path of what cannot be stored; StoreFullError, NameTakenError.
+        name: a name to bind to the object.
+        replace: rebind the name if it is already taken.
+        pin: True keeps the object until `unpin` or `free`; "name" keeps it while its name is bound
+            to it.
+
+        Raises StoreFullError, NameTakenError, or EncodeError with the path of the unsupported
+        value.
         """
         if isinstance(pin, str) and pin != "name":
             raise InvalidArgumentError(f'pin is {pin!r}, not True or "name"', self.name)
@@ -165,26 +169,29 @@ class Store:
     # ---- get ----------------------------------------------------------------------------------
 
     def get(self, target: Target, timeout: float | None = 60.0) -> Any:
-        """Returns the value. Waits until the object is sealed, or the name is bound: for at most
-        `timeout` seconds, or without a limit if it is None.
+        """Returns the target's value, waiting until the object is sealed or the name is bound.
 
-        Arrays and tables are read-only views of shared memory. They keep the object, also after
-        `close`.
-        Raises TimedOutError, FreedError, ObjectLostError; DecodeError if Python has no such type.
+        timeout: maximum wait in seconds; None waits indefinitely.
+
+        Arrays and tables are read-only views of shared memory. They keep the object alive, even
+        after `close`.
+
+        Raises TimedOutError, FreedError, ObjectLostError, or DecodeError if the value has no Python
+        equivalent.
         """
-        target = self._meant(target)
+        target = self._resolve(target)
         parts = self._read(target)
         if parts is None:
             parts = self._await(target, _deadline(timeout))
         return Decoder(*parts).decode()
 
     def peek(self, target: Target, default: Any = None) -> Any:
-        """Returns the value if it is there now, and else `default`."""
-        parts = self._read(self._meant(target))
+        """Returns the value if it is available now, otherwise `default`. Never waits for it."""
+        parts = self._read(self._resolve(target))
         return default if parts is None else Decoder(*parts).decode()
 
-    def _meant(self, target: Target) -> Target:
-        """The target itself, or the ref whose text it is: such a text is never a name."""
+    def _resolve(self, target: Target) -> Target:
+        """Parses a ref string into a ref, and returns any other valid target unchanged."""
         if isinstance(target, str):
             return self.parse(target) if is_ref_text(target) else target
         _words(target)
@@ -212,27 +219,30 @@ class Store:
     def wait(
         self, targets: Iterable[Target], *, count: int | None = None, timeout: float | None = None
     ) -> tuple[list[Target], list[Target]]:
-        """Waits until `count` of the targets are ready, by default all: a get would not wait for
-        them, because they are sealed, bound, or gone for good. Returns those that are ready, and
-        the others, as they are at the timeout."""
+        """Waits until `count` of the targets (default: all) are ready, or `timeout` seconds pass.
+
+        A target is ready if `get` would not block: it is sealed, bound, or permanently gone.
+        Returns two lists: the ready targets and the pending ones.
+        """
         wanted = list(targets)
         needed = len(wanted) if count is None else count
         if not 0 <= needed <= len(wanted):
             raise InvalidArgumentError(f"count is {count} of {len(wanted)} targets", self.name)
         deadline = _deadline(timeout)
-        meant = [_parsed(target, self) for target in wanted]
-        ready = [self._is_ready(target) for target in meant]
+        resolved = [_parsed(target, self) for target in wanted]
+        ready = [self._is_ready(target) for target in resolved]
         if sum(ready) < needed and time.monotonic() < deadline:
             with Waiter(self._directory, self.name) as waiter:
                 while sum(ready) < needed and time.monotonic() < deadline:
                     watched = [
                         is_ready or waiter.watch(_watched(target))
-                        for target, is_ready in zip(meant, ready)
+                        for target, is_ready in zip(resolved, ready)
                     ]
                     if sum(watched) < needed:
                         waiter.sleep(deadline)
                     ready = [
-                        is_ready or self._is_ready(target) for target, is_ready in zip(meant, ready)
+                        is_ready or self._is_ready(target)
+                        for target, is_ready in zip(resolved, ready)
                     ]
         return (
             [target for target, is_ready in zip(wanted, ready) if is_ready],
@@ -243,18 +253,18 @@ class Store:
         return self._state(target) not in (NOT_FOUND, NOT_SEALED)
 
     def _state(self, target: Target) -> int:
-        """0 if the object is there, or the code that tells why not."""
+        """Returns 0 if the object is available, otherwise the error code that says why not."""
         return self._pool.run(_state, _parsed(target, self))
 
     def exists(self, target: Target) -> bool:
-        """Whether the object is sealed and there, or the name is bound."""
+        """Returns whether the object is sealed and still stored, or whether the name is bound."""
         return self._state(target) == 0
 
     def __contains__(self, target: Target) -> bool:
         return self.exists(target)
 
     def find(self, name: str) -> ObjectRef | None:
-        """A ref to the object that the name is bound to now; None if there is none."""
+        """Returns a ref to the object currently bound to the name, or None."""
         return self._pool.run(self._find, name)
 
     def _find(self, session: Session, name: str) -> ObjectRef | None:
@@ -265,8 +275,11 @@ class Store:
         return ObjectRef(session.ref(), self, session.holds[-1])
 
     def parse(self, text: str, *, adopt: bool = False) -> ObjectRef:
-        """The ref of a text that `ref.export()` returned, in Python or Bun. With `adopt` it
-        replaces the pin of the text: of several readers that try this, one gets the object."""
+        """Returns the ref for a string from `ref.export()` in Python or Bun.
+
+        adopt: also remove the pin that the export added. If several readers try to adopt the same
+            string, only one succeeds.
+        """
         return self._pool.run(self._parse, text, adopt)
 
     def _parse(self, session: Session, text: str, adopt: bool) -> ObjectRef:
@@ -276,7 +289,7 @@ class Store:
         return ObjectRef(session.ref(), self, session.holds[-1])
 
     def pin(self, target: Target) -> None:
-        """Adds a pin: the object stays until `unpin` or `free`, beyond the end of this process."""
+        """Pins the object: it stays until `unpin` or `free`, even after this process exits."""
         self._change(target, core.pin)
 
     def unpin(self, target: Target) -> None:
@@ -284,33 +297,38 @@ class Store:
         self._change(target, core.unpin)
 
     def touch(self, target: Target) -> None:
-        """Makes the object the most recently used one, so that it is evicted last."""
+        """Marks the object as most recently used, so that it is evicted last."""
         self._change(target, core.touch)
 
     def free(self, target: Target) -> bool:
-        """Frees the object, even if processes or pins keep it. Arrays stay good, and the space is
-        free when the last one ends. Returns False if there was nothing to free."""
+        """Frees the object, even if it is referenced or pinned.
+
+        Existing arrays stay valid, and the space is reclaimed when the last one is released.
+        Returns False if there was nothing to free.
+        """
         return self._change(target, core.free, NOT_FOUND, FREED, LOST)
 
-    def _change(self, target: Target, call: Callable[..., int], *harmless: int) -> bool:
-        """Returns False if the call fails with one of the `harmless` codes."""
+    def _change(self, target: Target, call: Callable[..., int], *ignored: int) -> bool:
+        """Returns False if the call fails with one of the `ignored` codes."""
 
         def change(session: Session) -> bool:
             code = _call(session, _parsed(target, self), call, Session.nothing)
-            return code not in harmless and session.check(code, _text(target)) >= 0
+            return code not in ignored and session.check(code, _text(target)) >= 0
 
         return self._pool.run(change)
 
     # ---- the store itself ---------------------------------------------------------------------
 
     def stats(self) -> dict[str, int]:
-        """The numbers of plasmid_stats, such as `capacity`, `used`, `objects` and `leases`."""
+        """Returns the store's statistics, such as `capacity`, `used`, `objects` and `leases`."""
         stats = self._pool.run(Session.stats)
         return {name: getattr(stats, name) for name, *_ in Stats._fields_}
 
     def close(self) -> None:
-        """Closes this Store; a second call does nothing. Its refs no longer keep objects. Arrays
-        stay good."""
+        """Closes this Store. Closing it again is a no-op.
+
+        Its refs no longer keep their objects alive. Arrays that were already read stay valid.
+        """
         self._pool.close()
 
     def __enter__(self) -> Store:
@@ -328,19 +346,19 @@ class Store:
         return f"<Store {self.name!r}{' closed' if self.closed else ''}>"
 
     def __reduce__(self) -> tuple[object, ...]:
-        raise TypeError("a Store cannot be pickled: open it by its name in the other process")
+        raise TypeError("a Store cannot be pickled: open it by name in the other process")
 
 
 def _deadline(timeout: float | None) -> float:
     if timeout is None:
         return math.inf
     if math.isnan(timeout):
-        raise InvalidArgumentError("the timeout is NaN: give seconds, or None")
+        raise InvalidArgumentError("the timeout is NaN: pass seconds, or None")
     return time.monotonic() + timeout
 
 
 def _open_any(directory: str, name: str, options: Options) -> Session:
-    """Opens a store of any capacity, or makes one. Others may make or destroy it meanwhile."""
+    """Opens a store of any capacity or creates one, retrying if other processes interfere."""
     existing = Options(flags=options.flags | OPEN_EXISTING)
     while True:
         try:
@@ -364,7 +382,7 @@ def _state(session: Session, target: Target) -> int:
 
 
 def _call(session: Session, target: Target, call: Callable[..., int], contexts_of: Contexts) -> int:
-    """Calls the core with the object. If its name got another one meanwhile, tries again."""
+    """Calls the core on the target's object. Retries if a name was rebound in the meantime."""
     if not isinstance(target, str):
         return session.acquire(contexts_of, call, *_words(target))
     while True:
@@ -378,11 +396,11 @@ def _call(session: Session, target: Target, call: Callable[..., int], contexts_o
 def _words(target: ObjectRef) -> tuple[int, ...]:
     if isinstance(target, ObjectRef):
         return target.words
-    raise InvalidArgumentError(f"neither a ref nor a name: {target!r:.80}")
+    raise InvalidArgumentError(f"expected a ref or a name: {target!r:.80}")
 
 
 def _parsed(target: Target, store: Store) -> Target:
-    """The target itself, or the ref whose text it is. That ref keeps nothing."""
+    """Like `Store._resolve`, but the returned ref does not keep its object alive."""
     return ObjectRef(parse(target)[0], store, None) if is_ref_text(target) else target
 
 
@@ -396,4 +414,4 @@ def _text(target: Target) -> str:
 
 def _check_store_name(name: str) -> None:
     if not isinstance(name, str) or "\0" in name:
-        raise BadNameError(f"the name of a store is {name!r:.80}, not text without NUL")
+        raise BadNameError(f"a store name must be a string without NUL, got {name!r:.80}")

@@ -1,4 +1,4 @@
-"""Waits for objects and names without holding up other threads."""
+"""Waits for objects and names without blocking other threads."""
 
 from __future__ import annotations
 
@@ -16,11 +16,12 @@ from ._library import EVENT_COLLECT, OPEN_EXISTING, Options, core
 from ._session import open_session
 
 _SLICE_S = 1.0
-"""The core wakes a waiter. This is how soon it notices that its Store was closed."""
+"""Maximum sleep. The core wakes waiters, so this only bounds the time to notice a closed Store."""
 
 _NESTED_SLICE_S = 0.005
-"""A thread has one wake-up socket, which belongs to its outermost waiter. A wait in a signal
-handler or finalizer that interrupts that one polls at this interval."""
+"""Poll interval of a nested wait, in a signal handler or finalizer. It cannot be woken, because the
+thread's only wake-up socket belongs to the outermost waiter.
+"""
 
 
 class _Thread(threading.local):
@@ -31,7 +32,7 @@ _thread = _Thread()
 
 
 class Waiter:
-    """A session of this thread alone. Objects that it was woken for stay until it ends."""
+    """Waits on a session of its own. Objects that woke it are retained until it is closed."""
 
     def __init__(self, directory: str, name: str) -> None:
         session = self._session = open_session(directory, name, Options(flags=OPEN_EXISTING))
@@ -65,17 +66,17 @@ class Waiter:
             _thread.outermost = None
 
     def watch(self, target: str | tuple[int, ...]) -> bool:
-        """Returns whether the target is ready. If not, `sleep` ends when that may have changed."""
+        """Returns whether the target is ready. If not, a change to it will wake `sleep`."""
         session = self._session
         if isinstance(target, str):
             return session.check(core.watch_name(session.at, session.write_name(target))) == 0
         return session.check(core.watch(session.at, *target)) == 0
 
     def sleep(self, deadline: float) -> None:
-        """Sleeps until a watched target may be ready, for a second, or until the deadline."""
+        """Sleeps until a watched target may be ready or the deadline passes; at most one second."""
         seconds = min(_NESTED_SLICE_S if self._is_nested else _SLICE_S, deadline - time.monotonic())
         for socket, _ in self._poll.poll(max(0, seconds * 1000)):
             os.read(socket, 64)
         if core.events(self._session.at) & EVENT_COLLECT:
-            gc.collect()  # another process needs space, which cycles here may keep
+            gc.collect()  # another process needs space that garbage here may be holding
             core.drain(self._session.at)

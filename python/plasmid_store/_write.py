@@ -20,19 +20,19 @@ from ._session import OUT_OF_SPACE, SLICE_MS, SPILL_LIMIT, STORE_FULL, TABLE_FUL
 from .errors import StoreFullError
 
 _SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}
-"""The values of `enum plasmid_shortage` for which a put ends weak pins, by its error."""
+"""Maps a put's error code to the `plasmid_shortage` values for which it releases weak pins."""
 
-_RIVALS_S = 5.0
+_CONCURRENT_PUT_WAIT_S = 5.0
 """How long a put waits for space that the unfinished puts of other threads may be using."""
 
 _writers: dict[int, int] = {}
-"""The client that each thread is copying buffers to, by the thread's id."""
+"""Maps the id of each thread that is copying buffers to the client it is writing to."""
 
 
 def put(
     session: Session, encoder: Encoder, message: bytes, name: str | None, flags: int, timeout: float
 ) -> tuple[int, ...]:
-    """Returns the words of the new object. Its handle is the last of `session.holds`."""
+    """Returns the new object's ref words. Its handle is the last item of `session.holds`."""
     is_plain = not (encoder.buffers or encoder.refs or flags or name is not None)
     if is_plain and session.fits(len(message)):
         session.write_data(message)
@@ -96,7 +96,7 @@ def _put_item(
 
 
 def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream]) -> int:
-    """Copies the pieces of streams into place, because the core only takes contiguous buffers."""
+    """Writes through a draft, because put_many cannot take a stream that is in pieces."""
     item.flags |= ITEM_RAW
     try:
         draft = session.acquire(Session.token, core.create, item)
@@ -115,15 +115,15 @@ def _put_draft(session: Session, item: Item, buffers: list[np.ndarray | Stream])
         session.settle()
         raise
     finally:
-        core.drain(session.at)  # an idle process must not keep the draft, its name or its lease
+        core.drain(session.at)  # release the draft, name and lease before this process idles
 
 
 def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: float) -> int:
-    """Collects garbage, spills, moves arrays to private memory; then asks other processes."""
+    """Frees space: collects garbage, spills, privatizes views, then asks other processes."""
     at = session.at
     gc.collect()
     core.drain(at)
-    had_rivals = _has_rivals(session)
+    had_other_writers = _has_other_writers(session)
     code = _spill(session, attempt, attempt(), size)
     start = time.monotonic()
     core.reap(at)
@@ -132,28 +132,28 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
         if waited < timeout and core.others(at) > 0:
             if core.collection_due(at) == 1:
                 core.request_collection(at)
-                core.collection_asked(at)  # not of this process
+                core.collection_asked(at)  # discard the request that this process got itself
             core.wait_space(at, math.ceil(min((timeout - waited) * 1000, SLICE_MS)))
-        elif waited < _RIVALS_S and (had_rivals or _has_rivals(session)):
+        elif waited < _CONCURRENT_PUT_WAIT_S and (had_other_writers or _has_other_writers(session)):
             time.sleep(0.001)
         elif not any(core.end_weak_pins(at, kind) > 0 for kind in _SHORTAGES.get(code, (0,))):
             break
-        had_rivals = _has_rivals(session)
+        had_other_writers = _has_other_writers(session)
         code = _spill(session, attempt, attempt(), size)
     if code != STORE_FULL:
         return code
     what = session.cause(code).split(". ")[0].rstrip(".")
-    what += f": {size:,} bytes asked, {session.stats().largest:,} is the largest free extent"
+    what += f": {size:,} bytes requested, {session.stats().largest:,} is the largest free extent"
     raise StoreFullError(what, session.name)
 
 
-def _has_rivals(session: Session) -> bool:
+def _has_other_writers(session: Session) -> bool:
     own = threading.get_ident()
     return any(at != own and client == session.client for at, client in _writers.copy().items())
 
 
 def _spill(session: Session, attempt: Callable[[], int], code: int, size: int) -> int:
-    """Spills, then moves arrays to private memory, until the attempt has space, or that is all."""
+    """Spills, then moves views to private memory, until the put fits or neither helps."""
     while code == STORE_FULL and core.spill(session.at, size) > 0:
         code = attempt()
     while code == STORE_FULL and core.privatize(session.at, min(1 << 30, memory_limit() // 8)) > 0:
@@ -162,5 +162,5 @@ def _spill(session: Session, attempt: Callable[[], int], code: int, size: int) -
 
 
 def _address(data: np.ndarray | Stream) -> int:
-    """0 for a stream, whose bytes the core then only reserves."""
+    """Returns 0 for a stream, so that the core reserves its space without copying."""
     return 0 if isinstance(data, Stream) or not data.size else data.__array_interface__["data"][0]

@@ -1,10 +1,10 @@
-"""The exceptions of this package. They have the names and codes of those in Bun."""
+"""This package's exceptions. Their names and codes match the errors in Bun."""
 
 from __future__ import annotations
 
 
 class PlasmidError(Exception):
-    """The base of all errors. `code` never changes, and is the same in Bun."""
+    """Base class of all errors. `code` is stable across versions, and is the same in Bun."""
 
     code = "ERR_PLASMID"
 
@@ -15,7 +15,7 @@ class PlasmidError(Exception):
 def _unpickled(
     kind: type[PlasmidError], args: tuple[str, ...], attributes: dict[str, object]
 ) -> PlasmidError:
-    """An error of another process. Its text is complete, so `__init__` does not run again."""
+    """Rebuilds a pickled error. Skips `__init__`, because the message is already formatted."""
     error = kind.__new__(kind)
     error.args = args
     error.__dict__.update(attributes)
@@ -23,15 +23,15 @@ def _unpickled(
 
 
 class StoreError(PlasmidError):
-    """The base of all errors of stores. `store` and `object` name the place, if it is known."""
+    """Base class of store errors. `store` and `object` say where it happened, if known."""
 
     advice = ""
 
     def __init__(self, what: str, store: str | None = None, object: str | None = None) -> None:
-        place = ", ".join(
+        location = ", ".join(
             part for part in (object and f"object {object}", store and f'store "{store}"') if part
         )
-        text = f"{what} ({place})" if place else what
+        text = f"{what} ({location})" if location else what
         text = text if text.endswith((".", "!", "?")) else f"{text}."
         super().__init__(f"{text[:1].upper()}{text[1:]} {self.advice}".strip())
         self.store = store
@@ -55,7 +55,7 @@ class TimedOutError(StoreError, TimeoutError):
     """The call took longer than its timeout."""
 
     code = "ERR_PLASMID_TIMED_OUT"
-    advice = "Use a longer timeout, or check that the producer still runs."
+    advice = "Use a longer timeout, or check that the producer is still running."
 
 
 class NameTakenError(StoreError):
@@ -66,17 +66,17 @@ class NameTakenError(StoreError):
 
 
 class NotSealedError(StoreError):
-    """The object was created, but it is not sealed yet."""
+    """The object was created but has not been sealed yet."""
 
     code = "ERR_PLASMID_NOT_SEALED"
-    advice = "Use get(), which waits for the seal."
+    advice = "Use get(), which waits until the object is sealed."
 
 
 class FreedError(StoreError):
     """The object was freed."""
 
     code = "ERR_PLASMID_FREED"
-    advice = "A program called free() on the object: get a ref to its replacement."
+    advice = "A client called free() on the object. Get a ref to its replacement."
 
 
 class ObjectLostError(StoreError):
@@ -87,31 +87,31 @@ class ObjectLostError(StoreError):
 
 
 class StoreFullError(StoreError):
-    """The object does not fit, although the store has evicted and spilled all that it could."""
+    """The object does not fit, even after evicting and spilling everything possible."""
 
     code = "ERR_PLASMID_STORE_FULL"
     advice = "Drop refs and arrays, unpin or free objects, or create the store with more capacity."
 
 
 class TableFullError(StoreError):
-    """The store has its maximum number of objects, and cannot evict any."""
+    """The store has reached its maximum number of objects, and none can be evicted."""
 
     code = "ERR_PLASMID_TABLE_FULL"
     advice = "Drop refs, or create the store with a larger max_objects."
 
 
 class ClientsFullError(StoreError):
-    """The store has its maximum number of clients."""
+    """The store has reached its maximum number of clients."""
 
     code = "ERR_PLASMID_CLIENTS_FULL"
     advice = "Close the store in other processes, or create it with a larger max_clients."
 
 
 class LockTimeoutError(StoreError):
-    """A live process held the lock of the store for too long. It may be stopped."""
+    """A live process held the store's lock for too long. That process may be suspended."""
 
     code = "ERR_PLASMID_LOCK_TIMEOUT"
-    advice = "Continue or end that process, then repeat the call."
+    advice = "Resume or kill that process, then retry the call."
 
 
 class BadSegmentError(StoreError):
@@ -122,7 +122,7 @@ class BadSegmentError(StoreError):
 
 
 class VersionError(StoreError):
-    """An incompatible version made the store, or has it open."""
+    """The store was created by an incompatible version, or is open in one."""
 
     code = "ERR_PLASMID_VERSION"
     advice = "Use one version of plasmid everywhere."
@@ -143,13 +143,13 @@ class StoreClosedError(StoreError):
 
 
 class PlatformError(StoreError):
-    """The platform is not supported, or the built library is missing."""
+    """The platform is not supported, or the native library is missing."""
 
     code = "ERR_PLASMID_PLATFORM"
 
 
 class NoSpaceError(StoreError):
-    """The file system of the store is full."""
+    """The file system that holds the store is full."""
 
     code = "ERR_PLASMID_NO_SPACE"
     advice = "Free space there, use a smaller capacity, or mount a larger file system."
@@ -162,14 +162,14 @@ class SystemError(StoreError):
 
 
 class CapacityError(StoreError):
-    """The store exists with another capacity."""
+    """The store already exists with a different capacity."""
 
     code = "ERR_PLASMID_CAPACITY"
     advice = "Open it without a capacity to accept the existing one."
 
 
 class SpillOptionsError(StoreError):
-    """The store exists with other spill settings."""
+    """The store already exists with different spill settings."""
 
     code = "ERR_PLASMID_SPILL_OPTIONS"
 
@@ -188,23 +188,23 @@ class StoreNotFoundError(StoreError, LookupError):
 
 
 class BadNameError(StoreError, ValueError):
-    """The name of a store or object is not allowed."""
+    """The name of a store or object is invalid."""
 
     code = "ERR_PLASMID_BAD_NAME"
 
 
 class ForkedError(StoreError):
-    """A forked child used the store of its parent."""
+    """A forked child used a Store that its parent opened."""
 
     code = "ERR_PLASMID_FORKED"
     advice = "Open the store again in the child."
 
 
 class CorruptError(StoreError):
-    """The store's tables are damaged."""
+    """The store's metadata is corrupt."""
 
     code = "ERR_PLASMID_CORRUPT"
-    advice = "Keep the file for a report, then call Store.destroy()."
+    advice = "Keep the file for a bug report, then call Store.destroy()."
 
 
 class OutOfMemoryError(StoreError, MemoryError):
@@ -221,7 +221,7 @@ class NotPinnedError(StoreError):
 
 
 class EncodeError(PlasmidError, TypeError):
-    """A value cannot be stored. `path` is that of the member at fault: `$.workers[3].lock`."""
+    """A value cannot be stored. `path` locates the offending member: `$.workers[3].lock`."""
 
     code = "ERR_PLASMID_ENCODE"
 
@@ -231,7 +231,7 @@ class EncodeError(PlasmidError, TypeError):
 
 
 class DecodeError(PlasmidError, ValueError):
-    """Stored bytes are damaged, or Python has no type for them. `path` names the member."""
+    """The stored data is corrupt or has no Python equivalent. `path` locates the member."""
 
     code = "ERR_PLASMID_DECODE"
 

@@ -1,17 +1,17 @@
-"""Python types for values of JavaScript that Python has no type for."""
+"""Python types for JavaScript values that have no built-in equivalent."""
 
 from __future__ import annotations
 
 
 class Undefined:
-    """The type of `undefined`, JavaScript's other null. It is false, and there is one of it."""
+    """The type of JavaScript's `undefined`. A falsy singleton."""
 
-    _only: Undefined | None = None
+    _instance: Undefined | None = None
 
     def __new__(cls) -> Undefined:
-        if cls._only is None:
-            cls._only = super().__new__(cls)
-        return cls._only
+        if cls._instance is None:
+            cls._instance = super().__new__(cls)
+        return cls._instance
 
     def __bool__(self) -> bool:
         return False
@@ -27,7 +27,7 @@ undefined = Undefined()
 
 
 class BigInt(int):
-    """An integer that is a BigInt in JavaScript, however small it is.
+    """An integer that JavaScript reads as a BigInt, even if it is small.
 
     >>> store.put({"id": BigInt(5)})  # 5n in Bun
     """
@@ -41,7 +41,7 @@ class BigInt(int):
 
 
 class Map(dict):  # type: ignore[type-arg]
-    """A dict that is a Map in JavaScript, also if all its keys are text."""
+    """A dict that JavaScript reads as a Map, even if all its keys are strings."""
 
     __slots__ = ()
 

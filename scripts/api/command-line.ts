@@ -10,14 +10,14 @@ const INTRODUCTION = `# Command line
 on the stores of this machine, without a server.
 
 - **Stores:** \`--store NAME\` or the variable \`PLASMID_STORE\` names the store. \`--directory DIR\` or \`PLASMID_DIRECTORY\` names
-  the folder of the stores. Both options may also be before the command.
-- **Objects:** a NAME may also be the text of a ref, such as \`plasmid:4b4b…@1\`. After \`--\`, a name may begin with a dash.
+  the store directory. Both options may also come before the command.
+- **Objects:** a NAME may also be a ref string, such as \`plasmid:4b4b…@1\`. After \`--\`, a name may begin with a dash.
 - **Output:** \`--json\` prints a line of JSON per row. Control characters in names and values are shown as escapes.
   \`NO_COLOR\` turns styles off. [Output formats](output.md) describes what \`get\` writes.
 - **Exit code:** 0 after success, 1 after a failure, 2 if the command line or the configuration is wrong. After Ctrl-C it
-  is 130, and nothing unfinished is left. It is 0 for \`watch\`, \`top --live\` and \`serve\`, which run until then.
+  is 130, and partial results are removed. \`watch\`, \`top --live\` and \`serve\` run until Ctrl-C, and then exit with 0.
 - **Times:** \`5\` and \`5s\` are seconds, and \`200ms\`, \`2m\` and \`1h\` work, too.
-- **Versions:** no command converts a store of an older version, except \`serve\`.
+- **Versions:** only \`serve\` upgrades a store that an older version created.
 
 \`\`\`sh
 cat x.npy | plasmid put features --npy --store main --create
@@ -54,8 +54,8 @@ function sectionOf(command: Command): string {
 }
 
 function rowOf({ flags, description, defaultValue }: Option): string {
-  const usual = defaultValue === undefined ? "" : ` (default: ${defaultValue})`;
-  return `| \`${flags.replace(/[<>]/g, "")}\` | ${cell(description + usual)} |`;
+  const defaultNote = defaultValue === undefined ? "" : ` (default: ${defaultValue})`;
+  return `| \`${flags.replace(/[<>]/g, "")}\` | ${cell(description + defaultNote)} |`;
 }
 
 function cell(text: string): string {

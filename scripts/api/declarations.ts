@@ -2,15 +2,15 @@ import ts from "typescript-5.9";
 import type { Entry } from "./emit.ts";
 import { type EntryApi, type PublicApi, statementOf } from "./model.ts";
 
-/** Global types that a program may lack because of its `lib` and `types`, and how a file gets them. */
+/** Global types that a consumer's `lib` and `types` settings may omit, each with the line that provides it. */
 const GLOBALS: [name: RegExp, reference: string][] = [
   [/\b(Async)?Disposable\b/, '/// <reference lib="esnext.disposable" />'],
   [/\bFloat16Array\b/, '/// <reference lib="esnext.float16" />'],
-  // The types of Bun, Node.js and the DOM complete it.
+  // Merges with the full declaration from Bun, Node.js or the DOM.
   [/\bAbortSignal\b/, "declare global { interface AbortSignal {} }"],
 ];
 
-/** Returns the text of an entry's declaration file, before it is formatted. */
+/** Returns the unformatted source of an entry's declaration file. */
 export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
   const own = [
     ...entry.exported.flatMap(({ nodes }) => nodes.map(node => textOf(node, hidden, true))),
@@ -20,7 +20,7 @@ export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
   const parts: string[] = [];
   for (const isReexported of [false, true]) {
     for (const from of new Set(entry.foreign.map(name => name.from))) {
-      // `export … from` makes no name for the file itself.
+      // `export … from` does not bind the name in this file.
       const isNeeded = ({ name, reexported }: { name: string; reexported: boolean }) =>
         reexported === isReexported || (!isReexported && new RegExp(`\\b${name}\\b`).test(code));
       const names = entry.foreign.filter(name => name.from === from && isNeeded(name));
@@ -30,7 +30,7 @@ export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
     }
   }
   parts.push(...own);
-  // Without it, a file exports everything that it declares.
+  // Without this, a declaration file exports everything it declares.
   parts.push("export {};");
   const text = parts.join("\n\n");
   const references = GLOBALS.filter(([name]) => name.test(text)).map(([, reference]) => reference);
@@ -39,8 +39,9 @@ export function declarationsOf(entry: EntryApi, { hidden }: PublicApi): string {
 }
 
 /**
- * Returns the module that replaces an entry where nobody asks for the condition `bun`: in other runtimes, and in tools such as Vite, which Bun may
- * run. `names`: its values. A program whose imports are missing would end with an error about them.
+ * Returns the stub module that is resolved for an entry without the `bun` export condition: in other runtimes, and in
+ * tools such as Vite, which may run on Bun. It exports the entry's value `names`, because consumers would otherwise
+ * fail with a missing-export error instead of a helpful one.
  */
 export function substituteOf({ source }: Entry, names: readonly string[]): string {
   const values = names.length === 0 ? "" : `export const { ${names.join(", ")} } = `;
@@ -51,7 +52,9 @@ ${values}load("../${source}");
 `;
 }
 
-/** Returns the module with the function `load`, which gives Bun an entry, and other runtimes a reason. */
+/**
+ * Returns the source of the module whose `load` function loads an entry in Bun, and throws an explanation elsewhere.
+ */
 export function loaderOf(bun: string): string {
   return `// \`bun run types\` writes this file.
 const runtime =
@@ -65,7 +68,7 @@ const isBundled = 'This program was bundled for another runtime than Bun. Use "b
 
 export function load(source) {
   if (typeof Bun !== "object") throw new Error(needsBun);
-  // A bundler has moved this code, and the sources are not beside it.
+  // If this code was bundled, the sources are no longer next to it.
   if (!import.meta.url.endsWith("/types/needs-bun.js")) throw new Error(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);
 }
@@ -78,7 +81,7 @@ interface Edit {
   text: string;
 }
 
-/** Returns the text of a declaration with its comment and without the hidden parts. */
+/** Returns a declaration's source with its docstring, without the hidden parts. */
 export function textOf(declaration: ts.Declaration, hidden: ReadonlySet<ts.Node>, isExported: boolean): string {
   const statement = statementOf(declaration);
   const edits: Edit[] = [];
@@ -94,10 +97,11 @@ export function textOf(declaration: ts.Declaration, hidden: ReadonlySet<ts.Node>
       const keyword = ts.tokenToString(node.token);
       replace(node, kept.length === 0 ? "" : ` ${keyword} ${kept.join(", ")}`);
     } else if (ts.isConstructorDeclaration(node) && hidden.has(node)) {
-      // Programs cannot call it, because nothing has this type. A protected constructor would also forbid `InstanceType<typeof Class>`.
+      // A `never` parameter makes the constructor uncallable. A protected constructor would also forbid
+      // `InstanceType<typeof Class>`.
       replace(node, "\n/** @internal */\nconstructor(internal: never);");
     } else if (hidden.has(node)) {
-      // The mark makes TypeScript refuse other objects with the same public members.
+      // Keep one private member as a brand, so that TypeScript rejects structurally identical objects.
       const isMark = !isMarked && ts.isPropertyDeclaration(node);
       isMarked ||= isMark;
       replace(node, isMark ? "\n#private;" : "");

@@ -1,8 +1,8 @@
 import ts from "typescript-5.9";
 
-/** The docstring of one or more declarations with the same name: only the first of several overloads has one. */
+/** The docstring of the declarations that share a name. Among overloads, only the first has one. */
 export interface Docstring {
-  /** Its paragraphs, as in the source. */
+  /** The description, as written in the source. */
   text: string;
   throws: string;
   returns: string;
@@ -13,19 +13,19 @@ export interface Docstring {
   isDeprecated: boolean;
 }
 
-/** A name that an entry exports, with the declarations in its file of types/. */
+/** A name that an entry exports, with its declarations in types/. */
 export interface PublicSymbol {
   name: string;
   nodes: readonly ts.Statement[];
 }
 
-/** The members of a class or interface with one name. */
+/** The members of a class or interface that share a name. */
 export interface Member {
   name: string;
   nodes: readonly (ts.ClassElement | ts.TypeElement)[];
 }
 
-/** Returns the declarations and exports of a file of types/. */
+/** Returns the exported symbols of a declaration file in types/. */
 export function publicSymbols(declarations: string): PublicSymbol[] {
   const file = ts.createSourceFile("entry.d.ts", declarations, ts.ScriptTarget.ESNext, true);
   const exported = file.statements.filter(
@@ -41,7 +41,7 @@ function nameOf(statement: ts.Statement): string {
   return (statement as ts.DeclarationStatement).name!.getText();
 }
 
-/** Returns the members that programs use by name. */
+/** Returns the named public members of a class or interface. */
 export function membersOf(node: ts.Node): Member[] {
   if (!ts.isClassDeclaration(node) && !ts.isInterfaceDeclaration(node)) return [];
   const named = [...node.members].filter(({ name }) => name !== undefined && /^\w/.test(name.getText()));
@@ -73,7 +73,7 @@ function codeOf(example: string): string {
   return code[1]!;
 }
 
-/** Returns the options without a default or, if they are a time or a size, without a unit in their docstrings. */
+/** Returns the options whose docstrings lack a default, or lack a unit for a duration or size. */
 export function incompleteOptions(declarations: string): string[] {
   return publicSymbols(declarations).flatMap(({ name, nodes }) => {
     const members = nodes.flatMap(membersOf);
@@ -83,7 +83,9 @@ export function incompleteOptions(declarations: string): string[] {
     const own = members.flatMap(member =>
       optionsInSignatures(member).map(option => ({ ...option, name: `${member.name}.${option.name}` })),
     );
-    return [...options, ...own].flatMap(option => lackOf(option).map(what => `${name}.${option.name}: no ${what}`));
+    return [...options, ...own].flatMap(option =>
+      missingDocs(option).map(what => `${name}.${option.name}: no ${what}`),
+    );
   });
 }
 
@@ -98,7 +100,9 @@ function typeOf(nodes: readonly ts.Node[]): string {
   return (nodes[0] as ts.PropertySignature).type?.getText() ?? "";
 }
 
-/** Returns the options that a method declares in its own signature. A tag such as `@param options.after` describes each. */
+/**
+ * Returns the options declared inline in a method's signature, each documented by a tag like `@param options.after`.
+ */
 function optionsInSignatures({ nodes }: Member): Option[] {
   const { parameters, isDeprecated } = docstringOf(nodes);
   const literals = nodes
@@ -115,7 +119,7 @@ function optionsInSignatures({ nodes }: Member): Option[] {
   );
 }
 
-function lackOf({ name, type, text, isDeprecated }: Option): string[] {
+function missingDocs({ name, type, text, isDeprecated }: Option): string[] {
   if (isDeprecated) return [];
   const unit = name.endsWith("Ms") ? /\bmilliseconds\b/i : /\bSize\b/.test(type) ? /\bin bytes\b/ : /(?:)/;
   return [...(/\bdefault\b/i.test(text) ? [] : ["default"]), ...(unit.test(text) ? [] : ["unit"])];

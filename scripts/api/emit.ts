@@ -8,20 +8,20 @@ import { root } from "../paths.ts";
 
 /** An entry of the package: a subpath in `exports`. */
 export interface Entry {
-  /** The name for imports: `plasmid-store/codec`. */
+  /** The import specifier, such as `plasmid-store/codec`. */
   specifier: string;
-  /** The name of the files for it: `codec`, or `index`. */
+  /** The base name of its generated files, such as `codec` or `index`. */
   name: string;
-  /** Its source, as a path in the checkout. */
+  /** The source file, relative to the checkout. */
   source: string;
 }
 
-/** The declarations of the package's modules, which are their sources without code. */
+/** The emitted type declarations of the package's modules. */
 export interface Declarations {
   checker: ts.TypeChecker;
-  /** Returns the declarations of a source. */
+  /** Returns the declaration file for a source file. */
   file(source: string): ts.SourceFile;
-  /** Returns the source of a declaration; undefined if it is not one of this package. */
+  /** Returns the source file of a declaration, or undefined if it is from another package. */
   sourceOf(node: ts.Node): string | undefined;
 }
 
@@ -49,21 +49,21 @@ const FLAGS = [
 
 /** Emits the declarations of all modules that the entries need. */
 export async function emitDeclarations(entries: readonly Entry[]): Promise<Declarations> {
-  const folder = await mkdtemp(join(tmpdir(), "plasmid-types-"));
+  const directory = await mkdtemp(join(tmpdir(), "plasmid-types-"));
   try {
     const sources = entries.map(({ source }) => join(root, source));
     const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
-    const { code, output } = await run([process.execPath, tsc, ...FLAGS, "--outDir", folder, ...sources]);
+    const { code, output } = await run([process.execPath, tsc, ...FLAGS, "--outDir", directory, ...sources]);
     if (code !== 0) throw new Error(`The declarations cannot be emitted:\n${output}`);
-    return read(folder, entries);
+    return read(directory, entries);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
 // TypeScript 7 emits ten times faster, but has no API yet. Version 5.9 reads the result.
-function read(folder: string, entries: readonly Entry[]): Declarations {
-  const pathOf = (source: string) => join(folder, source.replace(/\.ts$/, ".d.ts"));
+function read(directory: string, entries: readonly Entry[]): Declarations {
+  const pathOf = (source: string) => join(directory, source.replace(/\.ts$/, ".d.ts"));
   const options: ts.CompilerOptions = { noLib: true, types: [], target: ts.ScriptTarget.ESNext };
   const host = ts.createCompilerHost(options, true);
   host.resolveModuleNameLiterals = (names, importer) =>
@@ -82,7 +82,7 @@ function read(folder: string, entries: readonly Entry[]): Declarations {
     checker,
     file: source => program.getSourceFile(pathOf(source))!,
     sourceOf: node => {
-      const path = relative(folder, node.getSourceFile().fileName);
+      const path = relative(directory, node.getSourceFile().fileName);
       return path.startsWith("..") ? undefined : path.replace(/\.d\.ts$/, ".ts");
     },
   };

@@ -8,7 +8,7 @@ export interface Example {
   code: string;
 }
 
-/** Returns the examples in a file of types/, and the names of the symbols that should have one but do not. */
+/** Returns the examples in a declaration file, and the symbols that need an example but have none. */
 export function examplesIn(declarations: string): { examples: Example[]; missing: string[] } {
   const examples: Example[] = [];
   const missing: string[] = [];
@@ -21,7 +21,7 @@ export function examplesIn(declarations: string): { examples: Example[]; missing
     add(name, nodes, true);
     for (const node of nodes) {
       for (const member of membersOf(node)) {
-        // The example of an interface shows its methods, too.
+        // Interface methods need no example, because the interface's own example covers them.
         const isNeeded = isMethod(member) && member.name !== "toString" && ts.isClassDeclaration(node);
         add(`${name}.${member.name}`, member.nodes, isNeeded);
       }

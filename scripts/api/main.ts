@@ -1,4 +1,6 @@
-/** `bun run types`: writes the declarations of the public API to types/, its reference to docs/api/, and that of the commands to docs/cli.md. */
+/**
+ * `bun run types`: generates the type declarations (types/), API reference (docs/api/) and CLI reference (docs/cli.md).
+ */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { CommandResult } from "../command.ts";
@@ -8,10 +10,9 @@ import { declarationsOf, loaderOf, substituteOf } from "./declarations.ts";
 import { readApi } from "./model.ts";
 import { referenceOf } from "./reference.ts";
 
-/** The generated files. */
 const GENERATED = ["types/*", "docs/api/*", "docs/cli.md"];
 
-/** Returns the generated files by their paths in the checkout. */
+/** Returns the contents of the generated files, by path relative to the checkout. */
 async function generate(): Promise<Map<string, string>> {
   const api = await readApi();
   const { engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { engines: { bun: string } };
@@ -20,7 +21,7 @@ async function generate(): Promise<Map<string, string>> {
   for (const entry of api.entries) {
     const reexported = entry.foreign.filter(({ reexported }) => reexported);
     const isPublic = new Set([...entry.exported, ...reexported].map(({ name }) => name));
-    // Types have no value. The import of an entry without exports is for its effects.
+    // Import the entry to find which exports are values. Skip an entry without exports: it only has side effects.
     const values = isPublic.size === 0 ? {} : ((await import(join(root, entry.source))) as object);
     const names = Object.keys(values).filter(name => isPublic.has(name));
     const path = `types/${entry.name}.js`;
@@ -51,7 +52,7 @@ async function format(path: string, text: string): Promise<string> {
   return formatted;
 }
 
-/** A linter: checks that the generated files are current, or writes them. */
+/** Checks that the generated files are up to date, or with `write`, updates them. */
 export async function lintTypes(write: boolean): Promise<CommandResult> {
   let files: Map<string, string>;
   try {

@@ -11,7 +11,7 @@ export interface Declared {
 /** The public names of one entry. All lists are sorted by name. */
 export interface EntryApi extends Entry {
   exported: readonly Declared[];
-  /** Types that the exported ones need, but that programs cannot import. */
+  /** Types that the exports refer to, but that consumers cannot import. */
   local: readonly Declared[];
   /** Names that belong to other entries. */
   foreign: readonly { name: string; from: Entry; reexported: boolean }[];
@@ -77,7 +77,10 @@ class ApiReader {
     return { ...entry, exported: exported.sort(byName), local: local.sort(byName), foreign: foreign.sort(byName) };
   }
 
-  /** Several entries may export a class. It belongs to the entry whose folder has it, and so stays one class for TypeScript. */
+  /**
+   * Several entries may export a class. It is declared once, in the entry whose directory contains it, so that
+   * TypeScript sees a single type.
+   */
   #ownerOf(symbol: ts.Symbol): Entry | undefined {
     const source = this.#declarations.sourceOf(symbol.declarations![0]!)!;
     const folder = (entry: Entry) => `${dirname(entry.source)}/`;
@@ -87,7 +90,7 @@ class ApiReader {
       .find((entry, _, all) => source.startsWith(folder(entry)) || entry === all.at(-1));
   }
 
-  /** Returns the types of this package that the public part of a declaration names, and marks the other part as hidden. */
+  /** Returns the package's types that a declaration's public part refers to, and marks its other parts as hidden. */
   #neededBy(declaration: ts.Node): ts.Symbol[] {
     const found: ts.Symbol[] = [];
     const visit = (node: ts.Node): void => {
@@ -110,7 +113,7 @@ class ApiReader {
     return base !== undefined && this.#ownerOf(base) === undefined;
   }
 
-  /** The symbol of a name that a module of this package declares. */
+  /** Resolves a name to a top-level symbol of this package, if it is one. */
   #topLevelSymbol(name: ts.Node): ts.Symbol | undefined {
     const symbol = this.#declarations.checker.getSymbolAtLocation(name);
     if (symbol === undefined) return undefined;
@@ -126,12 +129,12 @@ class ApiReader {
   }
 }
 
-/** The statement of a declaration: a variable is inside of one. */
+/** Returns the statement that contains a declaration. Only variables are nested in one. */
 export function statementOf(declaration: ts.Node): ts.Node {
   return ts.isVariableDeclaration(declaration) ? declaration.parent.parent : declaration;
 }
 
-/** The declarations without their comments. Modules may have the same short type each. */
+/** A symbol's source without comments, used to recognize identical types declared in different modules. */
 function textOf(symbol: ts.Symbol): string {
   return symbol.declarations!.map(node => statementOf(node).getText()).join("\n");
 }
@@ -144,7 +147,7 @@ export function isInternal(node: ts.Node): boolean {
 function isHiddenMember(node: ts.Node): boolean {
   if (!ts.isClassElement(node) && !ts.isTypeElement(node)) return false;
   if (isInternal(node)) return true;
-  // A private constructor tells that programs cannot call it.
+  // Keep a private constructor, since it tells consumers that they cannot call it.
   if (ts.isConstructorDeclaration(node)) return false;
   const { name } = node;
   if (name !== undefined && ts.isPrivateIdentifier(name)) return true;

@@ -13,10 +13,10 @@ import { isInternal } from "./model.ts";
 
 const NOTICE = "<!-- Written by `bun run types` from the docstrings. -->";
 const WIDTH = 120;
-/** A class with more methods has its own page, unless that would have the name of the entry's page. */
-const MOST_METHODS = 12;
+/** A class with more methods gets its own page, unless the name would collide with its entry's page. */
+const MAX_INLINE_METHODS = 12;
 
-/** Returns the pages of the API reference by their names. `declarations` are the files of types/. */
+/** Returns the API reference pages by file name. `declarations` is the content of an entry's file in types/. */
 export function referenceOf(entries: readonly { entry: Entry; declarations: string }[]): Map<string, string> {
   const pages = new Map<string, string>();
   const index = [NOTICE, "# API reference", "The [guide](../guide.md) explains how the parts work together."];
@@ -29,7 +29,7 @@ export function referenceOf(entries: readonly { entry: Entry; declarations: stri
     }
     const large = symbols.filter(
       ({ name, nodes }) =>
-        name.toLowerCase() !== entry.name && nodes.flatMap(membersOf).filter(isMethod).length > MOST_METHODS,
+        name.toLowerCase() !== entry.name && nodes.flatMap(membersOf).filter(isMethod).length > MAX_INLINE_METHODS,
     );
     const page = `${entry.name === "index" ? "plasmid-store" : entry.name}.md`;
     for (const symbol of large) {
@@ -147,7 +147,7 @@ function importOf({ specifier }: Entry, name: string): string {
   return block(`import { ${name} } from "${specifier}";`);
 }
 
-/** The text of a declaration, without its comments, and at the margin. */
+/** Returns a declaration's source, dedented and without comments. */
 function signatureOf(node: ts.Node): string {
   const text = node
     .getText()
@@ -160,7 +160,7 @@ function block(text: string): string {
   return `\`\`\`ts\n${text}\n\`\`\``;
 }
 
-/** Code in a cell of a table. */
+/** Formats inline code for a Markdown table cell. */
 function code(text: string): string {
   return `\`${text.replace(/\s+/g, " ").replaceAll("|", "\\|")}\``;
 }

@@ -1,4 +1,4 @@
-/** The core for stores within one process: the same sources as WebAssembly, with csrc/platform/wasm in place of the system. */
+/** Builds the core for in-process stores: the same sources as WebAssembly, with csrc/platform/wasm as the OS layer. */
 import { mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { coreSources } from "../../src/native/compile.ts";
@@ -7,12 +7,12 @@ import { root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
 import { compileWithWasmClang } from "./wasm-clang.ts";
 
-/** In a checkout and in the package. */
+/** The path is the same in a checkout and in the package. */
 export const MEMORY_CORE = join(root, "prebuilds", "memory", "plasmid.wasm");
 
 const FLAGS = ["-Oz", "-std=c11", "-D_GNU_SOURCE", "-fvisibility=hidden"];
 
-/** malloc gets the memory up to here, and files and arrays the rest: see `Instance`. */
+/** Memory below this address is for malloc; the rest holds files and arrays. See `Instance`. */
 const MALLOC_BYTES = 1 << 27;
 
 const LINK = [
@@ -21,28 +21,28 @@ const LINK = [
 ];
 
 /**
- * Builds it. With zig, as for the package, the same sources give the same bytes.
+ * Builds the WebAssembly core. Builds with zig, which releases use, are reproducible.
  *
- * @param zig its path; undefined: use a slower compiler from npm
+ * @param zig the path of zig, or undefined to use a slower compiler from npm
  */
 export async function buildMemoryCore(zig: string | undefined, file = MEMORY_CORE): Promise<void> {
   const sources = coreSources(join(root, "csrc"), "wasm").map(path => relative(root, path).replaceAll("\\", "/"));
   const args = [...FLAGS, ...LINK, "-Icsrc", "-Icsrc/include", ...sources.filter(path => path.endsWith(".c"))];
-  const draft = `${file}.${process.pid}`;
+  const temporary = `${file}.${process.pid}`;
   mkdirSync(dirname(file), { recursive: true });
   try {
-    if (zig === undefined) writeFileSync(draft, await compileWithWasmClang(args, sources));
+    if (zig === undefined) writeFileSync(temporary, await compileWithWasmClang(args, sources));
     else {
-      const { code, output } = await run([zig, "cc", "-target", "wasm32-wasi", ...args, "-o", draft]);
-      if (code !== 0) throw new Error(`the core for stores within one process cannot be built:\n${tail(output, 30)}`);
+      const { code, output } = await run([zig, "cc", "-target", "wasm32-wasi", ...args, "-o", temporary]);
+      if (code !== 0) throw new Error(`the WebAssembly core cannot be built:\n${tail(output, 30)}`);
     }
-    renameSync(draft, file);
+    renameSync(temporary, file);
   } finally {
-    rmSync(draft, { force: true });
+    rmSync(temporary, { force: true });
   }
 }
 
-/** Builds it if it is missing or a source is newer. */
+/** Rebuilds the WebAssembly core if it is missing or older than its sources. */
 export async function updateMemoryCore(): Promise<void> {
   const built = statSync(MEMORY_CORE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const sources = coreSources(join(root, "csrc"), "wasm");

@@ -8,7 +8,7 @@ import { builtLibrary, type Preset, root } from "../paths.ts";
 import { missingTools } from "../tools/toolchain.ts";
 import { MEMORY_CORE, updateMemoryCore } from "./memory-core.ts";
 
-/** A step of the set-up failed. The message is enough for the user. */
+/** A setup step failed. Only the message is shown, without a stack trace. */
 export class SetupError extends Error {}
 
 /** Installs the packages of bun.lock. Returns whether any were missing. */
@@ -18,19 +18,19 @@ export async function installPackages(): Promise<boolean> {
   return !output.includes("(no changes)");
 }
 
-/** The files that decide about a build. */
+/** The inputs of the native build. */
 const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/*", "spec/soak/*.c", "perf/native/**/*"];
 
 /** Configures a preset, and builds its library and the given targets. Returns whether the library has changed. */
 export async function buildCore(preset: Preset, targets: readonly string[] = []): Promise<boolean> {
   const library = builtLibrary(preset);
-  // CMake takes two seconds to find out that there is nothing to do. The stamp has the hash of the sources, and the targets built from them.
+  // A no-op CMake build takes two seconds, so skip it using a stamp file with the source hash and the built targets.
   const stamp = join(root, "build", preset, ".built");
   const sources = hashOfSources();
   const [builtFrom, ...built] = existsSync(stamp) ? readFileSync(stamp, "utf8").split("\n") : [];
   const isCurrent = builtFrom === sources && existsSync(library);
   if (isCurrent && targets.every(target => built.includes(target))) return false;
-  // A build that fails halfway must not leave the stamp of other sources.
+  // Remove the stale stamp first, in case the build fails halfway.
   if (!isCurrent) rmSync(stamp, { force: true });
   const missing = missingTools();
   if (missing) throw new SetupError(missing);
@@ -45,7 +45,7 @@ export async function buildCore(preset: Preset, targets: readonly string[] = [])
   return modifiedAt(library) !== before;
 }
 
-/** Builds the core for stores within one process. Returns whether it has changed. */
+/** Builds the WebAssembly core. Returns whether it has changed. */
 async function buildMemory(): Promise<boolean> {
   const before = modifiedAt(MEMORY_CORE);
   await updateMemoryCore().catch((error: Error) => {
@@ -65,13 +65,13 @@ function hashOfSources(): string {
   return hash.digest("hex");
 }
 
-/** Prepares the checkout to run programs, and prints a line for each step. It builds the core that this system uses, and the given targets. */
+/** Installs packages, and builds this system's core and the given targets. Prints one line per step. */
 export async function setUp(targets?: readonly string[]): Promise<void> {
   const results = await Promise.allSettled([
     step("packages", installPackages),
     step("core", () => (isInProcess() ? buildMemory() : buildCore("release", targets))),
   ]);
-  // Only now, so that a failure of one step does not leave the other running.
+  // Throw only after both steps have settled, so that neither is left running.
   for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
@@ -90,12 +90,12 @@ async function step(name: string, work: () => Promise<boolean>): Promise<void> {
   const start = performance.now();
   const changed = await work();
   const seconds = ((performance.now() - start) / 1000).toFixed(1);
-  // Standard output is for the result of the command, which may be JSON.
+  // Progress goes to stderr, because stdout is for the command's result, which may be JSON.
   console.error(`set-up  ${name.padEnd(10)}${changed ? "done" : "up to date"}, ${seconds} s`);
 }
 
 async function cmake(args: string[], preset: Preset): Promise<void> {
-  // Two commands may run in this checkout at once, but two builds in one folder would break each other.
+  // Lock the build directory: concurrent commands in one checkout would corrupt each other's builds.
   const lock = Bun.which("flock") ? ["flock", join(root, "build", `.${preset}.lock`)] : [];
   const { code, output } = await run([...lock, "cmake", ...args]);
   if (code !== 0) throw new SetupError(`cmake ${args.join(" ")} failed:\n${tail(output, 40)}`);

@@ -1,14 +1,14 @@
-/** Clang from npm, itself compiled to WebAssembly. It is several times slower than zig, but needs nothing installed, on any system. */
+/** Clang from npm, itself compiled to WebAssembly. Several times slower than zig, but runs anywhere without setup. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
 
-/** Not a dependency of the checkout, because it has 100 MB and few machines need it. */
+/** Installed on demand instead of as a dependency, because it is 100 MB and rarely needed. */
 const PACKAGE = { name: "@yowasp/clang", version: "21.1.4-3" };
 const DIRECTORY = join(root, "build", "wasm-clang");
 
-/** Its file system. */
+/** Clang's virtual file system. */
 interface Tree {
   [name: string]: Tree | Uint8Array;
 }
@@ -18,7 +18,7 @@ type RunClang = (command: string[] | null, files: Tree, options?: { fetchProgres
 /**
  * Compiles and links a WebAssembly module, and returns its bytes. Clang prints its errors itself.
  *
- * @param files the sources and headers that it may read, relative to the checkout and with forward slashes
+ * @param files the sources and headers Clang may read, relative to the checkout and with forward slashes
  */
 export async function compileWithWasmClang(args: readonly string[], files: readonly string[]): Promise<Uint8Array> {
   mkdirSync(DIRECTORY, { recursive: true });
@@ -37,9 +37,9 @@ export async function compileWithWasmClang(args: readonly string[], files: reado
     }
     parent[name] = readFileSync(join(root, file));
   }
-  // Loads the compiler, which would otherwise print its progress to standard output.
+  // Preload the compiler quietly; otherwise it prints download progress to stdout.
   await runClang(null, {}, { fetchProgress: () => undefined });
-  // Without this library, snprintf has an error message for long double, whose output needs WASI imports that the host lacks.
+  // Without this library, snprintf includes an error path for long double that needs WASI imports the host lacks.
   const { module } = await runClang(["clang", ...args, "-lc-printscan-long-double", "-o", "module"], tree);
   return module as Uint8Array;
 }

@@ -2,33 +2,33 @@ import { join } from "node:path";
 import type { CommandResult } from "../command.ts";
 import { root } from "../paths.ts";
 
-/** Files and functions that only Linux has. */
+/** Linux-specific paths and functions. */
 const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|groups)!|\bdlopen\(/;
 
-/** The code that runs only with a core for Linux, or only with other processes. All other code runs on all systems. */
+/** Code that runs only with the native core or in multi-process setups. All other code must be portable. */
 const ALLOWED = [
-  "src/native/{elf,library,platform,private-folder,symbols}.ts",
-  "src/store/admin/{directory,memory-limit,site-file}.ts", // stores in one process use none of them
+  "src/native/{elf,library,platform,private-directory,symbols}.ts",
+  "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
   "src/base/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
-  "src/capture/start.ts", // without user ids, no folder is private
+  "src/capture/start.ts", // no directory counts as private without user ids
   "src/{server,cluster,cli}/**",
   "src/tasks/{host,worker,link}/**",
   "src/tasks/protocol/worker-state.ts",
 ].map(pattern => new Bun.Glob(pattern));
 
-/** The lines of a text that use Linux alone, by number. Comments may name it. */
+/** Returns the numbers of the lines that use Linux-specific features, ignoring comments. */
 export function linuxOnlyLines(text: string): number[] {
   const code = text.replaceAll(/\/\*[\s\S]*?\*\/|^\s*\/\/.*$/gm, comment => comment.replaceAll(/[^\n]/g, ""));
   return code.split("\n").flatMap((line, i) => (LINUX_ONLY.test(line) ? [i + 1] : []));
 }
 
-/** Finds uses of files and functions that macOS and Windows do not have, in code that runs there. */
+/** Finds Linux-specific features in code that also runs on macOS and Windows. */
 export async function lintSystems(): Promise<CommandResult> {
-  const faults: string[] = [];
+  const findings: string[] = [];
   for (const file of [...new Bun.Glob("src/**/*.ts").scanSync(root)].sort()) {
     if (ALLOWED.some(pattern => pattern.match(file))) continue;
     for (const line of linuxOnlyLines(await Bun.file(join(root, file)).text()))
-      faults.push(`${file}:${line} uses what only Linux has, but also runs on macOS and Windows`);
+      findings.push(`${file}:${line} uses a Linux-only feature, but also runs on macOS and Windows`);
   }
-  return { code: faults.length > 0 ? 1 : 0, output: faults.map(fault => `${fault}\n`).join("") };
+  return { code: findings.length > 0 ? 1 : 0, output: findings.map(finding => `${finding}\n`).join("") };
 }

@@ -9,21 +9,20 @@ import { checkPythonTypes } from "./pyright.ts";
 import { lintPython } from "./ruff.ts";
 import { lintRegexes } from "./slow-regexes.ts";
 
-/** One check of the sources. */
 export interface Linter {
   name: string;
-  /** The files whose change can affect its result. */
+  /** Matches the files whose changes can affect the result. */
   inputs: RegExp;
-  /** With `write`, it repairs what it can. It may restrict itself to the `changed` files. */
+  /** With `write`, applies fixes where possible. May check only the `changed` files. */
   lint: (write: boolean, changed?: readonly string[]) => Promise<CommandResult>;
 }
 
 export const linters: Linter[] = [
-  // First, because programs of this checkout are checked with the declarations.
+  // Runs first, because the checkout's own code is type-checked against the generated declarations.
   { name: "types", inputs: /^(src|types|scripts|docs\/api)\/|^docs\/cli\.md$|^package\.json$/, lint: lintTypes },
   { name: "tsc", inputs: /\.(ts|json)$/, lint: () => tsc(".") },
   { name: "biome", inputs: /\.(ts|json|grit)$/, lint: biome },
-  // Programs for a browser see other globals.
+  // Browser code has different globals, so it has its own tsconfig.
   { name: "tsc, dashboard", inputs: /^perf\/|\.json$/, lint: () => tsc("perf/dashboard/client") },
   { name: "tsc, page", inputs: /^src\/|\.json$/, lint: () => tsc("src/server/page/client") },
   { name: "clang-format", inputs: /\.([ch]|clang-format)$/, lint: clangFormat },
@@ -47,7 +46,7 @@ function biome(write: boolean, changed?: readonly string[]): Promise<CommandResu
 }
 
 async function clangFormat(write: boolean): Promise<CommandResult> {
-  // The npm package has a binary for x64 alone; elsewhere the system's has to do.
+  // The npm package ships only an x64 binary; elsewhere, fall back to the system's.
   const shipped = modules(`clang-format/bin/linux_${process.arch}/clang-format`);
   const bin = existsSync(shipped) ? shipped : Bun.which("clang-format");
   if (!bin) return { code: 1, output: "clang-format is missing: apt-get install clang-format\n" };

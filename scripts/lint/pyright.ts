@@ -4,14 +4,16 @@ import { type CommandResult, run } from "../command.ts";
 import { root } from "../paths.ts";
 import { findPython } from "../tools/python.ts";
 
-/** Type-checks every Python source except those that pyrightconfig.json excludes: tests, and files that are older than this check. */
+/**
+ * Type-checks all Python sources except those excluded in pyrightconfig.json: tests, and files that predate this check.
+ */
 export async function checkPythonTypes(tree = root): Promise<CommandResult> {
   const { exclude } = JSON.parse(readFileSync(join(tree, "pyrightconfig.json"), "utf8")) as { exclude: string[] };
   const files = [...new Bun.Glob("{deploy,examples,perf,python,scripts,src}/**/*.py").scanSync(tree)];
   const checked = files.filter(file => !exclude.includes(file));
   if (checked.length === 0) return { code: 0, output: "" };
   const python = findPython("numpy");
-  // An unresolved import is a warning, which must not fail on a machine without numpy.
+  // Unresolved imports are warnings, so fail on warnings only if numpy is installed.
   const options = python === undefined ? [] : ["--pythonpath", python, "--warnings"];
   return await run([process.execPath, join(root, "node_modules/pyright/index.js"), ...options, ...checked], {
     cwd: tree,

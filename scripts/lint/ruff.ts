@@ -4,7 +4,7 @@ import type { Diagnostic } from "@astral-sh/ruff-wasm-nodejs";
 import type { CommandResult } from "../command.ts";
 import { root } from "../paths.ts";
 
-/** Checks and formats the Python files, by the settings in python/pyproject.toml. */
+/** Lints and formats the Python files with the settings in python/pyproject.toml. */
 export async function lintPython(write: boolean): Promise<CommandResult> {
   const { PositionEncoding, Workspace } = await import("@astral-sh/ruff-wasm-nodejs");
   const project = Bun.TOML.parse(readFileSync(join(root, "python/pyproject.toml"), "utf8")) as {

@@ -25,7 +25,7 @@ export function slowRegexesIn(file: string, text: string): string[] {
   return findings;
 }
 
-/** Checks the regular expressions of the package: nearly any text that it matches can come from outside. */
+/** Checks the package's regular expressions for superlinear time, since nearly all their input may be untrusted. */
 export async function lintRegexes(): Promise<CommandResult> {
   const findings: string[] = [];
   for (const file of [...new Bun.Glob("src/**/*.{ts,js}").scanSync(root)].sort())

@@ -5,8 +5,8 @@ import { root } from "../paths.ts";
 import type { Outcome } from "../test/report.ts";
 import { runSpecs } from "../test/specs.ts";
 
-/** The folder with the programs and builds of all platforms. */
-export const FOLDER = join(root, "build", "platforms");
+/** The directory for each platform's tools and builds. */
+export const PLATFORMS_DIRECTORY = join(root, "build", "platforms");
 
 /** The oldest version that the package supports. */
 export const OLDEST_BUN = "1.4.5";
@@ -25,30 +25,29 @@ const PINNED: Record<string, string> = {
     "sha512-4BXmsSKnjOrlGWqZV4x/oWa7AVoR+B6lCXddMzOAXBIm3t50eslg9wb66gmtW1AamEQ1l1CDvmmruysEhqOWMg==",
 };
 
-const PROGRAM = "package/bin/bun";
+const EXECUTABLE = "package/bin/bun";
 
-/** Downloads a Bun from the npm registry, and returns its path. npm checks the files of versions that are not pinned. */
+/** Downloads a Bun release from npm, and returns its path. Unpinned versions rely on npm's own integrity check. */
 export async function installBun(name: string, version: string): Promise<string> {
-  const folder = join(FOLDER, `${name.replace("@oven/", "")}-${version}`);
-  const bun = join(folder, PROGRAM);
+  const directory = join(PLATFORMS_DIRECTORY, `${name.replace("@oven/", "")}-${version}`);
+  const bun = join(directory, EXECUTABLE);
   if (existsSync(bun)) return bun;
   const id = `${name}@${version}`;
   mkdirSync(dirname(bun), { recursive: true });
-  // Another process may download it at the same time, so it moves into place only when it is complete.
-  const draft = mkdtempSync(join(folder, "download-"));
+  // Another process may be downloading it too, so move it into place only when it is complete.
+  const staging = mkdtempSync(join(directory, "download-"));
   try {
-    const { code, output } = await run(["npm", "pack", id, "--silent", "--pack-destination", draft]);
+    const { code, output } = await run(["npm", "pack", id, "--silent", "--pack-destination", staging]);
     if (code !== 0) throw new Error(`npm cannot download ${id}:\n${tail(output, 10)}`);
-    const archive = join(draft, tail(output, 1).trim());
+    const archive = join(staging, tail(output, 1).trim());
     const checksum = `sha512-${new Bun.CryptoHasher("sha512").update(readFileSync(archive)).digest("base64")}`;
-    if (id in PINNED && checksum !== PINNED[id])
-      throw new Error(`${id} has another checksum than expected: ${checksum}`);
-    const unpacked = await run(["tar", "xzf", archive, "-C", draft]);
+    if (id in PINNED && checksum !== PINNED[id]) throw new Error(`${id} has an unexpected checksum: ${checksum}`);
+    const unpacked = await run(["tar", "xzf", archive, "-C", staging]);
     if (unpacked.code !== 0) throw new Error(`${id} cannot be unpacked:\n${unpacked.output}`);
-    chmodSync(join(draft, PROGRAM), 0o755);
-    renameSync(join(draft, PROGRAM), bun);
+    chmodSync(join(staging, EXECUTABLE), 0o755);
+    renameSync(join(staging, EXECUTABLE), bun);
   } finally {
-    rmSync(draft, { recursive: true, force: true });
+    rmSync(staging, { recursive: true, force: true });
   }
   return bun;
 }
@@ -58,7 +57,7 @@ export function installHostBun(version: string): Promise<string> {
   return installBun(process.arch === "arm64" ? "@oven/bun-linux-aarch64" : "@oven/bun-linux-x64", version);
 }
 
-/** Runs specs, and the programs that they start, on another version of Bun. */
+/** Runs specs and their child processes on another version of Bun. */
 export async function runSpecsOnBun(version: string, specs: readonly string[]): Promise<Outcome> {
   const bun = await installHostBun(version);
   return runSpecs(specs, { bun: [bun], env: { PATH: `${dirname(bun)}${delimiter}${process.env.PATH}` } });

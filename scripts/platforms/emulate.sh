@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs a program for arm64, and all programs that it starts. The first argument is the path of QEMU. It needs a user
-# namespace of its own (unshare -Urm), because the kernel then keeps the association with QEMU for these processes only.
+# Runs an arm64 executable and its children under QEMU, whose path is the first argument. Run it in a new user namespace
+# (unshare -Urm), so that the binfmt registration applies only to these processes.
 set -e
 mount -t binfmt_misc binfmt_misc /proc/sys/fs/binfmt_misc
 magic='\x7fELF\x02\x01\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\xb7\x00'

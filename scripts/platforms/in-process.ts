@@ -1,4 +1,4 @@
-/** The specs of the public API, once more with stores that live in one process. */
+/** Reruns the public API's specs with in-process stores. */
 import { updateMemoryCore } from "../build/memory-core.ts";
 import { quick } from "../test/environment.ts";
 import type { Report } from "../test/report.ts";
@@ -6,17 +6,17 @@ import { ALL_CORES, machine } from "../test/slots.ts";
 import { runSpecs, specsBelow } from "../test/specs.ts";
 
 const OTHERS = "it needs other processes or Workers with the same store";
-const DISK = "such stores cannot spill to disk";
-const FILE = "such a store has no file that a test could read, damage or move";
+const DISK = "in-process stores cannot spill to disk";
+const FILE = "an in-process store has no file that a test could read, damage or move";
 const FAULTS = "without page faults, a write through a view changes the store";
 const MOVES = "views cannot move to private memory";
 
-/** The whole files that cannot hold in one process. */
+/** Spec files that do not apply to in-process stores, with the reason. */
 const FILES: Readonly<Record<string, string>> = {
   "spec/store/checksum.spec.ts": FILE,
   "spec/store/cut.spec.ts": FILE,
   "spec/store/death.spec.ts": OTHERS,
-  "spec/store/descriptors.spec.ts": "such a store has no descriptors",
+  "spec/store/descriptors.spec.ts": "an in-process store has no file descriptors",
   "spec/store/folders.spec.ts": FILE,
   "spec/store/guard.spec.ts": FAULTS,
   "spec/store/hand-over.spec.ts": OTHERS,
@@ -24,7 +24,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/store/model-deaths.spec.ts": OTHERS,
   "spec/store/private-views.spec.ts": MOVES,
   "spec/store/processes.spec.ts": OTHERS,
-  "spec/store/resize.spec.ts": "such a store cannot grow",
+  "spec/store/resize.spec.ts": "an in-process store cannot grow",
   "spec/store/restore.spec.ts": DISK,
   "spec/store/spill.spec.ts": DISK,
   "spec/store/spill-large.spec.ts": DISK,
@@ -39,7 +39,7 @@ const FILES: Readonly<Record<string, string>> = {
   "spec/channel/threads.spec.ts": OTHERS,
 };
 
-/** Single tests that cannot hold in one process, by file and reason. */
+/** Individual tests that do not apply to in-process stores, by file and reason. */
 const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...names: string[]])[]>> = {
   "spec/store/awaited.spec.ts": [[OTHERS, "is not kept for long", "no waiter in another process"]],
   "spec/store/collected.spec.ts": [[OTHERS, "reloads by bun --hot"]],
@@ -47,7 +47,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     [OTHERS, "ERR_PLASMID_CLIENTS_FULL", "ERR_PLASMID_LOCK_TIMEOUT"],
     [FILE, "ERR_PLASMID_BAD_SEGMENT", "ERR_PLASMID_VERSION", "ERR_PLASMID_SYSTEM", "ERR_PLASMID_CORRUPT"],
     [DISK, "ERR_PLASMID_SPILL"],
-    ["a capacity above the limit of such stores is reduced", "ERR_PLASMID_NO_SPACE"],
+    ["a capacity above the limit of in-process stores is reduced", "ERR_PLASMID_NO_SPACE"],
   ],
   "spec/store/eviction.spec.ts": [[OTHERS, "neither takes the lock nor waits for it"]],
   "spec/store/exports.spec.ts": [[OTHERS, "end when the process is killed"]],
@@ -117,13 +117,12 @@ function inProcessSpecs(): string[] {
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
 }
 
-/** A pattern for the tests of a file that can hold in one process; undefined: all. */
+/** Returns a name pattern that excludes a file's inapplicable tests, or undefined to run all of them. */
 function only(spec: string): string | undefined {
   const names = TESTS[spec]?.flatMap(([, ...names]) => names.map(name => RegExp.escape(name)));
   return names && `^(?!.*(${names.join("|")}))`;
 }
 
-/** Runs the specs with stores that live in one process. */
 export async function inProcessSteps(report: Report): Promise<void> {
   await report.step("stores in one process: specs", async () => {
     await machine.run(ALL_CORES, updateMemoryCore);

@@ -8,7 +8,7 @@ import { coreTests } from "../test/core.ts";
 export interface LeftOut {
   /** The file. */
   test: string;
-  /** The name of the test; undefined: all of the file. */
+  /** The test's name, or undefined for the whole file. */
   name?: string;
   because: string;
 }
@@ -18,8 +18,7 @@ type Row = LeftOut & { on: readonly TargetName[] };
 const ARM = ["linux-arm64-glibc", "linux-arm64-musl"] as const;
 const ALL = ["linux-x64-musl", ...ARM] as const;
 
-const STEPS =
-  "it stops after each instruction, which QEMU cannot do, and takes very long with the string instructions of musl";
+const STEPS = "it single-steps, which QEMU cannot do, and which is very slow with musl's string instructions";
 const LONG = "it takes too long in an emulated process";
 const LIMITS = "an emulated process exceeds its time limits";
 
@@ -85,10 +84,10 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-/** Tests whose link options replace functions, by CMakeLists.txt. */
+/** Tests that wrap functions through link options in CMakeLists.txt. */
 function wrapped(): LeftOut[] {
   const text = readFileSync(join(root, "CMakeLists.txt"), "utf8");
-  const because = "it replaces functions of the C library when it is linked, which the linker of zig cannot do";
+  const because = "it wraps C library functions at link time, which zig's linker cannot do";
   return coreTests()
     .filter(test => {
       const name = test.slice("spec/csrc/".length, -".c".length);

@@ -1,4 +1,4 @@
-/* libstdc++.c - the functions of glibc that GCC's static libstdc++ calls, on top of musl.
+/* libstdc++.c - the glibc functions that GCC's static libstdc++ calls, implemented on musl.
  *
  * Bun for musl needs a shared libstdc++ for musl, which Debian does not have. scripts/platforms/musl.ts links one from
  * this file and the static library that comes with g++. */
@@ -10,7 +10,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-/* 0: std::shared_ptr always counts atomically. */
+/* 0 makes std::shared_ptr always use atomic reference counts. */
 char __libc_single_threaded = 0;
 
 size_t __strftime_l(char *to, size_t bytes, const char *format, const struct tm *time, locale_t locale) {
@@ -39,7 +39,7 @@ struct search {
 	int result;
 };
 
-/* Ends the iteration at the object that contains the address. */
+/* Stops the iteration at the loaded object that contains the address. */
 static int visit(struct dl_phdr_info *object, size_t size, void *argument) {
 	struct search *search = argument;
 	uintptr_t start = UINTPTR_MAX, end = 0, eh_frame = 0;
@@ -66,14 +66,14 @@ static int visit(struct dl_phdr_info *object, size_t size, void *argument) {
 	return 1;
 }
 
-/* Finds the tables that unwind an exception. */
+/* Finds the unwind tables for an address. */
 int _dl_find_object(void *address, struct dl_find_object *found) {
 	struct search search = {.address = (uintptr_t)address, .found = found, .result = -1};
 	dl_iterate_phdr(visit, &search);
 	return search.result;
 }
 
-/* Destructors of thread-local objects, the last one first. */
+/* Destructors of thread-local objects, most recently registered first. */
 struct destructor {
 	struct destructor *next;
 	void (*call)(void *);

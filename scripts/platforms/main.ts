@@ -1,6 +1,6 @@
 /**
- * `bun run verify:platforms`: tests the core on musl and arm64, with stores in one process, and with the newest Bun, because the package relies
- * on details of its FFI. `verify:full platforms` runs a sample of these tests. All tools and builds are in build/.
+ * `bun run verify:platforms`: tests on musl, on arm64, with in-process stores, and on the newest Bun (the package
+ * depends on FFI details). `verify:full platforms` runs a sample of these tests. Tools and builds go to build/.
  */
 
 import { runCommand } from "../test/steps.ts";

@@ -6,15 +6,15 @@ import { MissingError } from "./missing.ts";
 
 const LOADER = "/lib/ld-musl-x86_64.so.1";
 
-/** Installs the loader of musl from Debian. */
+/** Installs Debian's musl loader if it is missing. */
 export async function findMuslLoader(): Promise<void> {
   if (!existsSync(LOADER)) await installDebianPackages(["musl"]);
   if (!existsSync(LOADER)) throw new MissingError(`${LOADER} is missing: install musl`);
 }
 
-/** Links the libstdc++ that Bun for musl needs into a folder. */
-export async function linkLibstdcxx(compiler: string, folder: string): Promise<void> {
-  const library = join(folder, "libstdc++.so.6");
+/** Builds the shared libstdc++ that Bun's musl build needs. */
+export async function linkLibstdcxx(compiler: string, directory: string): Promise<void> {
+  const library = join(directory, "libstdc++.so.6");
   if (existsSync(library)) return;
   const archives: string[] = [];
   for (const name of ["libstdc++.a", "libgcc_eh.a", "libgcc.a"]) {

@@ -5,24 +5,24 @@ import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
 import { coreFor, prebuild, TARGETS, type TargetName } from "../release/prebuild.ts";
 import { findZig } from "../tools/zig.ts";
-import { FOLDER, installBun, OLDEST_BUN } from "./bun.ts";
+import { installBun, OLDEST_BUN, PLATFORMS_DIRECTORY } from "./bun.ts";
 import { MissingError } from "./missing.ts";
 import { findMuslLoader, linkLibstdcxx } from "./musl.ts";
 import { findEmulator } from "./qemu.ts";
 
-/** Another platform than this machine's, on which tests run. */
+/** A non-native platform to run tests on. */
 export interface Platform {
   name: TargetName;
-  /** The folder with its compiler, its core and its C tests. */
-  folder: string;
+  /** The directory with its compiler, core and C tests. */
+  directory: string;
   /** A C compiler for the platform. */
   compiler: string;
   env: Record<string, string>;
-  /** More of the environment, for Bun. */
+  /** Additional environment variables for Bun only. */
   bunEnv: Record<string, string>;
-  /** Precedes the command of a C test; empty if the kernel starts it. */
+  /** Command prefix for C tests; empty if they run natively. */
   startCore: string[];
-  /** Starts Bun. There is none for arm64 with musl, whose C tests are linked statically. */
+  /** The command that starts Bun. Undefined for arm64 with musl, which runs only statically linked C tests. */
   bun?: string[];
   isEmulated: boolean;
 }
@@ -31,51 +31,51 @@ export interface Platform {
 export async function preparePlatform(name: TargetName): Promise<Platform> {
   const zig = await findZig();
   if (typeof zig !== "string") throw new MissingError(zig.missing);
-  const folder = join(FOLDER, name);
-  const core = join(folder, "libplasmid.so");
+  const directory = join(PLATFORMS_DIRECTORY, name);
+  const core = join(directory, "libplasmid.so");
   await prebuild(zig, coreFor(name), core);
-  const compiler = writeCompiler(zig, name, folder);
+  const compiler = writeCompiler(zig, name, directory);
   const env = { PLASMID_LIBRARY: core, CC: compiler };
   if (name === "linux-x64-musl") {
     await findMuslLoader();
-    await linkLibstdcxx(compiler, folder);
+    await linkLibstdcxx(compiler, directory);
     const bun = [await installBun("@oven/bun-linux-x64-musl", OLDEST_BUN)];
-    // Only for Bun: programs for glibc would load this libstdc++, too, and fail.
-    const bunEnv = { LD_LIBRARY_PATH: folder };
-    return { name, folder, compiler, env, bunEnv, startCore: [], bun, isEmulated: false };
+    // Only for Bun, because glibc executables would also load this libstdc++ and fail.
+    const bunEnv = { LD_LIBRARY_PATH: directory };
+    return { name, directory, compiler, env, bunEnv, startCore: [], bun, isEmulated: false };
   }
   const { startBun, startCore, env: emulated } = await findEmulator();
-  const platform = { name, folder, compiler, env: { ...env, ...emulated }, bunEnv: {}, startCore, isEmulated: true };
+  const platform = { name, directory, compiler, env: { ...env, ...emulated }, bunEnv: {}, startCore, isEmulated: true };
   if (name === "linux-arm64-musl") return platform;
   return { ...platform, bun: [...startBun, await installBun("@oven/bun-linux-aarch64", OLDEST_BUN)] };
 }
 
-/** Writes a script that compiles for the platform, because some tests compile C, and expect one command for that. */
-function writeCompiler(zig: string, name: TargetName, folder: string): string {
-  const path = join(folder, "cc");
-  mkdirSync(folder, { recursive: true });
+/** Writes a cross-compiler wrapper script, because tests that compile C expect a single command. */
+function writeCompiler(zig: string, name: TargetName, directory: string): string {
+  const path = join(directory, "cc");
+  mkdirSync(directory, { recursive: true });
   writeFileSync(path, `#!/bin/sh\nexec '${zig}' cc -target ${TARGETS[name]} "$@"\n`);
   chmodSync(path, 0o755);
   return path;
 }
 
 /** Builds C tests for a platform in a directory. */
-export async function buildCoreTests(platform: Platform, folder: string, targets: readonly string[]): Promise<void> {
+export async function buildCoreTests(platform: Platform, directory: string, targets: readonly string[]): Promise<void> {
   const isArm = platform.name.includes("arm64");
   const steps = [
     [
-      ...["-S", root, "-B", folder, "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_SYSTEM_NAME=Linux"],
+      ...["-S", root, "-B", directory, "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_SYSTEM_NAME=Linux"],
       `-DCMAKE_SYSTEM_PROCESSOR=${isArm ? "aarch64" : "x86_64"}`,
       `-DCMAKE_C_COMPILER=${platform.compiler}`,
       `-DCMAKE_CROSSCOMPILING_EMULATOR=${platform.startCore.join(";")}`,
       // zig links programs for musl statically by default. Only Debian's musl can load a library at run time.
       `-DCMAKE_EXE_LINKER_FLAGS=${platform.name === "linux-x64-musl" ? "-dynamic" : ""}`,
     ],
-    ["--build", folder, "-j", String(availableParallelism()), "--target", ...targets],
+    ["--build", directory, "-j", String(availableParallelism()), "--target", ...targets],
   ];
   for (const step of steps) {
     // ccache does not know this compiler, which has a cache of its own.
     const { code, output } = await run(["cmake", ...step], { env: { CMAKE_C_COMPILER_LAUNCHER: "" } });
-    if (code !== 0) throw new Error(`cmake fails for ${platform.name}:\n${tail(output, 30)}`);
+    if (code !== 0) throw new Error(`cmake failed for ${platform.name}:\n${tail(output, 30)}`);
   }
 }

@@ -6,16 +6,19 @@ import { installFromConda } from "../tools/conda.ts";
 import { installDebianPackages } from "../tools/debian.ts";
 import { MissingError } from "./missing.ts";
 
-/** QEMU for Bun, with a C library for arm64. Versions before 8 refuse an `mprotect` of no bytes, with which Bun makes resizable buffers. */
+/**
+ * QEMU for Bun, with an arm64 C library. Versions before 8 reject the zero-length `mprotect` that Bun uses for
+ * resizable buffers.
+ */
 const PACKAGE = "qemu-execve-aarch64=10.2.2";
-const FOLDER = join(root, "build", "qemu");
-const QEMU_FOR_BUN = join(FOLDER, "bin", "qemu-execve-aarch64");
+const PREFIX = join(root, "build", "qemu");
+const QEMU_FOR_BUN = join(PREFIX, "bin", "qemu-execve-aarch64");
 
-/** QEMU for the C tests. Version 10 ends a forked process that starts a thread. */
+/** QEMU for the C tests. Version 10 kills a forked process that starts a thread. */
 const QEMU_FOR_CORE = "/usr/bin/qemu-aarch64-static";
 
 export interface Emulator {
-  /** Precede the command of a program for arm64. */
+  /** Command prefixes for running arm64 executables. */
   startBun: string[];
   startCore: string[];
   env: Record<string, string>;
@@ -24,7 +27,7 @@ export interface Emulator {
 /** Installs QEMU with micromamba, and another version of it from Debian. */
 export async function findEmulator(): Promise<Emulator> {
   if (!existsSync(QEMU_FOR_BUN)) {
-    const failure = await installFromConda(PACKAGE, FOLDER);
+    const failure = await installFromConda(PACKAGE, PREFIX);
     if (failure !== undefined) throw new MissingError(`QEMU for arm64 is missing: ${failure}`);
   }
   if (!existsSync(QEMU_FOR_CORE)) await installDebianPackages(["qemu-user-static"]);
@@ -35,6 +38,6 @@ export async function findEmulator(): Promise<Emulator> {
   return {
     startBun: start(QEMU_FOR_BUN),
     startCore: start(QEMU_FOR_CORE),
-    env: { QEMU_LD_PREFIX: join(FOLDER, "aarch64-conda-linux-gnu", "sysroot") },
+    env: { QEMU_LD_PREFIX: join(PREFIX, "aarch64-conda-linux-gnu", "sysroot") },
   };
 }

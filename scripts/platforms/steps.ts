@@ -6,13 +6,13 @@ import { MissingError } from "./missing.ts";
 import { type Platform, preparePlatform } from "./platform.ts";
 import { runPlatformCoreTests, runPlatformSpecs } from "./suite.ts";
 
-/** Tests for `platformSteps`: all of them, if no files are given. */
+/** The test files for `platformSteps`. An omitted list means all tests. */
 export interface PlatformTests {
   core?: readonly string[];
   specs?: readonly string[];
 }
 
-/** Runs tests on a platform. Without the tools for it, there is one step, which names the missing ones. */
+/** Runs tests on a platform. If its tools are missing, reports a single skipped step that names them. */
 export async function platformSteps(report: Report, name: TargetName, tests: PlatformTests = {}): Promise<void> {
   let platform: Platform | undefined;
   await report.step(`${name}: core`, async () => {

@@ -6,10 +6,10 @@ import { runSpecs, specsBelow } from "../test/specs.ts";
 import { leftOut } from "./left-out.ts";
 import { buildCoreTests, type Platform } from "./platform.ts";
 
-/** Emulated programs run so many times slower, mostly because they compile JavaScript again. */
-const EMULATION = 5;
+/** Slowdown factor under emulation, mostly caused by re-translating JIT-compiled code. */
+const EMULATION_SLOWDOWN = 5;
 
-/** The specs that run on other platforms. The others test no code that depends on the processor or the C library. */
+/** The specs to run on other platforms. The rest test nothing that depends on the architecture or the C library. */
 export const platformSpecs = () => ["spec/native", "spec/object", "spec/store"].flatMap(specsBelow);
 
 /** Builds and runs the C tests on a platform, without those that cannot run there. */
@@ -18,9 +18,9 @@ export async function runPlatformCoreTests(
   files: readonly string[] = coreTests(),
 ): Promise<Outcome> {
   const chosen = files.filter(file => !leftOut(platform.name).some(({ test }) => test === file));
-  const folder = join(platform.folder, "tests");
-  const build = (): Promise<void> => buildCoreTests(platform, folder, ["plasmid", ...chosen.map(coreTestTarget)]);
-  const outcome = await runCTest(build, ["--test-dir", folder], selecting(chosen), { ...platform.env, ...quick });
+  const directory = join(platform.directory, "tests");
+  const build = (): Promise<void> => buildCoreTests(platform, directory, ["plasmid", ...chosen.map(coreTestTarget)]);
+  const outcome = await runCTest(build, ["--test-dir", directory], selecting(chosen), { ...platform.env, ...quick });
   return { ...outcome, skipped: files.length - chosen.length };
 }
 
@@ -34,7 +34,7 @@ export function runPlatformSpecs(platform: Platform, files: readonly string[] = 
     {
       env: { ...platform.env, ...platform.bunEnv, ...quick },
       bun: platform.bun,
-      slowness: platform.isEmulated ? EMULATION : 1,
+      slowness: platform.isEmulated ? EMULATION_SLOWDOWN : 1,
       only(spec) {
         const names = rows.flatMap(row =>
           row.test === spec && row.name !== undefined ? [RegExp.escape(row.name)] : [],

@@ -9,7 +9,7 @@ import { builtLibrary, root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
 import { coreFor, prebuild, prebuiltLibrary, TARGETS, type TargetName } from "./prebuild.ts";
 
-/** Names of the runtimes, which Bun gets from the npm registry. */
+/** The `bun build --compile` target for each platform. Bun downloads these runtimes from npm. */
 const RUNTIMES: Record<TargetName, string> = {
   "linux-x64-glibc": "bun-linux-x64",
   "linux-arm64-glibc": "bun-linux-arm64",
@@ -17,24 +17,24 @@ const RUNTIMES: Record<TargetName, string> = {
   "linux-arm64-musl": "bun-linux-arm64-musl",
 };
 
-/** A program starts Workers by the paths of their files, so these are entries of their own. */
+/** Workers are started by file path, so each needs its own entry point. */
 const ENTRIES = ["src/cli/main.ts", "src/server/housekeeping-worker.ts"];
 
 const host = targetName(hostTarget()) as TargetName;
 
-/** Builds the core for a target. Without zig, only this host's is possible. */
+/** Builds the core for a target. Without zig, only the host's target can be built. */
 async function provideCore(target: TargetName): Promise<void> {
   const zig = await findZig();
   const core = coreFor(target);
   if (typeof zig === "string") return await prebuild(zig, core);
   if (target !== host) throw new Error(zig.missing);
-  // The program would contain this one, which may be old.
+  // Remove any stale prebuilt library, which the executable would embed instead.
   rmSync(prebuiltLibrary(core), { force: true });
   mkdirSync(dirname(prebuiltLibrary(target)), { recursive: true });
   copyFileSync(builtLibrary("release"), prebuiltLibrary(target));
 }
 
-/** Compiles the program `plasmid` with all that it needs. Returns its path. */
+/** Builds the standalone `plasmid` executable, and returns its path. */
 export async function buildBinary(target: TargetName): Promise<string> {
   await provideCore(target);
   const file = join(root, "build", target === host ? "plasmid" : `plasmid-${target}`);
@@ -42,34 +42,34 @@ export async function buildBinary(target: TargetName): Promise<string> {
   return file;
 }
 
-/** Compiles the program from a folder with the files of the package, the core among them. */
-export async function compileBinary(target: TargetName, folder: string, file: string): Promise<void> {
+/** Compiles the executable from a directory that contains the package, including the core. */
+export async function compileBinary(target: TargetName, directory: string, file: string): Promise<void> {
   const command = [
     process.execPath,
     "build",
     "--compile",
     `--target=${RUNTIMES[target]}`,
-    // Messages and views of values name classes, so identifiers stay.
+    // Identifiers are not minified, because error messages and inspected values show class names.
     "--minify-syntax",
     "--minify-whitespace",
-    // Parsing the sources would take two thirds of the start.
+    // Without bytecode, parsing takes two thirds of the startup time.
     ...["--bytecode", "--format=esm"],
-    // A server must not take settings from files of the folder in which it happens to start.
+    // A server must not pick up settings from whatever directory it is started in.
     "--no-compile-autoload-dotenv",
     "--no-compile-autoload-bunfig",
     ...ENTRIES,
     "--outfile",
     file,
   ];
-  const { code, output } = await run(command, { cwd: folder });
-  if (code !== 0) throw new Error(`the program cannot be built for ${target}:\n${tail(output, 30)}`);
+  const { code, output } = await run(command, { cwd: directory });
+  if (code !== 0) throw new Error(`the executable cannot be built for ${target}:\n${tail(output, 30)}`);
 }
 
 if (import.meta.main) {
   const { positionals, values } = parseArgs({ options: { all: { type: "boolean" } }, allowPositionals: true });
   const unknown = positionals.find(name => !Object.hasOwn(TARGETS, name));
   if (unknown !== undefined) {
-    console.error(`there is no target ${unknown}: give ${Object.keys(TARGETS).join(", ")}, or --all`);
+    console.error(`unknown target ${unknown}: use ${Object.keys(TARGETS).join(", ")}, or --all`);
     process.exit(2);
   }
   await setUpOrExit();

@@ -6,7 +6,7 @@ import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
 
-/** The platforms of the package, as zig names them. glibc 2.17 is the oldest that Bun runs on. */
+/** The supported platforms and their zig target names. glibc 2.17 is the oldest that Bun runs on. */
 export const TARGETS = {
   "linux-x64-glibc": "x86_64-linux-gnu.2.17",
   "linux-arm64-glibc": "aarch64-linux-gnu.2.17",
@@ -16,7 +16,7 @@ export const TARGETS = {
 
 export type TargetName = keyof typeof TARGETS;
 
-/** The cores in the package, with their targets. musl has all functions of glibc that the core uses, so it runs the same core. */
+/** The packaged cores and their zig targets. The glibc build also runs on musl, which has every function it uses. */
 export const CORES = {
   "linux-x64": TARGETS["linux-x64-glibc"],
   "linux-arm64": TARGETS["linux-arm64-glibc"],
@@ -33,30 +33,31 @@ export function prebuiltLibrary(name: CoreName | TargetName): string {
   return join(root, "prebuilds", name, "libplasmid.so");
 }
 
-/** Builds a core with zig, which brings the headers of every C library. The same sources give the same bytes. */
+/** Builds a core reproducibly with zig, which ships the headers of every C library. */
 export async function prebuild(zig: string, core: CoreName, library: string = prebuiltLibrary(core)): Promise<void> {
   const sources = coreSources(join(root, "csrc")).filter(path => path.endsWith(".c"));
-  const draft = `${library}.${process.pid}`;
-  const loader = `${draft}.loader.so`;
+  const temporary = `${library}.${process.pid}`;
+  const loader = `${temporary}.loader.so`;
   const link = async (...args: string[]) => {
     const { code, output } = await run([zig, "cc", "-target", CORES[core], ...FLAGS, "-shared", "-s", ...args]);
     if (code !== 0) throw new Error(`the core cannot be built for ${core}:\n${tail(output, 30)}`);
   };
   mkdirSync(dirname(library), { recursive: true });
   try {
-    // On x64, a thread-local variable needs a function of the loader. The core would name glibc's loader for it, which musl does not have. So
-    // it names libm, which both have. Both then find the function without the name of its library.
+    // On x64, thread-local variables need __tls_get_addr from the dynamic loader. Linking normally would add a
+    // dependency on glibc's loader, which musl lacks. So link against a stub named libm, which both have; at run time,
+    // both resolve the symbol regardless of which library defines it.
     await link("-nostdlib", "-fno-stack-protector", "-Wl,-soname,libm.so.6", "-o", loader, "scripts/release/tls.c");
     await link(
-      ...["-Wl,--build-id=none", ...LINK_FLAGS, "-Icsrc", "-Icsrc/include", "-o", draft],
+      ...["-Wl,--build-id=none", ...LINK_FLAGS, "-Icsrc", "-Icsrc/include", "-o", temporary],
       ...sources.map(path => relative(root, path)),
       loader,
     );
   } finally {
     rmSync(loader, { force: true });
   }
-  // A rename keeps the old file for processes that have it mapped.
-  renameSync(draft, library);
+  // Rename instead of overwriting, because running processes may have the old file mapped.
+  renameSync(temporary, library);
 }
 
 if (import.meta.main) {

@@ -1,6 +1,6 @@
 import type { FileSink } from "bun";
 
-/** Writes to a child's standard input. A child that has ended is no error here: its missing response tells. */
+/** Writes to a child's stdin. Ignores EPIPE: the caller detects an exited child by its missing response. */
 export function writeTo(stdin: FileSink, input: string | Uint8Array): void {
   try {
     stdin.write(input);

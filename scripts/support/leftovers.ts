@@ -2,14 +2,14 @@ import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * The folder in shared memory below which tests make theirs. `verify` and `check` set it for their runs, so that they do not see the files of
- * other programs in /dev/shm.
+ * The shared-memory directory in which tests create their own directories. `verify` and `check` set it per run, so that
+ * their leak check ignores other applications' files in /dev/shm.
  */
 export function testRoot(): string {
   return process.env.PLASMID_TEST_ROOT ?? "/dev/shm";
 }
 
-/** A folder in shared memory for the stores of other processes. With `env` in their environment they use it by default. */
+/** A temporary shared-memory directory. Child processes that get `env` create their stores in it. */
 export class SharedFolder implements Disposable {
   readonly path: string;
 
@@ -22,11 +22,14 @@ export class SharedFolder implements Disposable {
     return { PLASMID_DIRECTORY: join(this.path, "stores") };
   }
 
-  /** Returns the files that are left. It waits a moment for them to go, because the last client of a store may still be removing it. */
+  /**
+   * Returns the leftover files. Waits briefly for them to disappear, since a store's last client may still be cleaning
+   * up.
+   */
   async left(): Promise<string[]> {
-    const until = performance.now() + settleMs;
+    const deadline = performance.now() + SETTLE_MS;
     let files = filesBelow(this.path);
-    while (files.length > 0 && performance.now() < until) {
+    while (files.length > 0 && performance.now() < deadline) {
       await Bun.sleep(50);
       files = filesBelow(this.path);
     }
@@ -38,10 +41,10 @@ export class SharedFolder implements Disposable {
   }
 }
 
-const settleMs = 2_000;
+const SETTLE_MS = 2_000;
 
-function filesBelow(folder: string): string[] {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
+function filesBelow(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter(entry => !entry.isDirectory())
     .map(entry => join(entry.parentPath, entry.name));
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** Memory of a process, without the pages of stores, which all processes share. */
+/** A process's anonymous resident memory, which excludes the shared pages of stores. */
 export function ownBytes(pid: number): number {
   return Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]) * 1024;
 }

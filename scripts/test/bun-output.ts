@@ -23,6 +23,6 @@ export function splitByTest(output: string): { results: TestResult[]; otherOutpu
     });
     end = match.index + line.length;
   }
-  const ofOthers = results.filter(({ status }) => status !== "fail").map(result => result.output);
-  return { results, otherOutput: ofOthers.join("") + output.slice(end) };
+  const nonFailures = results.filter(({ status }) => status !== "fail").map(result => result.output);
+  return { results, otherOutput: nonFailures.join("") + output.slice(end) };
 }

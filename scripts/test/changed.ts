@@ -5,8 +5,8 @@ import { root } from "../paths.ts";
 import { tierOf } from "./tiers.ts";
 
 /**
- * The files that have changed since this branch left `main`, including new ones. On `main` itself, or without a branch of that name, these are
- * the files with uncommitted changes. If there are none, they are the files of the last commit.
+ * Returns the files changed or added since this branch forked from `main`. On `main`, or if it does not exist, returns
+ * the files with uncommitted changes. If nothing has changed, returns the files of the last commit.
  */
 export async function changedFiles(): Promise<string[]> {
   const fork = await run(["git", "merge-base", "main", "HEAD"]);
@@ -33,8 +33,9 @@ const READERS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The specs near the changed files, in groups, the nearest first: changed specs; those named after a changed file or that import it; those of
- * the same feature, as `spec/cache/` is for `src/cache/`; and the specs of `verify` that import it indirectly, by distance.
+ * Groups the specs related to the changed files, closest first: changed specs; specs named after a changed file; direct
+ * importers; specs of the same feature (`spec/cache/` for `src/cache/`); and indirect importers in the `verify` tier,
+ * by distance.
  */
 export function nearestSpecs(changed: readonly string[], tree = root): string[][] {
   const files = [...new Bun.Glob("{examples,perf,scripts,spec,src}/**/*.ts").scanSync(tree)].sort();
@@ -42,15 +43,17 @@ export function nearestSpecs(changed: readonly string[], tree = root): string[][
   const specs = files.filter(isSpec);
   const matching = (pattern: string): string[] => specs.filter(spec => new Bun.Glob(pattern).match(spec));
   const featureOf = (path: string): string => path.replace(/^(src|spec)\//, "").split(/[/.]/)[0]!;
-  const [, direct = [], ...indirect] = [...rings(changed, importersIn(files, tree))].map(ring => ring.filter(isSpec));
-  const namesakes = changed.flatMap(path => matching(`spec/${featureOf(path)}/**/${basename(path, ".ts")}.spec.ts`));
+  const [, direct = [], ...indirect] = [...levels(changed, importersIn(files, tree))].map(level =>
+    level.filter(isSpec),
+  );
+  const sameName = changed.flatMap(path => matching(`spec/${featureOf(path)}/**/${basename(path, ".ts")}.spec.ts`));
   const readers = changed.flatMap(path => READERS[path.split("/")[0]!] ?? []).flatMap(matching);
   const ofFeature = changed.flatMap(path => matching(`spec/${featureOf(path)}{.spec.ts,/**}`));
-  const distant = indirect.map(ring => ring.filter(spec => tierOf(spec) === "verify"));
-  return [specs.filter(spec => changed.includes(spec)), [...namesakes, ...readers], direct, ofFeature, ...distant];
+  const distant = indirect.map(level => level.filter(spec => tierOf(spec) === "verify"));
+  return [specs.filter(spec => changed.includes(spec)), [...sameName, ...readers], direct, ofFeature, ...distant];
 }
 
-/** Also finds the programs that specs start by a relative path. */
+/** Matches imports, and also scripts that specs spawn by a relative path. */
 const RELATIVE_PATH = /"(\.\.?\/[^"\n]+\.ts)"/g;
 
 /** Maps each TypeScript file to those that import it. */
@@ -66,11 +69,13 @@ function importersIn(files: readonly string[], tree: string): Map<string, Set<st
 }
 
 /**
- * The C tests nearest to the changed files. These are the tests that use a changed file: they include its header or call one of its public
- * functions. If no test uses it, the search continues with the files that use it, and finally with the other files of its folder.
+ * Returns the C tests that use a changed file, by including its header or calling one of its public functions. If there
+ * are none, the search widens to the file's users, and finally to the other files in its directory.
  */
 export function nearestCoreTests(changed: readonly string[], tree = root): string[] {
-  const files = ["csrc", TESTS].flatMap(folder => [...new Bun.Glob(`${folder}/**/*.{c,h}`).scanSync(tree)]).sort();
+  const files = ["csrc", TESTS]
+    .flatMap(directory => [...new Bun.Glob(`${directory}/**/*.{c,h}`).scanSync(tree)])
+    .sort();
   const tests = new Set(files.filter(path => dirname(path) === TESTS && path.endsWith(".c")).map(unitOf));
   const users = usersIn(files, tree);
   const found = new Set<string>();
@@ -82,19 +87,19 @@ export function nearestCoreTests(changed: readonly string[], tree = root): strin
   return [...found].sort();
 }
 
-/** The first tests that a search from units to their users reaches. */
+/** Searches outward from `start` through its users, and returns the closest tests. */
 function nearest(start: readonly string[], users: ReadonlyMap<string, Set<string>>, tests: Set<string>): string[] {
-  const found = rings(start, users).map(ring => ring.filter(unit => tests.has(unit)));
-  return found.find(ring => ring.length > 0) ?? [];
+  const found = levels(start, users).map(level => level.filter(unit => tests.has(unit)));
+  return found.find(level => level.length > 0) ?? [];
 }
 
-/** Searches breadth-first: yields the start, its users, their users, and so on. */
-function* rings(start: readonly string[], users: ReadonlyMap<string, Set<string>>): Generator<string[]> {
+/** Breadth-first search: yields `start`, then its users, then their users, and so on. */
+function* levels(start: readonly string[], users: ReadonlyMap<string, Set<string>>): Generator<string[]> {
   const reached = new Set(start);
-  for (let ring = new Set(start); ring.size > 0; ) {
-    yield [...ring];
-    ring = new Set([...ring].flatMap(unit => [...(users.get(unit) ?? [])]).filter(unit => !reached.has(unit)));
-    for (const unit of ring) reached.add(unit);
+  for (let level = new Set(start); level.size > 0; ) {
+    yield [...level];
+    level = new Set([...level].flatMap(unit => [...(users.get(unit) ?? [])]).filter(unit => !reached.has(unit)));
+    for (const unit of level) reached.add(unit);
   }
 }
 
@@ -118,7 +123,7 @@ function usersIn(files: readonly string[], tree: string): Map<string, Set<string
   const users = new Map<string, Set<string>>();
   for (const [path, text] of texts) {
     const included = names(text, INCLUDE).map(name =>
-      [dirname(path), "csrc", "csrc/include"].map(folder => join(folder, name)).find(header => texts.has(header)),
+      [dirname(path), "csrc", "csrc/include"].map(directory => join(directory, name)).find(header => texts.has(header)),
     );
     const called = names(text, PUBLIC_CALL).map(name => definers.get(name));
     for (const used of [...included, ...called]) {

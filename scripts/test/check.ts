@@ -7,7 +7,7 @@ import { lintSteps, runCommand } from "./steps.ts";
 import { tierOf } from "./tiers.ts";
 import { choose } from "./times.ts";
 
-/** Budgets in seconds of processor time, as recorded in spec/times.json. */
+/** Budgets in CPU seconds, as recorded in spec/times.json. */
 const CORE_LIMIT_S = 15;
 const SPEC_LIMIT_S = 15;
 
@@ -29,5 +29,5 @@ await runCommand("check", [], async report => {
   const full = [...(changed.some(path => path.startsWith("csrc/")) ? ["core", "stepper"] : []), ...stages];
   const left = core.left.length + specs.left.length;
   if (left > 0) console.log(`\n${left} more test files are near the change: run bun run verify`);
-  if (full.length > 0) console.log(`The change also concerns: bun run verify:full ${full.join(" ")}`);
+  if (full.length > 0) console.log(`The change also affects: bun run verify:full ${full.join(" ")}`);
 });

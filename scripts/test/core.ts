@@ -11,17 +11,17 @@ import { ALL_CORES, machine } from "./slots.ts";
 /** A group of C tests in CMakeLists.txt: a build target and a ctest label. */
 export type Group = "core_tests" | "stepper_tests" | "soak_tests";
 
-/** The C tests: each C file of spec/csrc is one. */
+/** Lists the C tests, one per C file in spec/csrc. */
 export function coreTests(): string[] {
   return [...new Bun.Glob("spec/csrc/*.c").scanSync(root)].sort();
 }
 
-/** The build target of a C test, which is also the name of its program. */
+/** A C test's build target, which is also the name of its executable. */
 export function coreTestTarget(file: string): string {
   return `test_${basename(file, ".c")}`;
 }
 
-/** Builds targets of a preset, when the machine has room. */
+/** Builds targets of a preset once enough CPU slots are free. */
 export async function buildTargets(preset: Preset, targets: readonly string[]): Promise<void> {
   await machine.run(ALL_CORES, () => buildCore(preset, targets));
 }
@@ -36,7 +36,7 @@ export function runCoreFiles(preset: Preset, files: readonly string[], env: Envi
   return runCTest(() => buildCore(preset, files.map(coreTestTarget)), ["--preset", preset], selecting(files), env);
 }
 
-/** The arguments with which ctest runs the tests of these files. */
+/** Returns the ctest arguments that select these files' tests. */
 export function selecting(files: readonly string[]): string[] {
   return ["--tests-regex", `^(${files.map(file => basename(file, ".c")).join("|")})$`];
 }
@@ -44,7 +44,7 @@ export function selecting(files: readonly string[]): string[] {
 /**
  * Builds tests and runs them, as one job on all cores.
  *
- * @param tree the arguments with which ctest finds the build
+ * @param tree ctest arguments that locate the build directory
  * @param selection the arguments that select tests
  */
 export async function runCTest(
@@ -69,7 +69,7 @@ export async function runCTest(
     .filter(test => test.status === "failed")
     .map(test => ({
       name: test.name,
-      // ctest's own line has the signal or the timeout.
+      // Only ctest's status line shows the signal or timeout.
       output: `${new RegExp(`^.*Test +#\\d+: ${test.name} .*$`, "m").exec(output)?.[0] ?? ""}\n${excerpt(test.output)}`,
       rerun: shellLine(env, ["ctest", ...tree, ...selecting([test.name])]),
     }));

@@ -10,7 +10,10 @@ export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
 /** All repetitions: see spec/support/long.ts. */
 export const long: Environment = { PLASMID_TEST_LONG: "1" };
 
-/** Uses the debug library, which checks the whole segment after every operation. So it gets the quick share of all repetitions. */
+/**
+ * Uses the debug library, which validates the whole segment after every operation. That is slow, so repetitions are
+ * scaled down.
+ */
 export const checkedLibrary: Environment = { PLASMID_LIBRARY: builtLibrary("debug"), ...long, ...quick };
 
 /** The runner chooses the seed of the random specs, so that it is known even after a crash or a hang. */

@@ -13,7 +13,7 @@ export interface TestCase {
 }
 
 export interface JUnitResult extends CommandResult {
-  /** Undefined if the program ended without writing its report. */
+  /** Undefined if the process exited without writing its report. */
   cases: TestCase[] | undefined;
 }
 
@@ -40,7 +40,7 @@ function parseJUnit(xml: string): TestCase[] {
     else {
       // The outermost suite is the file.
       const name = [...suites.slice(1), nameIn(attributes)].join(" > ");
-      // ctest reports a program that it cannot find as skipped.
+      // ctest reports a missing executable as skipped; count that as a failure.
       const hasFailed = /<(failure|error)\b/.test(body) || attributes.includes('status="notrun"');
       const status = hasFailed ? "failed" : body.includes("<skipped") ? "skipped" : "passed";
       cases.push({ name, status, output: unescaped(/<system-out>(.*)<\/system-out>/s.exec(body)?.[1] ?? "") });

@@ -1,4 +1,4 @@
-/** Programs that some tests use. Without one, its tests are skipped. */
+/** Optional external programs. Tests that need a missing one are skipped. */
 import { existsSync } from "node:fs";
 import { installDebianPackages } from "../tools/debian.ts";
 import { findPython, installArrowPython } from "../tools/python.ts";
@@ -6,37 +6,41 @@ import { directoryProgram } from "../tools/redis.ts";
 import { findZig } from "../tools/zig.ts";
 import { done, type Outcome } from "./report.ts";
 
-interface Need {
-  /** Undefined: it installs itself when it is checked. */
+interface Requirement {
+  /** The Debian package. If undefined, `isAvailable` installs the program itself. */
   debian?: string;
   purpose: string;
-  isThere: () => boolean | Promise<boolean>;
+  isAvailable: () => boolean | Promise<boolean>;
 }
 
 const isOnPath = (program: string) => (): boolean => Bun.which(program) !== null;
 
 const PROGRAMS = {
-  "redis-server": { debian: "redis-server", purpose: "the cluster", isThere: () => directoryProgram() !== null },
-  ip: { debian: "iproute2", purpose: "network partitions", isThere: isOnPath("ip") },
-  numpy: { debian: "python3-numpy", purpose: "the Python package", isThere: () => findPython("numpy") !== undefined },
-  pyarrow: { purpose: "Arrow tables in Python", isThere: installArrowPython },
-  promtool: { debian: "prometheus", purpose: "metrics", isThere: isOnPath("promtool") },
-  zsh: { debian: "zsh", purpose: "completion", isThere: isOnPath("zsh") },
-  fish: { debian: "fish", purpose: "completion", isThere: isOnPath("fish") },
-  spin: { debian: "spin", purpose: "the store's model", isThere: isOnPath("spin") },
+  "redis-server": { debian: "redis-server", purpose: "the cluster", isAvailable: () => directoryProgram() !== null },
+  ip: { debian: "iproute2", purpose: "network partitions", isAvailable: isOnPath("ip") },
+  numpy: {
+    debian: "python3-numpy",
+    purpose: "the Python package",
+    isAvailable: () => findPython("numpy") !== undefined,
+  },
+  pyarrow: { purpose: "Arrow tables in Python", isAvailable: installArrowPython },
+  promtool: { debian: "prometheus", purpose: "metrics", isAvailable: isOnPath("promtool") },
+  zsh: { debian: "zsh", purpose: "completion", isAvailable: isOnPath("zsh") },
+  fish: { debian: "fish", purpose: "completion", isAvailable: isOnPath("fish") },
+  spin: { debian: "spin", purpose: "the store's model", isAvailable: isOnPath("spin") },
   relacy: {
     debian: "relacy-dev",
     purpose: "memory order",
-    isThere: () => existsSync("/usr/include/relacy/relacy.hpp"),
+    isAvailable: () => existsSync("/usr/include/relacy/relacy.hpp"),
   },
-  chromium: { debian: "chromium", purpose: "web pages", isThere: isOnPath("chromium") },
-  valgrind: { debian: "valgrind", purpose: "instruction counts", isThere: isOnPath("valgrind") },
-  zig: { purpose: "the cores of other platforms", isThere: async () => typeof (await findZig()) === "string" },
-} satisfies Record<string, Need>;
+  chromium: { debian: "chromium", purpose: "web pages", isAvailable: isOnPath("chromium") },
+  valgrind: { debian: "valgrind", purpose: "instruction counts", isAvailable: isOnPath("valgrind") },
+  zig: { purpose: "the cores of other platforms", isAvailable: async () => typeof (await findZig()) === "string" },
+} satisfies Record<string, Requirement>;
 
 export type Program = keyof typeof PROGRAMS;
 
-/** What the specs of `verify` use. */
+/** The programs that the specs of `verify` use. */
 export const FEATURE_PROGRAMS: readonly Program[] = [
   "redis-server",
   "ip",
@@ -47,10 +51,10 @@ export const FEATURE_PROGRAMS: readonly Program[] = [
   "fish",
 ];
 
-/** Installs the missing programs where that is possible. It never fails; its note lists those that are still missing. */
+/** Installs missing programs where possible. Never fails; the outcome's note lists any that are still missing. */
 export async function installPrograms(programs: readonly Program[]): Promise<Outcome> {
   const absent = await missingOf([...new Set(programs)]);
-  await installDebianPackages(absent.flatMap(program => (PROGRAMS[program] as Need).debian ?? []));
+  await installDebianPackages(absent.flatMap(program => (PROGRAMS[program] as Requirement).debian ?? []));
   const missing = await missingOf(absent);
   const notes = missing.map(
     program => `${program} is missing, so some tests of ${PROGRAMS[program].purpose} are skipped`,
@@ -59,6 +63,6 @@ export async function installPrograms(programs: readonly Program[]): Promise<Out
 }
 
 async function missingOf(programs: readonly Program[]): Promise<Program[]> {
-  const present = await Promise.all(programs.map(program => PROGRAMS[program].isThere()));
+  const present = await Promise.all(programs.map(program => PROGRAMS[program].isAvailable()));
   return programs.filter((_, i) => !present[i]);
 }

@@ -1,4 +1,4 @@
-/** `bun scripts/test/record-times.ts [part of a path…]`: measures specs and C tests one at a time, and writes spec/times.json. */
+/** `bun scripts/test/record-times.ts [path filter…]`: times each spec and C test alone, and writes spec/times.json. */
 import { join } from "node:path";
 import { buildCore } from "../build/setup.ts";
 import { run } from "../command.ts";
@@ -15,15 +15,15 @@ const MAX_S = 120;
 
 const rounded = (seconds: number): number => Math.max(0.1, Math.round(seconds * 10) / 10);
 
-/** Updates the time of a test, unless it fails: then it may have ended early. */
+/** Records a test's duration, unless it fails, since it may then have stopped early. */
 async function measure(path: string, times: Times): Promise<Outcome> {
   const isC = path.endsWith(".c");
   const command = isC ? [join(root, "build", "release", "spec", coreTestTarget(path))] : specCommand(path);
   const start = performance.now();
-  const { code, output, processorS = 0 } = await run(command, { env: isC ? quick : {}, timeoutMs: MAX_S * 1000 });
+  const { code, output, cpuS = 0 } = await run(command, { env: isC ? quick : {}, timeoutMs: MAX_S * 1000 });
   const wallS = (performance.now() - start) / 1000;
   if (code !== 0 && wallS < MAX_S) return failed(`${path}:\n${output}`);
-  times[path] = wallS < MAX_S ? [rounded(wallS), rounded(processorS)] : [MAX_S, MAX_S];
+  times[path] = wallS < MAX_S ? [rounded(wallS), rounded(cpuS)] : [MAX_S, MAX_S];
   console.log(`  ${path}: ${times[path].join(" s, CPU ")} s`);
   return done;
 }

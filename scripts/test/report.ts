@@ -2,7 +2,7 @@
 export interface Failure {
   name: string;
   output: string;
-  /** The command that repeats it, with its seed. */
+  /** The command that reproduces the failure, including its seed. */
   rerun?: string;
 }
 
@@ -54,7 +54,10 @@ export class Report {
     return this.#rows.some(row => row.outcome.failures.length > 0);
   }
 
-  /** The output of every failure, the table of steps, and the totals. The failures' names come last, where a truncated log keeps them. */
+  /**
+   * Formats each failure's output, the table of steps, and the totals. Failure names come last, to survive log
+   * truncation.
+   */
   summary(): string {
     const failures = this.#rows.flatMap(({ name: step, outcome }) =>
       outcome.failures.map(failure => ({ ...failure, name: failure.name ? `${step}: ${failure.name}` : step })),

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
 
-/** Admits jobs in order of arrival, while the sum of their loads fits the capacity. A job's load is the number of cores it keeps busy. */
+/** Admits jobs in FIFO order while their total load fits the capacity. A job's load is the number of cores it uses. */
 export class Slots {
   readonly #capacity: number;
   readonly #waiting: { load: number; start: () => void }[] = [];

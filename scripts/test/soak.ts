@@ -1,7 +1,7 @@
 /**
- * `bun run verify:soak [seconds]` runs each soak test for 5 minutes, or for the given time: random operations and kills on a store, a cache,
- * channels, locks, tasks and a cluster, and damaged files. It also measures the memory of a million tasks, kills a server 200 times, and opens
- * 10,000 connections to one.
+ * `bun run verify:soak [seconds]` runs each soak test for the given time (default: 5 minutes): random operations and
+ * kills on a store, a cache, channels, locks, tasks and a cluster, plus file corruption. It also measures the memory
+ * use of a million tasks, kills a server 200 times, and opens 10,000 connections to a server.
  */
 import { runCoreFiles, runCoreGroups } from "./core.ts";
 import { long } from "./environment.ts";

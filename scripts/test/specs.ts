@@ -1,4 +1,4 @@
-/** Runs spec files. Each has its own process, so a crash stays within its file, and no native state outlives it. */
+/** Runs each spec file in its own process, which contains crashes and isolates native state. */
 import { excerpt, run } from "../command.ts";
 import { root } from "../paths.ts";
 import { splitByTest, type TestResult } from "./bun-output.ts";
@@ -15,17 +15,17 @@ export function specsBelow(directory: string): string[] {
 
 export interface SpecOptions {
   env?: Environment;
-  /** The command that starts Bun. Default: this one. */
+  /** The command that starts Bun. Default: the running executable. */
   bun?: readonly string[];
   /** Multiplies the timeouts. */
   slowness?: number;
-  /** Returns a pattern for the tests of a file that should run; undefined: all. */
+  /** Returns a name pattern that selects a file's tests, or undefined to run all of them. */
   only?: (spec: string) => string | undefined;
 }
 
 /** A spec file that takes longer is assumed to hang. */
 const SPEC_TIMEOUT_MS = 300_000;
-/** Generous, because hundreds of garbage collections take long on a busy machine. */
+/** Generous, because some tests run hundreds of garbage collections, which is slow on a busy machine. */
 const TEST_TIMEOUT_MS = 60_000;
 
 /** The command that runs a spec file. */
@@ -47,7 +47,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     const start = performance.now();
     const outcome = await runSpec(spec, options);
     console.log(`  ${spec}: ${tally(outcome)}, ${((performance.now() - start) / 1000).toFixed(1)} s`);
-    // The summary repeats this, but a run that is interrupted has none.
+    // Print failures immediately too, because an interrupted run has no summary.
     for (const { name, output } of outcome.failures) console.log(`✗ ${name}\n${output}`);
     return outcome;
   };
@@ -55,17 +55,17 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
   return sumOf(await Promise.all(ordered.map(spec => machine.run(loadOf(spec, times[spec]), () => runOne(spec)))));
 }
 
-/** Most specs of the benchmarks measure time. */
+/** Most benchmark specs measure time, so they need an idle machine. */
 const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
 
-/** Even a spec that mostly waits needs a core at times, so no more than three of them share one. */
+/** Even a spec that mostly waits needs some CPU, so at most three share a core. */
 const MIN_LOAD = 0.5;
 
 function loadOf(spec: string, [wallS, cpuS]: Time = [1, 1]): number {
   return runsAlone(spec) ? Number.POSITIVE_INFINITY : Math.max(MIN_LOAD, cpuS / wallS);
 }
 
-/** Runs one spec file without waiting for room. Every failure has a name, its output, and a command with the seed that repeats it. */
+/** Runs one spec file without waiting for a slot. Each failure includes its output and a command that reproduces it. */
 export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome> {
   const env = { ...seeded, ...options.env };
   const { code, output, cases } = await bunTest(
@@ -75,7 +75,7 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
   );
   const { results, otherOutput } = splitByTest(output);
   const failed = results.filter(({ status }) => status === "fail");
-  // Also with code 0: a test may have called process.exit.
+  // A missing report counts as a crash even with exit code 0, since a test may have called process.exit.
   const hasCrashed = cases === undefined;
   if (hasCrashed || (code !== 0 && failed.length === 0)) {
     const unfinished = hasCrashed ? await firstUnfinished(spec, options, results) : undefined;
@@ -89,7 +89,10 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
   };
 }
 
-/** Finds the test in which a spec crashed or hung. Bun prints a name only when its test ends, so this lists all tests without running any. */
+/**
+ * Finds the test in which a spec crashed or hung. Bun prints a test's name only when it finishes, so this lists all
+ * tests without running them and returns the first one that has no result.
+ */
 async function firstUnfinished(
   spec: string,
   options: SpecOptions,

@@ -1,4 +1,4 @@
-/** The stages of `verify:full`. They are independent, and run concurrently as far as the machine has room. */
+/** The stages of `verify:full`. They are independent, and run concurrently as CPU slots allow. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../paths.ts";
@@ -34,7 +34,7 @@ function specStage(name: Tier, about: string, programs: readonly Program[], targ
 function core(report: Report): Promise<unknown> {
   return Promise.all([
     report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["core_tests"])),
-    // The presets of the sanitizers ask for a quick run.
+    // The sanitizer presets select a quick run themselves.
     ...(["debug", "asan", "tsan"] as const).map(preset =>
       report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"])),
     ),
@@ -49,7 +49,7 @@ function core(report: Report): Promise<unknown> {
 }
 
 function platforms(report: Report): Promise<unknown> {
-  // `verify:platforms` runs all tests there, which takes hours in an emulator.
+  // Only a sample: the full set, which `verify:platforms` runs, takes hours in an emulator.
   const sample = { core: [], specs: ["spec/native/elf.spec.ts", "spec/store/blobs.spec.ts"] };
   return Promise.all([
     inProcessSteps(report).then(() => report.step("platforms: specs", () => runLong(specsOf("platforms")))),
@@ -70,7 +70,7 @@ const isScaled = (spec: string): boolean => readFileSync(join(root, spec), "utf8
 export const STAGES: readonly Stage[] = [
   {
     name: "stepper",
-    about: "a death after every instruction of every operation",
+    about: "kills a process after every instruction of every operation",
     programs: [],
     run: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"])),
   },
@@ -95,12 +95,12 @@ export const STAGES: readonly Stage[] = [
   },
   {
     name: "platforms",
-    about: "stores within one process; a sample on musl and arm64",
+    about: "in-process stores; a sample on musl and arm64",
     programs: ["zig"],
     run: platforms,
   },
   specStage("packaging", "the tarball, its types and cores, bundles, compiled programs, a git install", ["zig"]),
-  { name: "soaks", about: "seconds of random operations and kills", programs: ["redis-server", "ip"], run: soaks },
+  { name: "soaks", about: "short runs of random operations and kills", programs: ["redis-server", "ip"], run: soaks },
   specStage("browser", "the server's page and the dashboard", ["chromium", "redis-server"], ["perf_tools"]),
   specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
 ];

@@ -8,8 +8,8 @@ import { done, failed, Report } from "./report.ts";
 import { machine } from "./slots.ts";
 
 /**
- * Sets up the checkout, installs the optional programs, runs the steps of a command, prints the summary and exits. The steps get their own
- * directory in shared memory, because other applications may use that too, and must leave no file in it.
+ * Sets up the checkout, installs optional programs, runs a command's steps, prints the summary and exits. The steps get
+ * a private directory in shared memory, and fail if they leave files in it.
  */
 export async function runCommand(
   command: string,
@@ -23,9 +23,9 @@ export async function runCommand(
   ]);
   if (!report.hasFailed) {
     const shared = new SharedFolder(`plasmid-${command}-${process.pid}`);
-    // Also after Ctrl-C.
+    // An exit handler, so that it also runs after Ctrl-C.
     process.once("exit", () => shared[Symbol.dispose]());
-    // Each running program adds listeners.
+    // Each running child process adds signal and exit listeners.
     process.setMaxListeners(0);
     Object.assign(process.env, shared.env, { PLASMID_TEST_ROOT: shared.path });
     await steps(report);
@@ -39,11 +39,11 @@ export async function runCommand(
   process.exit(report.hasFailed ? 1 : 0);
 }
 
-/** Runs each linter as a step. With `changed`, only those that these files concern. */
+/** Runs each linter as a step. With `changed`, runs only the linters that those files affect. */
 export async function lintSteps(report: Report, changed?: readonly string[]): Promise<void> {
-  const concerned = linters.filter(({ inputs }) => changed?.some(path => inputs.test(path)) ?? true);
+  const affected = linters.filter(({ inputs }) => changed?.some(path => inputs.test(path)) ?? true);
   await Promise.all(
-    concerned.map(({ name, lint }) =>
+    affected.map(({ name, lint }) =>
       report.step(`lint: ${name}`, async () => {
         const { code, output } = await machine.run(1, () => lint(false, changed));
         return code === 0 ? done : failed(output);

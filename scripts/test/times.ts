@@ -1,4 +1,4 @@
-/** The recorded cost of each test, by which the runner orders specs and `check` chooses them. */
+/** The recorded cost of each test, which the runner uses to order specs and `check` uses to select them. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../paths.ts";
@@ -24,8 +24,8 @@ export interface Choice {
 }
 
 /**
- * Chooses tests whose processor time adds up to at most `limitS`, and of which none takes longer than that. It goes through the groups in order,
- * and takes the cheapest of each first. A test without a recorded time counts as 0 seconds, so that a new one always runs.
+ * Selects tests until their total CPU time reaches `limitS`, skipping any whose wall time exceeds it. Goes through the
+ * groups in order, cheapest test first. A test without a recorded time counts as free, so new tests always run.
  */
 export function choose(groups: readonly (readonly string[])[], limitS: number, times = readTimes()): Choice {
   const timeOf = (path: string): Time => times[path] ?? [0, 0];

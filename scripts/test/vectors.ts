@@ -1,4 +1,5 @@
 import { keepVectors } from "../../spec/codec/vectors.ts";
 
-// `bun scripts/test/vectors.ts` saves what the codec writes today, because later versions must decode it. Saved vectors never change.
+// `bun scripts/test/vectors.ts` records the codec's current output as test vectors, which later versions must still
+// decode. Existing vectors are never changed.
 console.log(`${keepVectors()} vectors added`);

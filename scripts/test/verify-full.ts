@@ -2,8 +2,8 @@
 import { STAGES } from "./stages.ts";
 import { runCommand } from "./steps.ts";
 
-const asked = process.argv.slice(2);
-const unknown = asked.filter(name => !STAGES.some(stage => stage.name === name));
+const requested = process.argv.slice(2);
+const unknown = requested.filter(name => !STAGES.some(stage => stage.name === name));
 if (unknown.length > 0) {
   const isHelp = unknown.includes("--help");
   const list = STAGES.map(({ name, about }) => `  ${name.padEnd(11)}${about}`).join("\n");
@@ -12,7 +12,7 @@ if (unknown.length > 0) {
   process.exit(isHelp ? 0 : 2);
 }
 
-const stages = STAGES.filter(({ name }) => asked.length === 0 || asked.includes(name));
+const stages = STAGES.filter(({ name }) => requested.length === 0 || requested.includes(name));
 await runCommand(
   "full",
   stages.flatMap(stage => stage.programs),

@@ -1,12 +1,12 @@
 import { run } from "../command.ts";
 
-/** apt cannot run twice at once. */
+/** Serializes installs, because apt cannot run concurrently. */
 let previous: Promise<unknown> = Promise.resolve();
 
-/** A mirror that does not answer must not hold up the tests. */
+/** An unresponsive mirror must not block the tests. */
 const APT_TIMEOUT_MS = 600_000;
 
-/** Installs packages, if this is Debian or a derivative, and the user is root. The caller checks whether they are there. */
+/** Installs packages if apt is available and the user is root. The caller must check whether it worked. */
 export async function installDebianPackages(names: readonly string[]): Promise<void> {
   if (names.length === 0 || process.getuid?.() !== 0 || Bun.which("apt-get") === null) return;
   const options = { env: { DEBIAN_FRONTEND: "noninteractive" }, timeoutMs: APT_TIMEOUT_MS };

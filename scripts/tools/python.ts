@@ -12,13 +12,13 @@ const ARROW_PACKAGES = [
   "polars=1.44.2",
   "python-duckdb=1.5.1",
 ];
-const ARROW_FOLDER = join(root, "build", "python");
+const ARROW_PREFIX = join(root, "build", "python");
 /** Written last, so that an interrupted or outdated installation is repeated. */
-const ARROW_STAMP = join(ARROW_FOLDER, "packages.txt");
+const ARROW_STAMP = join(ARROW_PREFIX, "packages.txt");
 
 /**
- * Returns the executable behind `python3` that can import `module`; undefined if there is none. The one on the PATH may lack
- * the module, and is often a version manager's shell script, which takes longer to start than Python itself.
+ * Returns the path of a Python interpreter that can import `module`, if any. The `python3` on the PATH may lack the
+ * module, and is often a version manager's shim that starts more slowly than Python itself.
  */
 export function findPython(module = "sys"): string | undefined {
   for (const command of ["python3", "/usr/bin/python3"]) {
@@ -30,16 +30,16 @@ export function findPython(module = "sys"): string | undefined {
   return undefined;
 }
 
-/** Returns the Python that `installArrowPython` has installed; undefined if there is none. */
+/** Returns the interpreter installed by `installArrowPython`, if any. */
 export function findArrowPython(): string | undefined {
   const isCurrent = existsSync(ARROW_STAMP) && readFileSync(ARROW_STAMP, "utf8") === ARROW_PACKAGES.join("\n");
-  return isCurrent ? join(ARROW_FOLDER, "bin", "python") : undefined;
+  return isCurrent ? join(ARROW_PREFIX, "bin", "python") : undefined;
 }
 
-/** Installs a Python with pyarrow, pandas, polars and DuckDB if it is missing. Returns whether there is one now. */
+/** Installs Python with pyarrow, pandas, polars and DuckDB if needed. Returns whether it is available. */
 export async function installArrowPython(): Promise<boolean> {
   if (findArrowPython() !== undefined) return true;
-  if ((await installFromConda(ARROW_PACKAGES, ARROW_FOLDER)) !== undefined) return false;
+  if ((await installFromConda(ARROW_PACKAGES, ARROW_PREFIX)) !== undefined) return false;
   writeFileSync(ARROW_STAMP, ARROW_PACKAGES.join("\n"));
   return true;
 }

@@ -17,13 +17,13 @@ function tools(): Tool[] {
   ];
 }
 
-/** Describes the missing tools that the build of the core needs. Returns undefined if all are there. */
+/** Returns install instructions for missing build tools, or undefined if none are missing. */
 export function missingTools(): string | undefined {
   const missing = tools().filter(tool => tool.found === null);
   if (missing.length === 0) return undefined;
   const install = (manager: "apt" | "dnf" | "apk") => missing.map(tool => tool.packages[manager]).join(" ");
   return [
-    `Missing: ${missing.map(tool => tool.name).join(", ")}. The core is C and is built here; install it with`,
+    `Missing: ${missing.map(tool => tool.name).join(", ")}. The core is compiled from C; install the tools with`,
     `  Debian, Ubuntu   apt-get install ${install("apt")}`,
     `  Fedora           dnf install ${install("dnf")}`,
     `  Alpine           apk add ${install("apk")}`,

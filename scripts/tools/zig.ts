@@ -4,18 +4,18 @@ import { run } from "../command.ts";
 import { root } from "../paths.ts";
 import { installFromConda } from "./conda.ts";
 
-/** Its C compiler decides about the bytes of the libraries, so the version is fixed. */
+/** Pinned, so that the libraries are reproducible. */
 export const ZIG_VERSION = "0.15.2";
 
-const FOLDER = join(root, "build", "zig");
+const PREFIX = join(root, "build", "zig");
 
-/** Returns the path of zig, and installs it with micromamba if it is missing. Otherwise the result says how to install it. */
+/** Returns the path of zig, installing it with micromamba if needed. On failure, returns install instructions. */
 export async function findZig(): Promise<string | { missing: string }> {
-  const installed = join(FOLDER, "bin", "zig");
+  const installed = join(PREFIX, "bin", "zig");
   for (const path of [process.env.ZIG, Bun.which("zig"), existsSync(installed) ? installed : null]) {
     if (path && (await versionOf(path)) === ZIG_VERSION) return path;
   }
-  const failure = await installFromConda(`zig=${ZIG_VERSION}`, FOLDER);
+  const failure = await installFromConda(`zig=${ZIG_VERSION}`, PREFIX);
   if (failure === undefined) return installed;
   return {
     missing: `The cores of all targets are built with zig ${ZIG_VERSION}, which is missing. Install it from https://ziglang.org/download or from conda-forge, and set ZIG to its path.\n${failure}`,

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { messageFor } from "../../src/base/advice.ts";
 import { program } from "../../src/cli/program.ts";
 import { Store } from "../../src/index.ts";
-import { Code } from "../../src/native/code.ts";
 import { failure } from "../../src/native/failure.ts";
+import { ERROR_CODES } from "../native/header.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -79,7 +79,7 @@ test("the options of a store may precede the command", async () => {
 
 test("no advice in the errors of commands and HTTP requests names a function of the package", async () => {
   // Only programs get these errors; commands and requests never do.
-  const { CLOSED: _, SUBSCRIPTIONS_FULL: __, ...codes } = Code;
+  const { CLOSED: _, SUBSCRIPTIONS_FULL: __, ...codes } = ERROR_CODES;
   for (const code of Object.values(codes)) {
     const error = failure(code);
     for (const text of [messageFor(error, "cli"), messageFor(error, "http")])

@@ -101,7 +101,11 @@ test("every function signature matches its declaration in the C header", () => {
     // A context is an integer in C, but toArrayBuffer takes it as a pointer.
     const result = name === "plasmid_context" ? "u64" : returns === "cstring" ? "ptr" : returns;
     const declared = FUNCTIONS[name];
-    expect<unknown>([name, args.map(argumentType), result]).toEqual([name, declared?.args.map(argumentType), declared?.returns]);
+    expect<unknown>([name, args.map(argumentType), result]).toEqual([
+      name,
+      declared?.args.map(argumentType),
+      declared?.returns,
+    ]);
   }
 });
 

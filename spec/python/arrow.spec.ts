@@ -169,7 +169,7 @@ for i in range(${values.length}):
 `;
   expect((await runPython(program, store.name, WITH_ARROW)).split("\n")).toEqual([
     ...good.map(([, rows]) => rows),
-    ...damaged.map(() => expect.stringMatching(/^\$\.table: a damaged Arrow table: /)),
+    ...damaged.map(() => expect.stringMatching(/^\$\.table: corrupt Arrow table: /)),
   ]);
 });
 

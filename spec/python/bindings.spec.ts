@@ -60,5 +60,7 @@ from plasmid_store._session import failure
 print(json.dumps([plasmid_store.__all__, [type(failure(int(code))).__name__ for code in arguments]]))`;
   const codes = Object.values(ERROR_CODES);
   const [exported, raised] = JSON.parse(await runPython(program, "", ...codes.map(String))) as [string[], string[]];
-  expect(raised).toEqual(codes.map(code => failure(code).name).map(name => (exported.includes(name) ? name : "SystemError")));
+  expect(raised).toEqual(
+    codes.map(code => failure(code).name).map(name => (exported.includes(name) ? name : "SystemError")),
+  );
 });

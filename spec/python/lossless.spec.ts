@@ -81,8 +81,8 @@ class Labelled:
         return np.zeros(1)
 `;
   await expectRefused(classes, {
-    "np.datetime64(2**64 // 10**6 + 1, 's')": "no Date can hold it",
-    "np.datetime64(2**62, 'Y')": "no Date can hold it",
+    "np.datetime64(2**64 // 10**6 + 1, 's')": "outside the range of a Date",
+    "np.datetime64(2**62, 'Y')": "outside the range of a Date",
     "np.datetime64(1, 'ps')": "finer than nanoseconds",
     "np.datetime64('2024-03')": "stored datetime.datetime(2024, 3, 1, 0, 0,",
     "np.datetime64(3, '10ms')": "stored datetime.datetime(1970, 1, 1, 0, 0, 0, 30000,",

@@ -55,7 +55,7 @@ print(plasmid_store.Store.open("${store.name}").get("x").sum(), library_path())`
       PLASMID_LIBRARY: "/none.so",
     });
     expect(missing.output).toContain("PlatformError: The built library for");
-    expect(missing.output).toContain("there is no /none.so");
+    expect(missing.output).toContain("/none.so does not exist");
   },
   60_000,
 );

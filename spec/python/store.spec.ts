@@ -255,7 +255,7 @@ with multiprocessing.get_context("fork").Pool(1) as pool:
   const store = freshStore({ capacity: "8MiB" });
   expect((await runPython(program, store.name)).split("\n")).toEqual([
     "True",
-    "The timeout is NaN: give seconds, or None.",
+    "The timeout is NaN: pass seconds, or None.",
     "ERR_PLASMID_TIMED_OUT None 0",
     "ERR_PLASMID_ENCODE $.a 0",
     "ERR_PLASMID_NAME_TAKEN None 1",
@@ -404,7 +404,7 @@ say([store.free(text), store.free(text), store.exists(text), store.find(text)])
     "True",
     ...reads,
     ...reads,
-    `'${text}' is the text of a ref, and always means that object.`,
+    `'${text}' is a ref string, which cannot be used as a name.`,
     "True",
     "[True, False, False, None]",
   ]);

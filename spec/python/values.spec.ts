@@ -217,13 +217,13 @@ pythonTest("a value that would change its type is refused with its path", async 
     ["[Pair(1, 2)]", "$[0]: Pair is a named tuple: store value._asdict()"],
     ["Color.RED", "$: Color is an enum: store value.value"],
     ["{'odd key': dt.datetime(2024, 1, 1)}", "$['odd key']: this datetime has no time zone"],
-    ["dt.date(2024, 1, 1)", "$: date has no counterpart in a store: store a datetime, or value.isoformat()"],
+    ["dt.date(2024, 1, 1)", "$: date cannot be stored: store a datetime, or value.isoformat()"],
     ["np.array(['a'])", "$: an array of <U1 cannot be stored: store array.tolist()"],
     ["np.zeros(2, complex)", "$: an array of complex128 cannot be stored"],
     ["np.ma.masked_array([1], [True])", "$: a masked array"],
     ["np.zeros(1, [('a', 'i4')])", "$: an array of records cannot be stored"],
-    ["(i for i in [1])", "$: generator has no counterpart in a store: store list(value)"],
-    ["{'f': print}", "$.f: builtin_function_or_method has no counterpart"],
+    ["(i for i in [1])", "$: generator cannot be stored: store list(value)"],
+    ["{'f': print}", "$.f: builtin_function_or_method cannot be stored"],
     ["deep", "$: the value is nested too deeply for Python"],
   ];
   const program = `

@@ -5,32 +5,32 @@ import { InvalidArgumentError, PlatformError } from "../base/errors.ts";
 let decided: boolean | undefined;
 
 /**
- * Returns whether the stores of this process live in its own memory. That is so if there is no core for its system, or if `PLASMID_BACKEND`
- * is `memory`. The first call decides.
+ * Returns whether stores live in this process's private memory: either there is no native core for this platform, or
+ * `PLASMID_BACKEND` is `memory`. The result is cached.
  *
- * @throws InvalidArgumentError if the variable has another value.
+ * @throws InvalidArgumentError if the variable has any other value.
  */
 export function isInProcess(): boolean {
   decided ??= decide(process.env.PLASMID_BACKEND, process.platform, process.arch);
   return decided;
 }
 
-/** As `isInProcess`, for a value of the variable and a system. */
-export function decide(asked: string | undefined, system: string, processor: string): boolean {
-  if (asked !== undefined && asked !== "" && asked !== "memory") {
+/** The uncached logic of `isInProcess`. */
+export function decide(backend: string | undefined, os: string, arch: string): boolean {
+  if (backend !== undefined && backend !== "" && backend !== "memory") {
     throw new InvalidArgumentError(
-      `PLASMID_BACKEND is ${JSON.stringify(asked)}`,
+      `PLASMID_BACKEND is ${JSON.stringify(backend)}`,
       {},
-      'Set it to "memory" for stores within one process, or leave it out.',
+      'Set it to "memory" for in-process stores, or unset it.',
     );
   }
-  return asked === "memory" || system !== "linux" || (processor !== "x64" && processor !== "arm64");
+  return backend === "memory" || os !== "linux" || (arch !== "x64" && arch !== "arm64");
 }
 
 /**
- * Returns if other processes can open the stores of this one.
+ * Checks that stores can be shared with other processes, which the feature `what` requires.
  *
- * @throws PlatformError otherwise: `what` cannot work.
+ * @throws PlatformError if stores are in-process.
  */
 export function checkShared(what: string): void {
   if (!isInProcess()) return;
@@ -44,7 +44,7 @@ export function checkShared(what: string): void {
 const CORE = ["prebuilds", "memory", "plasmid.wasm"];
 
 /**
- * The path of the core for such stores.
+ * Returns the path of the WebAssembly core for in-process stores.
  *
  * @throws PlatformError if it is missing.
  */
@@ -52,7 +52,7 @@ export function memoryCorePath(): string {
   const path = bundledCore() ?? join(import.meta.dir, "..", "..", ...CORE);
   if (existsSync(path)) return path;
   throw new PlatformError(
-    `the core for stores within one process is missing: there is no ${path}`,
+    `the core for in-process stores is missing: ${path} does not exist`,
     {},
     path.includes("node_modules")
       ? "A package from a git URL lacks it. Install the package from npm, which has it: bun add plasmid-store. Or run bun run build:prebuilds and bun pm pack in a checkout, and install that tarball."
@@ -60,7 +60,8 @@ export function memoryCorePath(): string {
   );
 }
 
-// A bundler copies the file, and replaces the call by its new path. Only inside of `try` may the file be missing when it does.
+// A bundler copies the file and replaces the `require` with its new path. It tolerates a missing file only inside
+// `try`.
 function bundledCore(): string | undefined {
   try {
     // bun-ignore TS100150: an installation from a git URL does not have it.

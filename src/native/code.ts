@@ -1,4 +1,4 @@
-/** The core's error codes (PLASMID_ERRORS in plasmid.h). */
+/** The error codes that TypeScript checks for. PLASMID_ERRORS in plasmid.h has the full list. */
 export const Code = {
   INVALID: -1,
   NOT_FOUND: -2,
@@ -25,7 +25,7 @@ export const Code = {
   /** Not a failure: the object must be restored from disk. */
   SPILLED: -31,
   SPILL_LIMIT: -32,
-  /** Not a failure of a get: it collects garbage, or reads a copy of the object. */
+  /** No view can be mapped. A get recovers by collecting garbage, or by copying the object. */
   NO_VIEW: -36,
   NODE_UNAVAILABLE: -37,
   DIRECTORY_UNAVAILABLE: -38,
@@ -58,7 +58,7 @@ export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME:
 /** `plasmid_hold_kind`. */
 export const HoldKind = ["draft", "lease", "handle", "pin", "containment"] as const;
 
-/** The names of the bits of `plasmid_wait_kind`, from the lowest. */
+/** The bits of `plasmid_wait_kind`, lowest first. */
 export const Waits = ["object", "space", "event"] as const;
 
 /** `plasmid_event_kind`. */

@@ -3,11 +3,11 @@ import { availableParallelism } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { now } from "../base/clock.ts";
 import { PlatformError } from "../base/errors.ts";
-import { coreFolders } from "./private-folder.ts";
+import { coreCacheDirectories } from "./private-directory.ts";
 
 /**
- * The options with which every compiler builds the core. There is no _FORTIFY_SOURCE, which needs functions of glibc: one core serves
- * glibc and musl.
+ * Flags for every compiler. _FORTIFY_SOURCE is omitted because it needs glibc functions, and the same library must run
+ * on musl.
  */
 export const FLAGS = [
   "-O2",
@@ -19,7 +19,7 @@ export const FLAGS = [
   "-pthread",
 ];
 
-/** The linker's flags: what the loader has written is read-only afterwards, and no stack is executable. */
+/** Hardening: relocations are read-only after loading, and the stack is not executable. */
 export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack"];
 
 /** The Debian, Fedora and Alpine packages of a C compiler. */
@@ -33,10 +33,10 @@ const SCRIPT = `set -e
 xargs -0 -P "$JOBS" -n 3 sh -c 'printf %s "$2"; $COMPILER -I"$SOURCES" -I"$SOURCES/include" -c "$SOURCES/$1" -o "$0.o" >&2 || exit 255'
 exec $COMPILER $LINK_FLAGS -shared -s -o libplasmid.so ./*.o`;
 
-/** The folder of the core that takes the place of `platform` where there is no system: in WebAssembly. */
+/** The directory that replaces `platform` in the WebAssembly build. */
 const WASM = "platform/wasm/";
 
-/** The sources of the core below a folder, in a fixed order, for Linux or for WebAssembly. */
+/** Lists the core's sources and headers for Linux or WebAssembly, in a stable order. */
 export function coreSources(sources: string, system: "linux" | "wasm" = "linux"): string[] {
   const files = readdirSync(sources, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
   return files
@@ -53,25 +53,26 @@ function isFor(system: "linux" | "wasm", file: string): boolean {
 }
 
 /**
- * Compiles the core from the package's sources, once for each user and version. This takes some seconds, and reports its progress on standard error.
+ * Compiles the core from the package's sources, once per user and version. This takes a few seconds, and reports
+ * progress on standard error.
  *
- * @param sources the folder `csrc` of the package
+ * @param sources the package's `csrc` directory
  * @returns the path of the library
- * @throws PlatformError without a compiler, without a folder for the library, or if the compiler fails
+ * @throws PlatformError if there is no compiler or no directory for the library, or if compilation fails
  */
 export function compiledCore(sources: string, target: string, environment = process.env): string {
   const hash = new Bun.CryptoHasher("sha256").update([...FLAGS, ...LINK_FLAGS].join());
   for (const path of coreSources(sources)) hash.update(relative(sources, path)).update(readFileSync(path));
   const name = `${target}-${hash.digest("hex").slice(0, 32)}.so`;
-  const [folder] = coreFolders(environment);
-  if (folder === undefined) {
+  const [directory] = coreCacheDirectories(environment);
+  if (directory === undefined) {
     throw new PlatformError(
-      `the package has no core for ${target}, and there is no private folder for a compiled one`,
+      `the package has no core for ${target}, and there is no private directory for a compiled one`,
       {},
-      "Set XDG_CACHE_HOME to a folder that only you can write to.",
+      "Set XDG_CACHE_HOME to a directory that only you can write to.",
     );
   }
-  const library = join(folder, name);
+  const library = join(directory, name);
   return existsSync(library) ? library : compile(sources, target, library, environment);
 }
 
@@ -120,12 +121,12 @@ function compile(sources: string, target: string, library: string, environment: 
       );
     }
     mkdirSync(dirname(library), { recursive: true });
-    // Another process may have built it meanwhile: one file replaces the other, and both are right.
+    // Another process may have built it concurrently. The files are equivalent, so either may win.
     renameSync(join(out, "libplasmid.so"), library);
   } finally {
     rmSync(out, { recursive: true, force: true });
   }
   const seconds = ((now() - started) / 1000).toFixed(0);
-  process.stderr.write(`plasmid: compiled its core for ${target} in ${seconds} s, and keeps it as ${library}\n`);
+  process.stderr.write(`plasmid: compiled its core for ${target} in ${seconds} s, and cached it as ${library}\n`);
   return library;
 }

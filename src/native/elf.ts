@@ -1,12 +1,12 @@
 import { closeSync, openSync, readSync } from "node:fs";
 
 const PT_INTERP = 3;
-/** No loader's path is longer. */
-const MOST = 4096;
+/** Upper bound on the length of a loader's path. */
+const MAX_PATH_BYTES = 4096;
 
 /**
- * Returns the path of the loader that a 64-bit ELF program asks for, such as `/lib64/ld-linux-x86-64.so.2`. Undefined if it asks for none, or
- * cannot be read.
+ * Returns the dynamic loader of a 64-bit ELF executable, such as `/lib64/ld-linux-x86-64.so.2`, or undefined if it has
+ * none or cannot be read.
  */
 export function interpreterOf(program: string): string | undefined {
   let file: number;
@@ -26,7 +26,7 @@ export function interpreterOf(program: string): string | undefined {
     const table = read(Number(header.readBigUInt64LE(32)), size * header.readUInt16LE(56));
     for (let at = 0; at + size <= table.length; at += size) {
       if (table.readUInt32LE(at) !== PT_INTERP) continue;
-      const bytes = Math.min(Number(table.readBigUInt64LE(at + 32)), MOST);
+      const bytes = Math.min(Number(table.readBigUInt64LE(at + 32)), MAX_PATH_BYTES);
       return read(Number(table.readBigUInt64LE(at + 8)), bytes)
         .toString("latin1")
         .split("\0")[0];

@@ -1,11 +1,11 @@
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { PlatformError } from "../base/errors.ts";
-import { coreFolders } from "./private-folder.ts";
+import { coreCacheDirectories } from "./private-directory.ts";
 
 /**
- * A bundler copies the libraries into the bundle, or into the compiled program, and replaces each `require` by the path of the copy. Only
- * inside of `try` may a library be missing when it does. No installation has all of them, so `bun compile` is told not to warn.
+ * A bundler copies the libraries into the bundle or executable, and replaces each `require` with the copy's path. It
+ * tolerates a missing library only inside `try`. No installation has all of them, so the warnings are suppressed.
  */
 function embedded(target: string): string | undefined {
   try {
@@ -14,7 +14,7 @@ function embedded(target: string): string | undefined {
     // bun-ignore TS100150
     if (target.startsWith("linux-arm64-")) return require("../../prebuilds/linux-arm64/libplasmid.so") as string;
   } catch {
-    // The package came from a git URL, so it has only a library that was compiled.
+    // A git install has no prebuilt libraries, only one that was compiled locally.
   }
   try {
     // bun-ignore TS100150
@@ -31,11 +31,12 @@ function embedded(target: string): string | undefined {
   return undefined;
 }
 
-/** Whether a bundler has moved this module's code. */
-export const isBundled: boolean = !import.meta.path.endsWith("/src/native/embedded.ts") || !isBesideItself();
+/** Whether this module is running from a bundle. */
+export const isBundled: boolean = !import.meta.path.endsWith("/src/native/embedded.ts") || !resolvesToItself();
 
-// In a bundle for CommonJS, which bytecode needs, `import.meta` is that of the source. But `require` starts at the bundle.
-function isBesideItself(): boolean {
+// In a CommonJS bundle, which bytecode requires, `import.meta` still refers to the source file, but `require` resolves
+// relative to the bundle.
+function resolvesToItself(): boolean {
   try {
     return require.resolve(`./${basename(import.meta.path)}`) === import.meta.path;
   } catch {
@@ -44,43 +45,43 @@ function isBesideItself(): boolean {
 }
 
 /**
- * The paths at which the bundled library may be loaded, the best first. Some folders may not permit to run code.
+ * Yields paths to load the bundled library from, best first. Several may be needed, since some can be mounted noexec.
  *
- * @throws PlatformError if a compiled program has no folder for it.
+ * @throws PlatformError if a compiled executable has no private directory to extract it to.
  */
 export function* embeddedLibraries(target: string): Generator<string, void> {
   const copy = embedded(target);
   if (copy === undefined) return;
   const path = require.resolve(copy);
-  // Bun would extract a library of a compiled program to the temporary folder, where it loads any file of that name.
+  // Extract it ourselves: Bun would use the temporary directory, and load any existing file with the same name.
   if (!path.startsWith("/$bunfs/")) return yield path;
   const bytes = readFileSync(path);
   const hash = new Bun.CryptoHasher("sha256").update(bytes).digest("hex").slice(0, 32);
-  let isKept = false;
-  for (const folder of coreFolders()) {
-    const library = join(folder, `${target}-${hash}.so`);
-    if (!keep(library, bytes)) continue;
-    isKept = true;
+  let isExtracted = false;
+  for (const directory of coreCacheDirectories()) {
+    const library = join(directory, `${target}-${hash}.so`);
+    if (!extract(library, bytes)) continue;
+    isExtracted = true;
     yield library;
   }
-  if (isKept) return;
+  if (isExtracted) return;
   throw new PlatformError(
-    "this compiled program finds no private folder for its core",
+    "this compiled program found no private directory to extract its core to",
     {},
-    "Set XDG_CACHE_HOME to a folder that only this user can write to, and that permits to run code.",
+    "Set XDG_CACHE_HOME to a directory that only this user can write to, and that is not mounted noexec.",
   );
 }
 
-function keep(library: string, bytes: Uint8Array): boolean {
+function extract(library: string, bytes: Uint8Array): boolean {
   try {
     if (readFileSync(library).equals(bytes)) return true;
   } catch {
-    // It is not there yet.
+    // Not extracted yet.
   }
   try {
-    const draft = `${library}.${process.pid}-${Math.random().toString(36).slice(2)}`;
-    writeFileSync(draft, bytes, { mode: 0o700, flag: "wx" });
-    renameSync(draft, library);
+    const temporary = `${library}.${process.pid}-${Math.random().toString(36).slice(2)}`;
+    writeFileSync(temporary, bytes, { mode: 0o700, flag: "wx" });
+    renameSync(temporary, library);
     return true;
   } catch {
     return false;

@@ -14,13 +14,15 @@ function classOf(name: string): ErrorClass {
   // `code` is an instance property, so each class is instantiated once, on the first failure.
   classes ??= new Map(
     Object.values<unknown>(errors)
-      .filter((value): value is ErrorClass => typeof value === "function" && value.prototype instanceof errors.StoreError)
+      .filter(
+        (value): value is ErrorClass => typeof value === "function" && value.prototype instanceof errors.StoreError,
+      )
       .map(Class => [new Class("").code, Class]),
   );
   return classes.get(`ERR_PLASMID_${ALIASES[name] ?? name}`) ?? errors.SystemError;
 }
 
-// The core leaves no detail for these codes: a detail would be that of an earlier call.
+// The core sets no detail for these codes, so the current detail would be a stale one.
 const WITHOUT_DETAIL = new Set<number>([
   Code.NOT_FOUND,
   Code.TIMED_OUT,
@@ -31,17 +33,17 @@ const WITHOUT_DETAIL = new Set<number>([
   Code.DRAFT_BUSY,
 ]);
 
-/** The remedies of system errors, by the text in which the core names them. */
+/** Advice for system errors, by the errno in the core's detail. */
 const ADVICE: readonly [errno: string, advice: string][] = [
-  ["(errno 24)", "A store has five descriptors: close some, or raise the limit with ulimit -n."],
-  ["(errno 27)", "Raise the limit on the length of files with ulimit -f, or give the store less capacity."],
-  ["(errno 30)", "Give the option directory, or the variable PLASMID_DIRECTORY, a folder that can be written to."],
+  ["(errno 24)", "Each store uses five file descriptors: close some, or raise the limit with ulimit -n."],
+  ["(errno 27)", "Raise the file size limit with ulimit -f, or reduce the store's capacity."],
+  ["(errno 30)", "Set the directory option or PLASMID_DIRECTORY to a writable directory."],
 ];
 
-/** The error of a cause that has its own remedy. */
+/** Returns an error with specific advice, if the cause has any. */
 function knownFailure(code: number, detail: string, context: errors.FailureContext): errors.StoreError | undefined {
   if (code === Code.NAME_TAKEN && detail.includes(" by a draft ")) {
-    const advice = "Seal or abort the draft, or wait until its process has ended.";
+    const advice = "Seal or abort the draft, or wait until its process has exited.";
     return new errors.NameTakenError(detail, context, advice);
   }
   const advice = code === Code.SYSTEM ? ADVICE.find(([errno]) => detail.includes(errno))?.[1] : undefined;
@@ -49,8 +51,9 @@ function knownFailure(code: number, detail: string, context: errors.FailureConte
 }
 
 /**
- * Returns the error for a negative code of the core. Its text is the detail of the call that just failed, or the message of the code.
- * `detailed`: the call has left a detail.
+ * Builds the error for a negative result code.
+ *
+ * @param detailed use the failed call's detail as the message, instead of the code's generic message
  */
 export function failure(
   code: number,

@@ -1,7 +1,4 @@
-/**
- * The structs of plasmid.h as byte offsets. `spec/native/layout.spec.ts` compiles the header and compares every number with what
- * the C compiler says.
- */
+/** Byte offsets of the structs in plasmid.h. `spec/native/layout.spec.ts` checks them against the C compiler. */
 
 /** `plasmid_options`. */
 export const Options = {
@@ -34,13 +31,13 @@ export const Exchange = {
   size: 576 + 65536,
 } as const;
 
-/** PLASMID_NAME_BYTES: the longest name, in bytes of UTF-8. */
+/** PLASMID_NAME_BYTES: maximum length of a name, in UTF-8 bytes. */
 export const NAME_BYTES = 512;
 
 /** PLASMID_COPIED_IN_USE: a result of `plasmid_open`. */
 export const COPIED_IN_USE = 1;
 
-/** PLASMID_DATA_BYTES: the bytes of `exchange.data`. */
+/** PLASMID_DATA_BYTES: the size of `exchange.data`. */
 export const DATA_BYTES = 65536;
 
 /** `plasmid_ref`: its slot, then the four words of its id. */
@@ -190,12 +187,12 @@ export const EventRow = {
 } as const;
 
 /**
- * PLASMID_CHUNK_BYTES: bytes of a payload that share a checksum when it goes to another node. An interrupted transfer continues at a multiple
- * of it.
+ * PLASMID_CHUNK_BYTES: payloads are sent to other nodes in checksummed chunks of this size. An interrupted transfer
+ * resumes at a chunk boundary.
  */
 export const CHUNK_BYTES = 1048576;
 
-/** PLASMID_LENT_BYTES: a transfer of so many bytes is sent without a copy, and its receiver then ends the connection. */
+/** PLASMID_LENT_BYTES: transfers of at least this size are zero-copy; the receiver then closes the connection. */
 export const LENT_BYTES = 16777216;
 
 /** `plasmid_receive`. */
@@ -236,7 +233,7 @@ export function u64(words: Uint32Array, at: number): number {
   return words[at >> 2]! + words[(at >> 2) + 1]! * TWO_32;
 }
 
-/** Writes a whole number below 2^53 as the u64 at byte offset `at` (a multiple of 4). */
+/** Writes an integer below 2^53 as the u64 at byte offset `at` (a multiple of 4). */
 export function setU64(words: Uint32Array, at: number, value: number): void {
   words[at >> 2] = value >>> 0;
   words[(at >> 2) + 1] = (value / TWO_32) >>> 0;

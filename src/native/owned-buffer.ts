@@ -1,4 +1,4 @@
-/** As a constructor, it returns its argument. So a subclass can add a private field to any object. */
+/** Used as a base constructor that returns its argument, so that a subclass can add a private field to any object. */
 function identity(object: object): object {
   return object;
 }
@@ -6,8 +6,8 @@ function identity(object: object): object {
 const Identity = identity as unknown as new (object: object) => object;
 
 /**
- * A buffer with a second one that lives at least as long: the owner of its bytes after it was detached. An entry in a WeakMap takes the
- * collector ten times as long as this private field.
+ * Attaches an owner to a buffer: a second buffer that retains the bytes after the first is detached, and lives at least
+ * as long. A WeakMap entry would cost the garbage collector ten times as much as this private field.
  */
 export class OwnedBuffer extends Identity {
   readonly #owner: ArrayBuffer;
@@ -17,7 +17,7 @@ export class OwnedBuffer extends Identity {
     this.#owner = owner;
   }
 
-  /** Gives a buffer its owner. A buffer can have only one. */
+  /** Sets a buffer's owner. Allowed only once per buffer. */
   static set(buffer: ArrayBuffer, owner: ArrayBuffer): void {
     new OwnedBuffer(buffer, owner);
   }

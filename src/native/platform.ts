@@ -24,7 +24,7 @@ export function hostTarget(os: string = process.platform, arch: string = process
   return { os, arch, libc: isMusl() ? "musl" : "glibc" };
 }
 
-/** As in the `engines` of package.json. An older Bun can crash in its FFI. */
+/** Matches `engines` in package.json. FFI calls can crash in older versions. */
 export const OLDEST_BUN = "1.4.5";
 
 /** Checks that this Bun can run the core. @throws PlatformError if it is too old. */
@@ -37,7 +37,7 @@ export function checkBun(version: string = Bun.version): void {
   );
 }
 
-/** `linux-x64-glibc` and the like: a core that a compiler on such a host builds runs only there. */
+/** For example `linux-x64-glibc`. A core compiled on the host runs only with that host's C library. */
 export function targetName(target: Target): string {
   return `${packagedName(target)}-${target.libc}`;
 }
@@ -47,7 +47,7 @@ export function packagedName({ os, arch }: Target): string {
   return `${os}-${arch}`;
 }
 
-/** Both C libraries may be installed, so the loader that runs this program decides. */
+/** Checks the running executable's loader, because both C libraries may be installed. */
 function isMusl(): boolean {
   return interpreterOf("/proc/self/exe")?.includes("/ld-musl-") === true;
 }

@@ -1,6 +1,8 @@
 import { symbols } from "./symbols.ts";
 
-/** Ends this process at once when its parent ends. One that computes does not notice that in another way. */
+/**
+ * Has the kernel kill this process when its parent exits. A process that is busy computing would not notice otherwise.
+ */
 export function endWith(parent: number): void {
   symbols().plasmid_end_with(parent);
 }

@@ -1,10 +1,10 @@
 import { ptr } from "bun:ffi";
 import { ReceiveFlag } from "./code.ts";
-import { Receive as Order, Received, Span, setU64, u64 } from "./layout.ts";
+import { Received, Receive as ReceiveLayout, Span, setU64, u64 } from "./layout.ts";
 import type { Segment } from "./segment.ts";
 
-/** `plasmid_receive_poll`: the order has not ended. */
-const UNDER_WAY = 1;
+/** Result of `plasmid_receive_poll` while the transfer is running. */
+const IN_PROGRESS = 1;
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
@@ -17,24 +17,24 @@ export interface Destination {
 
 /** What to receive, and from where. */
 export interface Transfer {
-  /** An IPv4 or IPv6 address, or the name of a host. */
+  /** An IPv4 or IPv6 address, or a host name. */
   host: string;
   port: number;
-  /** The HTTP/1.1 request: its first line, its headers and a blank line. */
+  /** The HTTP/1.1 request line and headers, ending with a blank line. */
   request: string;
-  /** The payload fills them one after another. */
+  /** Filled in order with the payload. */
   destinations: readonly Destination[];
-  /** Where in the payload the response begins: a multiple of `CHUNK_BYTES`. */
+  /** Payload offset at which the response starts; a multiple of `CHUNK_BYTES`. */
   offset?: number;
-  /** Greatest time for a connection, in milliseconds; 3,000 by default. */
+  /** Connect timeout in milliseconds. Default: 3,000. */
   connectMs?: number;
-  /** Greatest time without a byte, in milliseconds; 5,000 by default. */
+  /** Idle timeout in milliseconds. Default: 5,000. */
   idleMs?: number;
-  /** Wakes the store after each chunk, and not only at the end. */
+  /** Wake the store after each chunk, not only on completion. */
   progress?: boolean;
 }
 
-/** Describes memory to the core. */
+/** Encodes memory ranges as an array of `plasmid_span`. */
 export function spansOf(destinations: readonly Destination[]): Uint32Array {
   const spans = new Uint32Array((Span.size / 4) * Math.max(1, destinations.length));
   for (const [i, { address, bytes }] of destinations.entries()) {
@@ -44,33 +44,34 @@ export function spansOf(destinations: readonly Destination[]): Uint32Array {
   return spans;
 }
 
-/** One payload that a thread of the core receives from another node, straight into the memory of a draft. */
+/** Receives a payload from another node on a native thread, directly into a draft's memory. */
 export class Receive {
   readonly #segment: Segment;
   readonly #state = new Uint32Array(Received.size / 4);
-  #order = 0;
+  #id = 0;
 
   constructor(segment: Segment) {
     this.#segment = segment;
   }
 
-  /** The payload is right up to here, as of the last `poll`. Another transfer can begin at this offset. */
+  /** Bytes received and verified as of the last `poll`. A new transfer can resume at this offset. */
   get bytes(): number {
     return u64(this.#state, Received.bytes);
   }
 
-  /** Status of the HTTP response; 0: there was none yet. */
+  /** The HTTP status, or 0 before the response arrives. */
   get status(): number {
     return this.#state[Received.status / 4]!;
   }
 
-  /** The first 512 bytes of a response with an error. */
+  /** The first 512 bytes of an error response's body. */
   get error(): string {
     return text.decode(new Uint8Array(this.#state.buffer, Received.body, this.#state[Received.bodyBytes / 4]));
   }
 
   /**
-   * Begins a transfer, and ends an earlier one. Returns false if the process has too many: the store is woken when one has ended.
+   * Starts a transfer, cancelling any previous one. Returns false if the process has too many transfers; the store is
+   * then woken when one finishes.
    *
    * @throws InvalidArgumentError, SystemError, OutOfMemoryError
    */
@@ -79,31 +80,31 @@ export class Receive {
     const host = utf8.encode(`${transfer.host}\0`);
     const request = utf8.encode(transfer.request);
     const spans = spansOf(transfer.destinations);
-    const order = new Uint32Array(Order.size / 4);
-    setU64(order, Order.host, Number(ptr(host)));
-    setU64(order, Order.request, Number(ptr(request)));
-    setU64(order, Order.destinations, Number(ptr(spans)));
-    setU64(order, Order.offset, transfer.offset ?? 0);
-    order[Order.requestBytes / 4] = request.byteLength;
-    order[Order.destinationCount / 4] = transfer.destinations.length;
-    order[Order.port / 4] = transfer.port;
-    order[Order.connectMs / 4] = transfer.connectMs ?? 0;
-    order[Order.idleMs / 4] = transfer.idleMs ?? 0;
-    order[Order.flags / 4] = transfer.progress === true ? ReceiveFlag.PROGRESS : 0;
+    const args = new Uint32Array(ReceiveLayout.size / 4);
+    setU64(args, ReceiveLayout.host, Number(ptr(host)));
+    setU64(args, ReceiveLayout.request, Number(ptr(request)));
+    setU64(args, ReceiveLayout.destinations, Number(ptr(spans)));
+    setU64(args, ReceiveLayout.offset, transfer.offset ?? 0);
+    args[ReceiveLayout.requestBytes / 4] = request.byteLength;
+    args[ReceiveLayout.destinationCount / 4] = transfer.destinations.length;
+    args[ReceiveLayout.port / 4] = transfer.port;
+    args[ReceiveLayout.connectMs / 4] = transfer.connectMs ?? 0;
+    args[ReceiveLayout.idleMs / 4] = transfer.idleMs ?? 0;
+    args[ReceiveLayout.flags / 4] = transfer.progress === true ? ReceiveFlag.PROGRESS : 0;
     this.#state.fill(0);
-    this.#order = this.#segment.check(this.#segment.core.plasmid_receive_begin(this.#segment.at, order));
-    return this.#order !== 0;
+    this.#id = this.#segment.check(this.#segment.core.plasmid_receive_begin(this.#segment.at, args));
+    return this.#id !== 0;
   }
 
-  /** Undefined while the transfer is under way: the store is woken when that may have changed. Otherwise 0, or the code of the error. */
+  /** Returns 0 on success, an error code, or undefined while in progress. The store is woken when this may change. */
   poll(): number | undefined {
-    const code = this.#segment.core.plasmid_receive_poll(this.#segment.at, this.#order, this.#state);
-    return code === UNDER_WAY ? undefined : code;
+    const code = this.#segment.core.plasmid_receive_poll(this.#segment.at, this.#id, this.#state);
+    return code === IN_PROGRESS ? undefined : code;
   }
 
-  /** Ends the transfer. From now on, nothing writes to its destinations. */
+  /** Cancels or releases the transfer. After this call, nothing writes to its destinations. */
   end(): void {
-    if (this.#order !== 0) this.#segment.core.plasmid_receive_end(this.#segment.at, this.#order);
-    this.#order = 0;
+    if (this.#id !== 0) this.#segment.core.plasmid_receive_end(this.#segment.at, this.#id);
+    this.#id = 0;
   }
 }

@@ -11,7 +11,7 @@ import { type Symbols, symbols } from "./symbols.ts";
 export interface SpillSettings {
   /** Absolute paths. */
   folders: readonly string[];
-  /** Greatest total size of the files. */
+  /** Maximum total size of the spill files. */
   limit: number;
   /** Size of a file that holds several objects. */
   fileBytes: number;
@@ -19,23 +19,24 @@ export interface SpillSettings {
 
 /** The settings of `plasmid_open`; 0 selects the core's default. */
 export interface OpenSettings {
-  /** Size of the heap in bytes; 0: that of the existing store. */
+  /** Heap size in bytes; 0 accepts the existing store's size. */
   capacity: number;
   maxObjects: number;
   maxClients: number;
   lockTimeoutMs: number;
-  /** Without it, a new store does not spill. */
+  /** If omitted, a new store does not spill. */
   spill?: SpillSettings;
   /** Bits of `OpenFlag`. */
   flags: number;
-  /** Greatest total size of the objects that this process makes, in bytes; 0: no limit. */
+  /** Maximum total size in bytes of the objects that this process creates; 0 means no limit. */
   quota?: number;
 }
 
-// The declaration in bun-types leaves the last two parameters out. A store of this process counts its buffers.
+// The declaration in bun-types omits the last two parameters. The in-process backend replaces this function, to track
+// its buffers.
 let toArrayBuffer = toArrayBufferOf as ToArrayBuffer;
 
-/** Up to here a loop is faster than a TextEncoder. */
+/** Up to this length, a loop is faster than a TextEncoder. */
 const SHORT_NAME = 32;
 
 const utf8 = new TextEncoder();
@@ -51,20 +52,19 @@ function setSpill(options: Uint32Array, spill: SpillSettings, folders: Uint8Arra
   options[Options.spillCount / 4] = spill.folders.length;
 }
 
-// A handle's buffer needs an address and stands for a number; it is never read or written.
+// Backing memory for handle buffers, which need a valid address but are never read or written.
 const PLACEHOLDER = new Uint8Array(4096);
 const PLACEHOLDER_AT = ptr(PLACEHOLDER);
 
 /**
- * One opened store of the core: its pointer, and views on the memory through which calls take and give (`plasmid_exchange`).
- * The hot paths call `core` themselves; the rest goes through `check`.
+ * An open native store: its pointer, and views of the buffer through which calls pass arguments and results
+ * (`plasmid_exchange`). Hot paths call `core` and inspect the result directly; other callers use `check`.
  */
 export class Segment {
-  /** The functions of the core. */
   readonly core: Symbols;
   /** `plasmid_store *`. */
   readonly at: Pointer;
-  /** The exchange's header as signed words: ids are kept so. */
+  /** The exchange's header as signed words, which is how ids are represented. */
   words!: Int32Array;
   /** The header as unsigned words. */
   counts!: Uint32Array;
@@ -72,15 +72,15 @@ export class Segment {
   data!: Uint8Array;
   /** `exchange.data` as words. */
   dataWords!: Uint32Array;
-  /** One word: it grows when a write to a view gives this process a private copy of an object's pages. */
+  /** A one-word counter, incremented when a write to a view gives this process a private copy of an object's pages. */
   readonly privatized: Uint32Array;
-  /** When it is collected, with this, the core closes a store that is still open, and frees its memory. */
+  /** When this buffer is collected along with the Segment, the core closes the store if needed and frees its memory. */
   readonly anchor: ArrayBuffer;
   /** Name of the store, for messages. */
   readonly name: string;
   /** Address of the exchange. */
   readonly exchangeAt: number;
-  /** The file is a copy of a store that was in use, and this is its first open. */
+  /** True on the first open of a file that was copied while the store was in use. */
   isCopiedInUse = false;
   #nameData!: Uint8Array;
   readonly #contextBase: number;
@@ -131,10 +131,10 @@ export class Segment {
     if (code < 0) throw failure(code, { store: name });
   }
 
-  /** Closes the store; its calls fail from now on. `inUse`: one of them is not over, and has the exchange. */
+  /** Closes the store; later calls fail. Set `inUse` if a call in progress is still using the exchange. */
   close(inUse = false): void {
     if (inUse) this.core.plasmid_keep_exchange(this.at);
-    // The core gives the exchange to another store, perhaps another thread's: what is still written goes nowhere.
+    // The core may reuse the exchange for another store, even on another thread, so redirect late writes to a dummy.
     this.#view(new ArrayBuffer(Exchange.size));
     this.core.plasmid_close(this.at);
   }
@@ -145,17 +145,17 @@ export class Segment {
     return code;
   }
 
-  /** Returns the error for a negative code of this store. `detailed`: the core has left a detail. */
+  /** Builds the error for a negative code from this store. Set `detailed` to use the core's error detail. */
   failure(code: number, object?: string, detailed?: boolean): StoreError {
     return failure(code, { store: this.name, object }, detailed);
   }
 
-  /** Puts a name into the exchange; returns its length in bytes. The name has been checked. */
+  /** Writes an already validated name to the exchange, and returns its length in bytes. */
   writeName(name: string): number {
     return this.writeShortName(name) || utf8.encodeInto(name, this.#nameData).written;
   }
 
-  /** As `writeName`, for 1 to 32 characters of ASCII. Returns 0 for other texts, of which it may have written a part. */
+  /** Fast path of `writeName` for 1 to 32 ASCII characters. Otherwise returns 0, possibly after a partial write. */
   writeShortName(name: string): number {
     const data = this.#nameData;
     const { length } = name;
@@ -168,18 +168,18 @@ export class Segment {
     return length;
   }
 
-  /** Puts the bytes of a name into the exchange; returns their number. */
+  /** Writes an encoded name to the exchange, and returns its length. */
   writeNameBytes(name: Uint8Array): number {
     this.#nameData.set(name);
     return name.length;
   }
 
-  /** A buffer whose collection ends the handle `token`. */
+  /** Returns a buffer that releases the handle `token` when it is garbage-collected. */
   handle(token: number): ArrayBuffer {
     return this.handleOf(this.contextOf(token));
   }
 
-  /** Returns a buffer whose collection ends the handle with the context of a reference row. Its length is the number of refs that share it. */
+  /** Like `handle`, for the context of a reference row. The buffer's length is the number of refs that share it. */
   handleOf(context: number, refs = 1): ArrayBuffer {
     return toArrayBuffer(PLACEHOLDER_AT, 0, refs, context as Pointer, this.core.release);
   }
@@ -189,15 +189,17 @@ export class Segment {
     return this.#contextBase + token;
   }
 
-  /** `bytes` (not 0) bytes of the mapping, whose collection ends the lease `context`. */
+  /** Returns a non-empty view of the mapping that releases the lease `context` when it is garbage-collected. */
   view(address: number, bytes: number, context: number): ArrayBuffer {
     return toArrayBuffer(address as Pointer, 0, bytes, context as Pointer, this.core.release);
   }
 
   /**
-   * Detaches a buffer, but keeps its bytes until the buffer object itself is collected. Native code (an addon, a function called through
-   * bun:ffi) may still work on them: it keeps that object alive meanwhile, and the engine knows nothing else of it. `context`: as given to
-   * `view`; 0: the buffer has memory of its own. False: the engine's own input or output is in flight, and the buffer stays as it was.
+   * Detaches a buffer, but retains its bytes until the buffer object itself is collected. Native code (an addon or an
+   * FFI call) may still be using them, and the only sign of that is that it keeps the object alive.
+   *
+   * @param context as passed to `view`, or 0 if the buffer owns its memory
+   * @returns false, leaving the buffer unchanged, if the runtime has I/O in flight on it
    */
   detach(buffer: ArrayBuffer, context: number): boolean {
     if (context === 0) {
@@ -212,20 +214,20 @@ export class Segment {
     return this.detachAndRelease(buffer);
   }
 
-  /** Detaches a buffer and gives its bytes back: nobody works on them any more. False: input or output is in flight. */
+  /** Detaches a buffer that is no longer in use and releases its bytes. Returns false if it has I/O in flight. */
   detachAndRelease(buffer: ArrayBuffer): boolean {
-    // transfer() would have the collector count the bytes once more.
+    // transfer() without a length would make the garbage collector count the bytes again.
     buffer.transfer(0);
     if (this.core.host !== undefined && buffer.detached) this.core.host.detached(buffer);
     return buffer.detached;
   }
 
-  /** Returns `bytes` (not 0) bytes at an address, without keeping them: the caller must do that. */
+  /** Returns a non-empty view of an address. The caller must keep the memory valid. */
   borrow(address: number, bytes: number): ArrayBuffer {
     return toArrayBuffer(address as Pointer, 0, bytes);
   }
 
-  /** An array of `bytes` (not 0) bytes that must not be read or written: only its length is real. */
+  /** Returns a buffer with the given non-zero length but no backing memory. It must not be read or written. */
   placeholder(bytes: number): ArrayBuffer {
     return toArrayBuffer(PLACEHOLDER_AT, 0, bytes);
   }

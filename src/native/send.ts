@@ -1,51 +1,51 @@
 import { ptr } from "bun:ffi";
-import { Send as Order, setU64, u64 } from "./layout.ts";
+import { Send as SendLayout, setU64, u64 } from "./layout.ts";
 import { spansOf } from "./receive.ts";
 import type { Segment } from "./segment.ts";
 
-/** `plasmid_send_poll`: the order has not ended. */
-const UNDER_WAY = 1;
+/** Result of `plasmid_send_poll` while the transfer is running. */
+const IN_PROGRESS = 1;
 
 const utf8 = new TextEncoder();
 
-/** A payload, and the connection that it goes to. */
+/** A payload, and the existing connection to send it on. */
 export interface Upload {
-  /** The address of the other side. */
+  /** The peer's address. */
   host: string;
-  /** Its port. */
+  /** The peer's port. */
   port: number;
-  /** The port of this side. */
+  /** The local port. */
   ownPort: number;
-  /** The payload, whose memory must stay until `end`. */
+  /** The payload. Its memory must stay valid until `end`. */
   parts: readonly Uint8Array[];
-  /** The checksums of all its chunks. Those that are 0 are computed. */
+  /** One checksum per chunk. Entries that are 0 are computed during the send. */
   sums: BigUint64Array;
-  /** Where in the payload to begin: a multiple of `CHUNK_BYTES`. */
+  /** Payload offset to start at; a multiple of `CHUNK_BYTES`. */
   offset: number;
-  /** Greatest time in which the other side takes nothing, in milliseconds; 10,000 by default. */
+  /** Timeout in milliseconds if the peer stops reading. Default: 10,000. */
   idleMs?: number;
 }
 
-/** One payload that a thread of the core sends to another node. */
+/** Sends a payload to another node on a native thread. */
 export class Send {
   readonly #segment: Segment;
   readonly #sent = new Uint32Array(2);
-  #order = 0;
-  /** While the order lasts. The thread reads and writes its memory, so the collector must not take it. */
+  #id = 0;
+  /** Keeps the upload's memory from being garbage-collected while the native thread uses it. */
   upload: Upload | undefined;
 
   constructor(segment: Segment) {
     this.#segment = segment;
   }
 
-  /** The payload was sent up to here, as of the last `poll`. */
+  /** Payload offset reached as of the last `poll`. */
   get bytes(): number {
     return u64(this.#sent, 0);
   }
 
   /**
-   * Begins to send. Returns false if the caller must do it, because the process has too many transfers, or the core does not find the
-   * connection.
+   * Starts sending. Returns false if the process has too many transfers or the core cannot find the connection; the
+   * caller must then send the payload itself.
    *
    * @throws InvalidArgumentError, SystemError, OutOfMemoryError
    */
@@ -53,30 +53,30 @@ export class Send {
     const host = utf8.encode(`${upload.host}\0`);
     const filled = upload.parts.filter(({ length }) => length > 0);
     const spans = spansOf(filled.map(part => ({ address: Number(ptr(part)), bytes: part.length })));
-    const order = new Uint32Array(Order.size / 4);
-    setU64(order, Order.host, Number(ptr(host)));
-    setU64(order, Order.parts, Number(ptr(spans)));
-    setU64(order, Order.sums, Number(ptr(upload.sums)));
-    setU64(order, Order.offset, upload.offset);
-    order[Order.partCount / 4] = filled.length;
-    order[Order.port / 4] = upload.port;
-    order[Order.ownPort / 4] = upload.ownPort;
-    order[Order.idleMs / 4] = upload.idleMs ?? 0;
+    const args = new Uint32Array(SendLayout.size / 4);
+    setU64(args, SendLayout.host, Number(ptr(host)));
+    setU64(args, SendLayout.parts, Number(ptr(spans)));
+    setU64(args, SendLayout.sums, Number(ptr(upload.sums)));
+    setU64(args, SendLayout.offset, upload.offset);
+    args[SendLayout.partCount / 4] = filled.length;
+    args[SendLayout.port / 4] = upload.port;
+    args[SendLayout.ownPort / 4] = upload.ownPort;
+    args[SendLayout.idleMs / 4] = upload.idleMs ?? 0;
     this.upload = upload;
-    this.#order = this.#segment.check(this.#segment.core.plasmid_send_begin(this.#segment.at, order));
-    return this.#order !== 0;
+    this.#id = this.#segment.check(this.#segment.core.plasmid_send_begin(this.#segment.at, args));
+    return this.#id !== 0;
   }
 
-  /** Undefined while the order is under way: the store is woken when it has ended. Otherwise 0, or the code of the error. */
+  /** Returns 0 on success, an error code, or undefined while in progress. The store is woken on completion. */
   poll(): number | undefined {
-    const code = this.#segment.core.plasmid_send_poll(this.#segment.at, this.#order, this.#sent);
-    return code === UNDER_WAY ? undefined : code;
+    const code = this.#segment.core.plasmid_send_poll(this.#segment.at, this.#id, this.#sent);
+    return code === IN_PROGRESS ? undefined : code;
   }
 
-  /** Ends the order. From now on, nothing reads the payload. */
+  /** Cancels or releases the transfer. After this call, nothing reads the payload. */
   end(): void {
-    if (this.#order !== 0) this.#segment.core.plasmid_send_end(this.#segment.at, this.#order);
-    this.#order = 0;
+    if (this.#id !== 0) this.#segment.core.plasmid_send_end(this.#segment.at, this.#id);
+    this.#id = 0;
     this.upload = undefined;
   }
 }

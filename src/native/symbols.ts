@@ -4,7 +4,8 @@ import { isInProcess, memoryCorePath } from "./backend.ts";
 import { libraryPaths } from "./library.ts";
 import type { MemoryHost } from "./memory/core.ts";
 
-// Ids and tokens go as i32: the same bits, and the cheapest conversion. Addresses come back as numbers ("ptr"), 0 as null.
+// Ids and tokens are passed as i32, which has the same bits as u32 and the cheapest conversion. Addresses are returned
+// as numbers ("ptr"), or null for 0.
 const id = ["i32", "i32", "i32", "i32", "i32"] as const;
 
 /** `spec/native/layout.spec.ts` checks these against plasmid.h. */
@@ -157,7 +158,7 @@ export const SIGNATURES = {
 
 function open(path: string) {
   const { symbols } = dlopen(path, SIGNATURES);
-  // The deallocator that toArrayBuffer wants is the function's address in the library.
+  // toArrayBuffer takes its deallocator as the address of a native function.
   const release = (symbols.plasmid_release as unknown as { ptr: Pointer }).ptr;
   const drop = (symbols.plasmid_drop as unknown as { ptr: Pointer }).ptr;
   return Object.assign(symbols, { release, drop, host: undefined as MemoryHost | undefined });
@@ -168,13 +169,13 @@ export type Symbols = ReturnType<typeof open>;
 
 let loaded: Symbols | undefined;
 
-/** The stores of this process. A module that is loaded again (`bun --hot`) finds those of the earlier one. */
+/** Global key of the in-process core, so that its stores survive a module reload (`bun --hot`). */
 const IN_PROCESS = Symbol.for("plasmid.in-process");
 const shared = globalThis as { [IN_PROCESS]?: Symbols };
 
 function openInProcess(): Symbols {
   if (shared[IN_PROCESS] === undefined) {
-    // Only such a program loads the module.
+    // Loaded lazily, because only the in-process backend needs it.
     const { openMemoryCore } = require("./memory/core.ts") as typeof import("./memory/core.ts");
     shared[IN_PROCESS] = openMemoryCore(SIGNATURES, memoryCorePath()) as unknown as Symbols;
   }
@@ -200,7 +201,7 @@ export function symbols(): Symbols {
       loaded = open(path);
       return loaded;
     } catch (error) {
-      cause = error; // the folder may not permit to run code
+      cause = error; // the directory may be mounted noexec
     }
   }
   const reason = (cause as Error).message;
@@ -209,6 +210,6 @@ export function symbols(): Symbols {
     { cause },
     reason.includes("JIT")
       ? "Do not disable the JIT, and permit executable memory: see BUN_JSC_useJIT, `ulimit -v`, and MemoryDenyWriteExecute of systemd."
-      : "Build it for this host. Its folder must permit to run code (mount option noexec).",
+      : "Build it for this host, and keep it on a file system that is not mounted noexec.",
   );
 }

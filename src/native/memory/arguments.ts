@@ -3,25 +3,25 @@ import { Item, Span, setU64, u64 } from "../layout.ts";
 import { bytesAt, type Instance } from "./instance.ts";
 
 const ALIGNMENT = 64;
-const KEPT_BYTES = 1 << 20;
+const SCRATCH_BYTES = 1 << 20;
 
-/** Copies the arguments of one call into the memory of the core, and its results back. */
+/** Copies a call's arguments into WebAssembly memory, and its results back out. */
 export class Arguments {
   readonly #instance: Instance;
-  readonly #kept: number;
-  /** Where the next argument goes, and the end of the memory there. */
+  readonly #scratch: number;
+  /** The free range of the current block, from which arguments are bump-allocated. */
   #next = 0;
   #end = 0;
-  readonly #taken: number[] = [];
+  readonly #overflowBlocks: number[] = [];
   readonly #copied: { from: Uint8Array; at: number }[] = [];
 
   constructor(instance: Instance) {
     this.#instance = instance;
-    this.#kept = instance.exports.host_memory_take(KEPT_BYTES) >>> 0;
+    this.#scratch = instance.exports.host_memory_take(SCRATCH_BYTES) >>> 0;
     this.end();
   }
 
-  /** Copies an array, and returns its address for the core. `results` copies it back. */
+  /** Copies an array in, and returns its WebAssembly address. `end` copies it back. */
   array(array: ArrayBufferView): number {
     const from = new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
     const at = this.#copy(from);
@@ -29,7 +29,7 @@ export class Arguments {
     return at;
   }
 
-  /** Copies `plasmid_item[count]` and all that it refers to. The core writes its results to the copy. */
+  /** Deep-copies an array of `plasmid_item`. The core writes its results to the copy. */
   items(items: Uint8Array): number {
     const at = this.#copy(items);
     for (let item = at; item < at + items.length; item += Item.size) {
@@ -46,7 +46,7 @@ export class Arguments {
     return at;
   }
 
-  /** Copies the results of items back. */
+  /** Copies the items' result fields back. */
   itemResults(items: Uint8Array, at: number): void {
     for (let item = 0; item < items.length; item += Item.size) {
       const words = this.#words(at + item, Item.size);
@@ -56,21 +56,21 @@ export class Arguments {
     }
   }
 
-  /** Copies the results of arrays back, and ends the call. */
+  /** Finishes the call: copies arrays back, and frees the overflow blocks. */
   end(): void {
     const { bytes, exports } = this.#instance;
     for (const { from, at } of this.#copied) from.set(bytes.subarray(at, at + from.length));
-    for (const at of this.#taken) exports.host_memory_give(at);
-    this.#copied.length = this.#taken.length = 0;
-    this.#next = this.#kept;
-    this.#end = this.#kept + KEPT_BYTES;
+    for (const at of this.#overflowBlocks) exports.host_memory_give(at);
+    this.#copied.length = this.#overflowBlocks.length = 0;
+    this.#next = this.#scratch;
+    this.#end = this.#scratch + SCRATCH_BYTES;
   }
 
   #words(at: number, bytes: number): Uint32Array {
     return new Uint32Array(this.#instance.bytes.buffer, at, bytes / 4);
   }
 
-  // Replaces an address of this process by one of the core, and returns that.
+  // Replaces a host address with a WebAssembly address, copying the data in if needed. Returns the new address.
   #replace(words: Uint32Array, field: number, bytes: number): number {
     const address = u64(words, field);
     if (address === 0 || bytes === 0) return 0;
@@ -82,12 +82,12 @@ export class Arguments {
   }
 
   #copy(from: Uint8Array): number {
-    const at = this.#take(from.length);
+    const at = this.#allocate(from.length);
     this.#instance.bytes.set(from, at);
     return at;
   }
 
-  #take(bytes: number): number {
+  #allocate(bytes: number): number {
     const room = Math.ceil(bytes / ALIGNMENT) * ALIGNMENT;
     if (this.#next + room > this.#end) this.#extend(room);
     const at = this.#next;
@@ -96,11 +96,11 @@ export class Arguments {
   }
 
   #extend(room: number): void {
-    const size = Math.max(room, KEPT_BYTES);
+    const size = Math.max(room, SCRATCH_BYTES);
     const at = this.#instance.exports.host_memory_take(size) >>> 0;
     if (at === 0)
       throw new OutOfMemoryError(`the stores of this process have no memory for an argument of ${room} bytes`);
-    this.#taken.push(at);
+    this.#overflowBlocks.push(at);
     this.#next = at;
     this.#end = at + size;
   }

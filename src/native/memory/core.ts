@@ -9,20 +9,20 @@ type Signatures = Record<string, { readonly args: readonly string[]; readonly re
 type Argument = number | bigint | ArrayBufferView | null;
 type Call = (...args: Argument[]) => unknown;
 
-/** The needs of a store of this process beyond the functions of plasmid.h. */
+/** What an in-process store needs in addition to the functions of plasmid.h. */
 export interface MemoryHost {
   /** Calls `woken` when the core wakes this thread through the wake socket `fd`. */
   connect(fd: number, woken: () => void): { ref(): void; unref(): void; terminate(): void };
   /** The paths of all stores. */
   paths(): string[];
   readonly toArrayBuffer: ToArrayBuffer;
-  /** Called for a buffer that was just detached: nobody uses its bytes any more. */
+  /** Call after detaching a buffer whose bytes are no longer in use. */
   detached(buffer: ArrayBuffer): void;
-  /** Collects garbage, and frees the closed stores that only garbage had kept. */
+  /** Runs a garbage collection, and frees closed stores that only garbage referred to. */
   collect(): void;
 }
 
-/** The functions of the core for stores that live in this process. They take and give the same as those of the library. */
+/** Loads the WebAssembly core for in-process stores. Its functions have the same signatures as the native library's. */
 export function openMemoryCore(signatures: Signatures, file: string): Record<string, unknown> & { host: MemoryHost } {
   const instance = new Instance(file);
   const { exports } = instance;
@@ -31,7 +31,7 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
     drop: store => exports.plasmid_drop(0, store),
   });
   const calls = new Calls(instance, released);
-  startInterval(() => calls.endReleased(), IDLE_MS).unref();
+  startInterval(() => calls.releaseCollected(), IDLE_MS).unref();
   const core: Record<string, unknown> = {};
   for (const [name, { args, returns }] of Object.entries(signatures)) core[name] = calls.of(name, args, returns);
   return Object.assign(core, {
@@ -44,18 +44,18 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
       toArrayBuffer: (at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer) =>
         deallocator === undefined
           ? toArrayBuffer(at, offset, bytes)
-          : released.make(at, offset, bytes, context, deallocator),
+          : released.create(at, offset, bytes, context, deallocator),
       detached: (buffer: ArrayBuffer) => released.detached?.(buffer),
       collect() {
         Bun.gc(true);
-        calls.endReleased();
+        calls.releaseCollected();
         instance.runThreadsNow();
       },
     },
   });
 }
 
-/** How often a program that makes no calls handles the ends of its buffers. */
+/** How often collected buffers are released while the application makes no calls. */
 const IDLE_MS = 250;
 
 function connect(instance: Instance, fd: number, woken: () => void) {
@@ -86,7 +86,7 @@ class Calls {
     this.#arguments = new Arguments(instance);
   }
 
-  /** A function that takes and gives the same as the one of the library. */
+  /** Wraps a WebAssembly export so that it has the native function's signature. */
   of(name: string, args: readonly string[], returns: string): Call {
     const call = this.#instance.exports[name] as Call;
     const result = this.#result(returns, name);
@@ -99,14 +99,14 @@ class Calls {
     return name === "plasmid_structure_open" ? this.#withStructure(converted) : converted;
   }
 
-  /** Ends what the collected buffers stood for. The core does a part of this in each call, and the rest in its thread. */
-  endReleased(): void {
-    if (this.#released.handle()) this.#instance.runThreads();
+  /** Releases the leases, handles and stores of collected buffers. The core defers part of this to its thread. */
+  releaseCollected(): void {
+    if (this.#released.drain()) this.#instance.runThreads();
   }
 
   #plain(call: Call): Call {
     return (...args) => {
-      this.endReleased();
+      this.releaseCollected();
       return call(...args);
     };
   }
@@ -117,7 +117,7 @@ class Calls {
 
   #withArrays(call: Call): Call {
     return (...args) => {
-      this.endReleased();
+      this.releaseCollected();
       try {
         return call(...args.map(arg => (ArrayBuffer.isView(arg) ? this.#arguments.array(arg) : arg)));
       } finally {
@@ -128,7 +128,7 @@ class Calls {
 
   #withItems(call: Call): Call {
     return (store, given, count = 1) => {
-      this.endReleased();
+      this.releaseCollected();
       const items = ArrayBuffer.isView(given)
         ? new Uint8Array(given.buffer, given.byteOffset, given.byteLength)
         : bytesAt(given as number, Item.size * (count as number));
@@ -143,7 +143,7 @@ class Calls {
     };
   }
 
-  // The exchange then has addresses of the core, which become those of the process.
+  // A lease leaves WebAssembly addresses in the exchange. Translate them to host addresses.
   #withRows(call: Call): Call {
     return (store, ...ref) => {
       const code = call(store, ...ref);
@@ -152,8 +152,9 @@ class Calls {
       const exchange = this.#words(exports.plasmid_exchange_of(store as number) >>> 0, Exchange.name);
       const rows = u64(exchange, Exchange.rows);
       const count = exchange[Exchange.buffers >> 2]!;
-      for (let i = 0; i < count; i++) this.#toProcess(this.#words(rows + i * BufferRow.size, 8), BufferRow.address);
-      for (const field of [Exchange.inbandAt, Exchange.rows, Exchange.referenceRows]) this.#toProcess(exchange, field);
+      for (let i = 0; i < count; i++) this.#toHostAddress(this.#words(rows + i * BufferRow.size, 8), BufferRow.address);
+      for (const field of [Exchange.inbandAt, Exchange.rows, Exchange.referenceRows])
+        this.#toHostAddress(exchange, field);
       return code;
     };
   }
@@ -161,12 +162,12 @@ class Calls {
   #withStructure(call: Call): Call {
     return (store, bytes, row) => {
       const token = call(store, bytes, row);
-      if ((token as number) > 0) this.#toProcess(row as Uint32Array, Structure.at);
+      if ((token as number) > 0) this.#toHostAddress(row as Uint32Array, Structure.at);
       return token;
     };
   }
 
-  #toProcess(words: Uint32Array, field: number): void {
+  #toHostAddress(words: Uint32Array, field: number): void {
     const at = u64(words, field);
     if (at !== 0) setU64(words, field, at + this.#instance.base);
   }

@@ -22,20 +22,20 @@ interface Exports {
 }
 
 const PAGE = 65536;
-const MOST_PAGES = 65535;
-const FEWEST_PAGES = 4096;
-/** The memory grows by at least so much. */
+const MAX_PAGES = 65535;
+const MIN_PAGES = 4096;
+/** Minimum number of pages to grow by. */
 const STEP_PAGES = 256;
 
-/** Ends a function of the core that sleeps. */
-const SUSPENDED = new Error("a thread of the core sleeps");
+/** Thrown to unwind an emulated thread of the core when it goes to sleep. */
+const SUSPENDED = new Error("a core thread was suspended");
 
-/** The core as WebAssembly, in memory that never moves. */
+/** The WebAssembly core. Its linear memory never moves, so host addresses into it stay valid. */
 export class Instance {
   readonly exports: Exports;
   /** The address of the linear memory in this process. */
   readonly base: number;
-  /** The memory. An earlier array stays valid when the memory grows. */
+  /** A view of the linear memory. Earlier views stay valid when the memory grows. */
   bytes: Uint8Array;
   /** The listeners of the wake sockets, by descriptor. */
   readonly listeners = new Map<number, () => void>();
@@ -52,31 +52,31 @@ export class Instance {
     if (!growsInPlace(memory)) growFully(memory);
     const pages = pagesOf(memory);
     this.base = ptr(new Uint8Array(memory.buffer));
-    // The buffer of the memory itself would be detached when the memory grows.
+    // Not a view of `memory.buffer`, which is detached when the memory grows.
     this.bytes = bytesAt(this.base, pages * PAGE);
     this.exports._initialize();
     this.exports.host_give_pages(first * PAGE, (pages - first) * PAGE);
   }
 
-  /** The memory with at least so many bytes. malloc lets it grow by itself once the first pages are full. */
+  /** Returns a view that covers `end`. malloc can grow the memory on its own, which leaves `bytes` too short. */
   upTo(end: number): Uint8Array {
     if (end > this.bytes.length) this.bytes = bytesAt(this.base, pagesOf(this.exports.memory) * PAGE);
     return this.bytes;
   }
 
-  /** The collector counts all of the memory, and is lazy if that is much. So the memory only grows when a store needs it. */
+  /** Grows on demand only: the garbage collector counts the whole memory, and runs less often when it is large. */
   #grow(bytes: number): number {
     const { memory } = this.exports;
-    const least = Math.ceil((bytes >>> 0) / PAGE);
-    const pages = Math.min(Math.max(STEP_PAGES, least), MOST_PAGES - pagesOf(memory));
-    if (pages < least) return 0;
+    const needed = Math.ceil((bytes >>> 0) / PAGE);
+    const pages = Math.min(Math.max(STEP_PAGES, needed), MAX_PAGES - pagesOf(memory));
+    if (pages < needed) return 0;
     try {
       const from = memory.grow(pages);
       this.bytes = bytesAt(this.base, (from + pages) * PAGE);
       this.exports.host_give_pages(from * PAGE, pages * PAGE);
       return 1;
     } catch {
-      return 0; // The system gives no more.
+      return 0; // Out of memory.
     }
   }
 
@@ -105,19 +105,19 @@ export class Instance {
     return this.upTo(to).subarray(from, to) as Uint8Array<ArrayBuffer>;
   }
 
-  /** Lets the threads of the core work in the next turn of the event loop. */
+  /** Schedules the core's emulated threads for the next event loop iteration. */
   runThreads(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    inNextTurn(() => this.#turn());
+    inNextTurn(() => this.#runScheduled());
   }
 
-  /** Lets the threads of the core work at once. No function of the core may run meanwhile. */
+  /** Runs the core's emulated threads now. Must not be called while a core function is running. */
   runThreadsNow(): void {
     for (let i = 0; this.#runThread(i); i++);
   }
 
-  #turn(): void {
+  #runScheduled(): void {
     this.#isScheduled = false;
     this.runThreadsNow();
     const woken = [...this.#woken];
@@ -137,7 +137,7 @@ export class Instance {
     }
   }
 
-  /** Reads a text that ends with a 0 byte. */
+  /** Reads a NUL-terminated string. */
   text(at: number): string {
     const from = at >>> 0;
     const bytes = this.upTo(from + PAGE);
@@ -157,27 +157,27 @@ export class Instance {
 
 const pagesOf = (memory: WebAssembly.Memory) => memory.buffer.byteLength / PAGE;
 
-/** Whether the engine has reserved the addresses behind the memory. Otherwise it moves, and the addresses of views would be wrong. */
+/** Whether the runtime reserved address space for growth. If not, growing moves the memory and invalidates views. */
 function growsInPlace(memory: WebAssembly.Memory): boolean {
   const before = ptr(new Uint8Array(memory.buffer));
   memory.grow(1);
   return ptr(new Uint8Array(memory.buffer)) === before;
 }
 
-// The system provides a page when it is first written.
+// Grows to the largest possible size up front. The OS commits each page only when it is first written.
 function growFully(memory: WebAssembly.Memory): void {
-  for (let pages = MOST_PAGES; pages >= FEWEST_PAGES; pages >>= 1) {
+  for (let pages = MAX_PAGES; pages >= MIN_PAGES; pages >>= 1) {
     try {
       memory.grow(pages - memory.buffer.byteLength / PAGE);
       return;
     } catch {
-      // The system reserves no more.
+      // The OS refused; try half the size.
     }
   }
   throw new PlatformError(
-    "there is too little memory for stores in this process",
+    "not enough memory for in-process stores",
     {},
-    "End other programs, or raise the limit of `ulimit -v`.",
+    "Close other applications, or raise the `ulimit -v` limit.",
   );
 }
 

@@ -13,12 +13,13 @@ export type ToArrayBuffer = (
 ) => ArrayBuffer;
 
 /**
- * The deallocators. The collector may run them at any time, so they only note their argument: a store as a negative number. `queue` has its
- * length first, and then space for an entry for each buffer that lives. All changes are native code, which no collection interrupts.
+ * Native deallocators. The garbage collector may run them at any time, so they only queue their argument (negated for a
+ * store). `queue[0]` is the length, followed by room for one entry per live buffer. Only native code changes the queue,
+ * so a collection cannot interrupt an update.
  */
 const SOURCE = `
 static double *queue;
-static void add(double ended) { queue[0] += 1; queue[(int)queue[0]] = ended; }
+static void add(double collected) { queue[0] += 1; queue[(int)queue[0]] = collected; }
 void release(void *bytes, void *context) { add((double)(long long)context); }
 void drop(void *bytes, void *context) { add(-(double)(long long)context); }
 double take(void) { double last = queue[(int)queue[0]]; queue[0] -= 1; return last; }
@@ -28,12 +29,12 @@ void move(double *longer) {
 }
 `;
 
-const FIRST_ENTRIES = 1 << 16;
+const INITIAL_ENTRIES = 1 << 16;
 
 function compile() {
-  const folder = mkdtempSync(join(tmpdir(), "plasmid-"));
+  const directory = mkdtempSync(join(tmpdir(), "plasmid-"));
   try {
-    const source = join(folder, "released.c");
+    const source = join(directory, "released.c");
     writeFileSync(source, SOURCE);
     return cc({
       source,
@@ -45,60 +46,60 @@ function compile() {
       },
     }).symbols;
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
-/** The functions that get the arguments of ended buffers. */
-export interface Endings {
+/** Callbacks that release what a collected buffer owned. */
+export interface ReleaseCallbacks {
   release(context: number): void;
   drop(store: number): void;
 }
 
-/** Makes buffers whose ends are noticed. */
+/** Creates buffers and tracks when they are garbage-collected. */
 export interface OwnedBuffers {
-  /** The deallocators, for `make`. */
+  /** Deallocators to pass to `create`. */
   readonly release: Pointer;
   readonly drop: Pointer;
-  make: ToArrayBuffer;
-  /** Called for a buffer that was just detached: its bytes are free. */
+  create: ToArrayBuffer;
+  /** Call after detaching a buffer, to release its bytes early. */
   detached?(buffer: ArrayBuffer): void;
-  /** Handles the buffers that have ended since the last call. Returns whether there were any. */
-  handle(): boolean;
+  /** Runs the callbacks for buffers collected since the last call. Returns whether there were any. */
+  drain(): boolean;
 }
 
-/** The best that this system has: Bun compiles deallocators where it has a compiler. */
-export function ownedBuffers(endings: Endings): OwnedBuffers {
+/** Uses native deallocators if Bun's C compiler is available, and a FinalizationRegistry otherwise. */
+export function ownedBuffers(callbacks: ReleaseCallbacks): OwnedBuffers {
   try {
-    return new ReleasedBuffers(endings);
+    return new ReleasedBuffers(callbacks);
   } catch {
-    return new RegisteredBuffers(endings);
+    return new RegisteredBuffers(callbacks);
   }
 }
 
-/** The ends of buffers, as the collector has found them. */
+/** Tracks buffers with native deallocators, which run during garbage collection. */
 class ReleasedBuffers implements OwnedBuffers {
   readonly release: Pointer;
   readonly drop: Pointer;
   readonly #native = compile();
-  readonly #endings: Endings;
-  #queue = new Float64Array(FIRST_ENTRIES);
+  readonly #callbacks: ReleaseCallbacks;
+  #queue = new Float64Array(INITIAL_ENTRIES);
   #live = 0;
 
   /** @throws Error if this system has no compiler for deallocators. */
-  constructor(endings: Endings) {
-    this.#endings = endings;
+  constructor(callbacks: ReleaseCallbacks) {
+    this.#callbacks = callbacks;
     this.#native.move(ptr(this.#queue));
     this.release = addressOf(this.#native.release);
     this.drop = addressOf(this.#native.drop);
   }
 
-  make(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
+  create(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
     this.#add();
     return (toArrayBuffer as ToArrayBuffer)(at, offset, bytes, context, deallocator);
   }
 
-  // The queue has space for the end of each buffer.
+  // Grows the queue so that it has room for every live buffer.
   #add(): void {
     if (++this.#live + 1 < this.#queue.length) return;
     const longer = new Float64Array(2 * this.#queue.length);
@@ -106,13 +107,13 @@ class ReleasedBuffers implements OwnedBuffers {
     this.#queue = longer;
   }
 
-  handle(): boolean {
+  drain(): boolean {
     if (this.#queue[0] === 0) return false;
     while (this.#queue[0] !== 0) {
-      const ended = this.#native.take();
+      const collected = this.#native.take();
       this.#live--;
-      if (ended < 0) this.#endings.drop(-ended);
-      else this.#endings.release(ended);
+      if (collected < 0) this.#callbacks.drop(-collected);
+      else this.#callbacks.release(collected);
     }
     return true;
   }
@@ -122,30 +123,30 @@ function addressOf(native: unknown): Pointer {
   return (native as { ptr: Pointer }).ptr;
 }
 
-/** Stands for a deallocator. */
+/** Placeholders for the deallocator addresses. */
 const RELEASE = 1 as Pointer;
 const DROP = 2 as Pointer;
 
-/** The lease, handle or store that ends with a buffer. */
+/** The lease, handle or store that a buffer owns. */
 interface Owned {
   readonly context: number;
   readonly isStore: boolean;
 }
 
-/** Without a compiler, the ends of buffers are noticed in a later turn of the event loop. */
+/** Fallback without a C compiler. Collected buffers are reported only in a later event loop iteration. */
 export class RegisteredBuffers implements OwnedBuffers {
   readonly release: Pointer = RELEASE;
   readonly drop: Pointer = DROP;
   readonly #owned = new WeakMap<ArrayBuffer, Owned>();
-  readonly #registry = new FinalizationRegistry<Owned>(owned => this.#ended.push(owned));
-  readonly #endings: Endings;
-  #ended: Owned[] = [];
+  readonly #registry = new FinalizationRegistry<Owned>(owned => this.#collected.push(owned));
+  readonly #callbacks: ReleaseCallbacks;
+  #collected: Owned[] = [];
 
-  constructor(endings: Endings) {
-    this.#endings = endings;
+  constructor(callbacks: ReleaseCallbacks) {
+    this.#callbacks = callbacks;
   }
 
-  make(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
+  create(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
     const buffer = toArrayBuffer(at, offset, bytes);
     const owned = { context: context as number, isStore: deallocator === DROP };
     this.#owned.set(buffer, owned);
@@ -156,16 +157,16 @@ export class RegisteredBuffers implements OwnedBuffers {
   detached(buffer: ArrayBuffer): void {
     const owned = this.#owned.get(buffer);
     if (owned === undefined || !this.#registry.unregister(buffer)) return;
-    this.#ended.push(owned);
+    this.#collected.push(owned);
   }
 
-  handle(): boolean {
-    if (this.#ended.length === 0) return false;
-    const ended = this.#ended;
-    this.#ended = [];
-    for (const { context, isStore } of ended) {
-      if (isStore) this.#endings.drop(context);
-      else this.#endings.release(context);
+  drain(): boolean {
+    if (this.#collected.length === 0) return false;
+    const collected = this.#collected;
+    this.#collected = [];
+    for (const { context, isStore } of collected) {
+      if (isStore) this.#callbacks.drop(context);
+      else this.#callbacks.release(context);
     }
     return true;
   }

@@ -14,8 +14,8 @@ test("the core uses the cache folder and the temporary folder for a user without
     process.env.TMPDIR = "${folder.path}";
     const homedir = () => { throw new Error("ENOENT: no such file or directory, uv_os_homedir"); };
     mock.module("node:os", () => ({ ...os, homedir }));
-    const { coreFolders } = await import("${join(root, "src/native/private-folder.ts")}");
-    console.log([...coreFolders({ XDG_CACHE_HOME: "${caches}" })].join());`;
+    const { coreCacheDirectories } = await import("${join(root, "src/native/private-directory.ts")}");
+    console.log([...coreCacheDirectories({ XDG_CACHE_HOME: "${caches}" })].join());`;
   const [kept, last] = [join(caches, "plasmid", "core"), join(folder.path, `plasmid-core-${process.getuid!()}`)];
   expect(await runText(program)).toEqual({ ...well, stdout: `${kept},${last}\n` });
 });
