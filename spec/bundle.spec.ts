@@ -82,7 +82,7 @@ test("a compiled program runs in an empty environment and ignores a changed libr
   expect(run([app], env)).toBe("main-ts 5000 2");
   expect(run([app], {})).toBe("main-ts 5000 2");
   expect(run([app], { HOME: "/proc", TMPDIR: "/proc" })).toContain(
-    "no private folder for its core. Set XDG_CACHE_HOME",
+    "no private directory to extract its core to. Set XDG_CACHE_HOME",
   );
 }, 60_000);
 

@@ -16,7 +16,15 @@ from ._arrow import Stream
 from ._directory import memory_limit
 from ._encoder import Encoder
 from ._library import ITEM_RAW, Item, bytes_at, core
-from ._session import OUT_OF_SPACE, SLICE_MS, SPILL_LIMIT, STORE_FULL, TABLE_FULL, Session, name_bytes
+from ._session import (
+    OUT_OF_SPACE,
+    SLICE_MS,
+    SPILL_LIMIT,
+    STORE_FULL,
+    TABLE_FULL,
+    Session,
+    name_bytes,
+)
 from .errors import StoreFullError
 
 _SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}

@@ -11,6 +11,7 @@ import {
   OpenFlag,
   ReceiveFlag,
   ServerChange,
+  Shortage,
   Waits,
 } from "../../src/native/code.ts";
 import * as layout from "../../src/native/layout.ts";
@@ -74,6 +75,7 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, bit] of Object.entries(ItemFlag)) ours[`PLASMID_ITEM_${name}`] = bit;
   for (const [name, bit] of Object.entries(ExportFlag)) ours[`PLASMID_EXPORT_${name}`] = bit;
   for (const [name, bit] of Object.entries(ReceiveFlag)) ours[`PLASMID_RECEIVE_${name}`] = bit;
+  for (const [name, kind] of Object.entries(Shortage)) ours[`PLASMID_SHORT_OF_${name}`] = kind;
   for (const [name, change] of Object.entries(ServerChange)) ours[`PLASMID_SERVER_${name}`] = change;
   for (const [name, bit] of Object.entries(OpenFlag)) ours[`PLASMID_OPEN_${name}`] = bit;
   for (const [name, bit] of Object.entries(Event)) ours[`PLASMID_EVENT_${name}`] = bit;

@@ -25,6 +25,7 @@ export const Code = {
   /** Not a failure: the object must be restored from disk. */
   SPILLED: -31,
   SPILL_LIMIT: -32,
+  SPILL: -33,
   /** No view can be mapped. A get recovers by collecting garbage, or by copying the object. */
   NO_VIEW: -36,
   NODE_UNAVAILABLE: -37,
