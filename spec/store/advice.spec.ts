@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { NameTakenError, NotSealedError, type OpenOptions, StoreClosedError } from "../../src/index.ts";
+import { NameTakenError, type OpenOptions, StoreClosedError } from "../../src/index.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -42,7 +42,9 @@ test("a misspelt option causes a warning where it would leave a wait or a pin wi
 test("the name of a draft can be neither freed nor replaced", () => {
   const store = freshStore();
   using draft = store.allocate(Uint8Array, 8, { name: "rows" });
-  expect(() => store.free("rows")).toThrow(NotSealedError);
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  expect(store.free("rows")).toBe(false);
+  expect(warn.mock.calls[0]![0]).toContain("a draft has that name");
   for (const replace of [false, true]) {
     const put = () => store.put(1, { name: "rows", replace });
     expect(put).toThrow(NameTakenError);

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { CorruptError, InvalidArgumentError, ObjectLostError, type Store } from "../../src/index.ts";
 import { damagePayload } from "./damage.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
@@ -62,9 +62,9 @@ test("after one open with `checksum`, every later object of the store has a chec
   expect([store.contains(before), store.contains(after)]).toEqual([true, false]);
 });
 
-test("invalid options of a check are refused", () => {
+test("invalid options of a check cause one warning, because the first release ignored them", () => {
   const store = freshStore({ checksum: true });
-  for (const wrong of [[], "payloads", true]) {
-    expect(() => store.check(wrong as object)).toThrow(InvalidArgumentError);
-  }
+  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  for (const wrong of [[], "payloads", true]) store.check(wrong as object);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining("{ payloads: true }")]);
 });
