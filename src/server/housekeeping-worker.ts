@@ -3,11 +3,12 @@
 import { startInterval, startTimeout } from "../base/clock.ts";
 import { StoreNotFoundError } from "../base/errors.ts";
 import { ObjectRef } from "../object/ref.ts";
+import { dispatcher } from "../rpc/dispatch.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Household, Housekeeper, type Listener } from "./housekeeper.ts";
-import type { Job, Order, Report, Sweep } from "./housekeeping-messages.ts";
+import type { Commands, Job, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL } from "./http/send.ts";
 import { listObjects } from "./list-objects.ts";
@@ -82,23 +83,17 @@ async function run(id: number, job: Job): Promise<void> {
   }
 }
 
-self.onmessage = ({ data }: MessageEvent<Order>) => {
-  if ("households" in data) {
-    directory = data.households[0]?.directory;
-    for (const household of data.households) keep(household);
-    return;
-  }
-  if ("sweep" in data) {
-    startInterval(sweep.bind(undefined, data.sweep), data.sweep.everyMs);
-    return;
-  }
-  if ("shares" in data) {
-    for (const housekeeper of housekeepers.values()) housekeeper.use(data.shares);
-    return;
-  }
-  if ("cancel" in data) {
-    running.get(data.cancel)?.abort();
-    return;
-  }
-  void run(data.id, data.job);
-};
+const dispatch = dispatcher<Commands>({
+  households: ({ households }) => {
+    directory = households[0]?.directory;
+    for (const household of households) keep(household);
+  },
+  sweep: message => startInterval(() => sweep(message.sweep), message.sweep.everyMs),
+  shares: ({ shares }) => {
+    for (const housekeeper of housekeepers.values()) housekeeper.use(shares);
+  },
+  job: ({ id, job }) => void run(id, job),
+  cancel: ({ cancel }) => running.get(cancel)?.abort(),
+});
+
+self.onmessage = ({ data }) => dispatch(data);

@@ -1,7 +1,8 @@
 import { Budget } from "../base/budget.ts";
+import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { Household } from "./housekeeper.ts";
-import type { Body, Job, Listing, Order, Report } from "./housekeeping-messages.ts";
+import type { Body, Command, Job, Listing, Report, Reports } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -51,15 +52,15 @@ export class Housekeeping {
       this.stop();
     };
     worker.onmessage = ({ data }: MessageEvent<Report>) => this.#receive(data);
-    worker.postMessage({ households } satisfies Order);
-    worker.postMessage({ sweep: { directory, spill, everyMs: STORE_SWEEP_INTERVAL_MS } } satisfies Order);
+    worker.postMessage({ households } satisfies Command);
+    worker.postMessage({ sweep: { directory, spill, everyMs: STORE_SWEEP_INTERVAL_MS } } satisfies Command);
     this.#worker = worker;
   }
 
   /** Tells the thread the shares of the settings, which have changed. */
   reload(): void {
     const { spillFrom, spillTo } = this.#settings;
-    this.#worker?.postMessage({ shares: { spillFrom, spillTo } } satisfies Order);
+    this.#worker?.postMessage({ shares: { spillFrom, spillTo } } satisfies Command);
   }
 
   /** Moves an object, named by its name or ref, out of memory. @throws HttpError */
@@ -115,33 +116,27 @@ export class Housekeeping {
     const id = ++this.#lastId;
     const end = Promise.withResolvers<Body | undefined>();
     this.#jobs.set(id, end);
-    this.#worker.postMessage({ id, job } satisfies Order);
-    const cancel = () => this.#jobs.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Order);
+    this.#worker.postMessage({ id, job } satisfies Command);
+    const cancel = () => this.#jobs.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Command);
     if (gone?.aborted) cancel();
     else gone?.addEventListener("abort", cancel);
     return end.promise;
   }
 
-  #receive(report: Report): void {
-    if ("failedCheck" in report) {
-      this.#log.write("check failed", report.failedCheck);
-      return;
-    }
-    if ("delayed" in report) {
-      this.#log.write("housekeeping delayed", report.delayed);
-      return;
-    }
-    if ("destroyedStore" in report) {
-      this.destroyed.add(report.destroyedStore);
-      this.#log.write("store destroyed", { store: report.destroyedStore, advice: "start the server again to make it" });
-      return;
-    }
-    const { id, body, error } = report;
-    const end = this.#jobs.get(id);
-    this.#jobs.delete(id);
-    if (error === undefined) end?.resolve(body);
-    else end?.reject(new HttpError(error.status, error.code, error.message));
-  }
+  readonly #receive = dispatcher<Reports>({
+    failedCheck: ({ failedCheck }) => this.#log.write("check failed", failedCheck),
+    delayed: ({ delayed }) => this.#log.write("housekeeping delayed", delayed),
+    destroyedStore: ({ destroyedStore }) => {
+      this.destroyed.add(destroyedStore);
+      this.#log.write("store destroyed", { store: destroyedStore, advice: "start the server again to make it" });
+    },
+    id: ({ id, body, error }) => {
+      const job = this.#jobs.get(id);
+      this.#jobs.delete(id);
+      if (error === undefined) job?.resolve(body);
+      else job?.reject(new HttpError(error.status, error.code, error.message));
+    },
+  });
 }
 
 function ended(): HttpError {
