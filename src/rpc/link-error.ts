@@ -1,7 +1,7 @@
 import { PlasmidError } from "../base/errors.ts";
 
 /**
- * A node refuses the request of another one. The codes of links are `ERR_PLASMID_LINK`, if the request is not signed as it must be, and
- * `ERR_PLASMID_LINK_VERSION`, if the nodes have no version in common. A client also gets the codes of other errors.
+ * A peer has refused a request, or sent an invalid frame. The code is `ERR_PLASMID_LINK` for a missing or invalid
+ * signature, `ERR_PLASMID_LINK_VERSION` for incompatible protocol versions, or else that of the peer's own error.
  */
 export class LinkError extends PlasmidError {}

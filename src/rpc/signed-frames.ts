@@ -2,20 +2,20 @@ import { timingSafeEqual } from "node:crypto";
 import { MAX_MESSAGE_BYTES } from "./encoding.ts";
 import { LinkError } from "./link-error.ts";
 
-/** What a frame is. Its signature covers this, so that no frame passes for one of the other direction. */
+/** The signature covers the kind, so a frame cannot be reflected back to its sender. */
 export const FrameKind = { REQUEST: 1, ANSWER: 2, ERROR: 3 } as const;
 
 export interface Frame {
   readonly kind: number;
-  /** An answer has the number of its request. */
+  /** Sequence number. A reply carries the number of its request. */
   readonly number: number;
   readonly body: Uint8Array;
 }
 
-/** The length of the body, the number, the kind, and a reserved word. */
+/** The signed header fields, 32 bits each: body length, number, kind, and a reserved word. */
 const SIGNED_BYTES = 16;
 
-/** The signature follows them. */
+/** The whole header: the signed fields, then an HMAC-SHA256 of those fields and the body. */
 const HEAD_BYTES = SIGNED_BYTES + 32;
 
 function sign(key: string, head: Uint8Array, body: Uint8Array): Uint8Array {
@@ -32,7 +32,7 @@ export function frameOf(key: string, { kind, number, body }: Frame): Uint8Array 
   return frame;
 }
 
-/** Finds the frames in the parts of a stream. */
+/** Reassembles and verifies frames from the chunks of a stream. */
 export class FrameReader {
   readonly #key: string;
   readonly #head = new Uint8Array(HEAD_BYTES);
@@ -45,46 +45,46 @@ export class FrameReader {
     this.#key = key;
   }
 
-  /** Returns the frames that this part completes. @throws LinkError if one is too long, or not signed by the other node */
+  /** Yields the frames that this chunk completes. @throws LinkError if a frame is too long or its signature is invalid */
   *read({ buffer, byteOffset, length }: Uint8Array): Generator<Frame, void> {
-    // Parts of a Buffer would be Buffers, which take longer to make.
-    const part = new Uint8Array(buffer, byteOffset, length);
-    for (let at = 0; at < part.length; ) {
+    // `subarray` is slower on a Buffer than on a plain Uint8Array.
+    const chunk = new Uint8Array(buffer, byteOffset, length);
+    for (let at = 0; at < chunk.length; ) {
       if (this.#body === undefined) {
-        at += this.#readHead(part.subarray(at));
+        at += this.#readHead(chunk.subarray(at));
         if (this.#headBytes < HEAD_BYTES) return;
         const end = at + this.#fields[0]!;
         // Most frames arrive whole, and need no copy.
-        if (end > part.length) this.#body = new Uint8Array(end - at);
+        if (end > chunk.length) this.#body = new Uint8Array(end - at);
         else {
-          yield this.#take(part.subarray(at, end));
+          yield this.#finishFrame(chunk.subarray(at, end));
           at = end;
         }
         continue;
       }
-      const piece = part.subarray(at, at + this.#body.length - this.#bodyBytes);
+      const piece = chunk.subarray(at, at + this.#body.length - this.#bodyBytes);
       this.#body.set(piece, this.#bodyBytes);
       this.#bodyBytes += piece.length;
       at += piece.length;
-      if (this.#bodyBytes === this.#body.length) yield this.#take(this.#body);
+      if (this.#bodyBytes === this.#body.length) yield this.#finishFrame(this.#body);
     }
   }
 
-  #readHead(part: Uint8Array): number {
-    const piece = part.subarray(0, HEAD_BYTES - this.#headBytes);
+  #readHead(chunk: Uint8Array): number {
+    const piece = chunk.subarray(0, HEAD_BYTES - this.#headBytes);
     this.#head.set(piece, this.#headBytes);
     this.#headBytes += piece.length;
     const length = this.#fields[0]!;
     if (this.#headBytes === HEAD_BYTES && length > MAX_MESSAGE_BYTES)
-      throw new LinkError("ERR_PLASMID_LINK", `a frame has ${length} bytes`);
+      throw new LinkError("ERR_PLASMID_LINK", `a frame of ${length} bytes is too large`);
     return piece.length;
   }
 
-  #take(body: Uint8Array): Frame {
+  #finishFrame(body: Uint8Array): Frame {
     const head = this.#head;
     const signature = sign(this.#key, head.subarray(0, SIGNED_BYTES), body);
     if (!timingSafeEqual(signature, head.subarray(SIGNED_BYTES)))
-      throw new LinkError("ERR_PLASMID_LINK", "the signature of a frame is wrong");
+      throw new LinkError("ERR_PLASMID_LINK", "a frame has an invalid signature");
     this.#headBytes = 0;
     this.#body = undefined;
     this.#bodyBytes = 0;

@@ -1,7 +1,7 @@
-/** Requests may overtake each other by as many. */
+/** How far requests may arrive out of order. */
 const SIZE = 1024;
 
-/** Accepts each counter of a session once. Those that are more than 1,023 behind the highest are too old. */
+/** Replay protection: accepts each counter of a session once, and rejects any more than 1,023 below the highest. */
 export class CounterWindow {
   readonly #seen = new Uint8Array(SIZE);
   #highest = 0;

@@ -9,11 +9,10 @@ import { ChannelClient, ChannelLost } from "./channel-client.ts";
 import { newNonce } from "./link-server.ts";
 import {
   ANSWER_HEADER,
-  areNeighbours,
+  areCompatible,
   CHANNEL_PATH,
   channelKey,
   HELLO_PATH,
-  isSame,
   type LinkIdentity,
   PROTOCOL_VERSION,
   proveHello,
@@ -21,23 +20,24 @@ import {
   SIGNATURE_HEADER,
   sessionKey,
   signAnswer,
+  signaturesMatch,
   signRequest,
   type Welcome,
 } from "./protocol.ts";
 
-/** The default time for an answer. */
+/** Default timeout for a reply. */
 const ANSWER_MS = 10_000;
-/** The server forgets a session after an hour without a request. */
+/** Log in again after this much idle time, well before the server expires the session (one hour). */
 const IDLE_MS = 1_800_000;
-/** A node of an earlier release has no channels. */
+/** Delay before retrying a channel that failed to open. The peer may not support channels. */
 const CHANNEL_PAUSE_MS = 1000;
 const CHANNEL_CONNECT_TIMEOUT_MS = 5000;
 const NO_BODY = new Uint8Array(0);
 
 export interface LinkOptions extends LinkIdentity {
-  /** The id of the node that must answer. Default: any node of the cluster. */
+  /** The expected id of the remote node. Default: any node of the cluster. */
   readonly peer?: string | undefined;
-  /** For TLS: the certificates of authorities, in PEM. Default: those of the system. */
+  /** CA certificates for TLS, in PEM. Default: the system's. */
   readonly authority?: string | undefined;
 }
 
@@ -47,11 +47,11 @@ export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A request for a program that speaks HTTP by itself. */
+/** A serialized HTTP request, for callers that write to a socket themselves. */
 export interface RequestText {
   readonly host: string;
   readonly port: number;
-  /** The first line, the headers and a blank line. */
+  /** The request line, the headers and a blank line. */
   readonly text: string;
 }
 
@@ -62,17 +62,17 @@ interface ClientSession {
   usedMs: number;
 }
 
-/** Sends signed requests to one other node. It logs in by itself, and again when that node has restarted. */
+/** Sends signed requests to one other node. Logs in on demand, and again after that node restarts. */
 export class LinkClient implements Disposable {
   readonly #url: URL;
   readonly #options: LinkOptions;
   #session: ClientSession | undefined;
-  /** The login in progress, which all requests of the time share. */
+  /** The login in progress, shared by concurrent requests. */
   #login: Promise<ClientSession> | undefined;
   #channel: ChannelClient | undefined;
   #isOpening = false;
   #isClosed = false;
-  /** When a channel may be tried again. */
+  /** Earliest time for the next attempt to open a channel. */
   #nextChannelMs = 0;
 
   /** `address`: `http://host:port` or `https://host:port`. */
@@ -87,7 +87,7 @@ export class LinkClient implements Disposable {
   }
 
   /**
-   * Sends a message, and returns the answer. If the other node has restarted, the message is sent again.
+   * Sends a message as an HTTP request and returns the reply. Resends it if the other node has restarted.
    *
    * @throws (rejects) NodeUnavailableError; AbortedError; LinkError with the code of the other node's error.
    */
@@ -95,18 +95,18 @@ export class LinkClient implements Disposable {
     const body = encodeMessage(message);
     const limit = AbortSignal.timeout(options.timeoutMs ?? ANSWER_MS);
     const signal = options.signal === undefined ? limit : AbortSignal.any([limit, options.signal]);
-    return await this.#reach(signal, options.signal, async () => {
+    return await this.#mapErrors(signal, options.signal, async () => {
       const { response, session, counter } = await this.#send(method, path, body, signal);
       const answer = await readAll(response);
       if (!response.ok) throw refusalOf(response, answer);
-      if (!isSame(signAnswer(session.key, counter, answer), response.headers.get(ANSWER_HEADER)))
-        throw new NodeUnavailableError(`the answer of ${this.#url.host} is not signed by that node`);
+      if (!signaturesMatch(signAnswer(session.key, counter, answer), response.headers.get(ANSWER_HEADER)))
+        throw new NodeUnavailableError(`the reply from ${this.#url.host} is not signed by that node`);
       return decodeMessage(answer);
     });
   }
 
   /**
-   * Sends a message by POST, and returns the answer. Most messages share a connection that stays open, because a request of their own costs
+   * Sends a message and returns the reply. Uses the channel if it is open, because a separate POST request costs
    * several times as much.
    *
    * @throws (rejects) as `request`
@@ -125,7 +125,7 @@ export class LinkClient implements Disposable {
     return answer;
   }
 
-  /** Ends the connection for messages. */
+  /** Closes the channel. */
   close(): void {
     this.#isClosed = true;
     this.#channel?.close();
@@ -135,18 +135,22 @@ export class LinkClient implements Disposable {
     this.close();
   }
 
-  /** Sends a request without a message, and returns the response with its unread body. @throws (rejects) as `request` */
+  /** Sends a request with no body and returns the response with its unread body. @throws (rejects) as `request` */
   async open(method: string, path: string, signal: AbortSignal): Promise<Response> {
-    return await this.#reach(signal, signal, async () => (await this.#send(method, path, NO_BODY, signal)).response);
+    return await this.#mapErrors(
+      signal,
+      signal,
+      async () => (await this.#send(method, path, NO_BODY, signal)).response,
+    );
   }
 
-  /** The headers that sign one request without a message. @throws (rejects) NodeUnavailableError */
+  /** Returns the signature headers for one request with no body. @throws (rejects) NodeUnavailableError */
   async headers(method: string, path: string): Promise<Record<string, string>> {
-    const session = await this.#open();
+    const session = await this.#ensureSession();
     return this.#sign(session, method, this.#pathOf(path), NO_BODY).headers;
   }
 
-  /** A whole signed request without a message. @throws (rejects) NodeUnavailableError */
+  /** Returns a serialized, signed request with no body. @throws (rejects) NodeUnavailableError */
   async requestText(method: string, path: string): Promise<RequestText> {
     const headers = Object.entries(await this.headers(method, path)).map(([name, value]) => `${name}: ${value}\r\n`);
     const text = `${method} ${this.#pathOf(path)} HTTP/1.1\r\nhost: ${this.#url.host}\r\n${headers.join("")}\r\n`;
@@ -154,13 +158,13 @@ export class LinkClient implements Disposable {
   }
 
   async #openChannel(): Promise<void> {
-    // Several first messages may have been on their way at once.
+    // Concurrent sends may all get here before the channel is open.
     if (this.#channel?.isOpen || this.#isOpening || this.#isClosed || performance.now() < this.#nextChannelMs) return;
     this.#isOpening = true;
     const timeout = new AbortController();
     let timer: Timer | undefined;
     try {
-      const session = await this.#open();
+      const session = await this.#ensureSession();
       const { host } = this.#url;
       let key = "";
       const headers = () => {
@@ -173,7 +177,7 @@ export class LinkClient implements Disposable {
       this.#channel = new ChannelClient(connection, key, host);
       if (this.#isClosed) this.#channel.close();
     } catch {
-      // The next message is a request of its own, and says what is wrong.
+      // The next message falls back to an HTTP request, which reports the error.
     } finally {
       clearTimeout(timer);
       this.#isOpening = false;
@@ -193,7 +197,7 @@ export class LinkClient implements Disposable {
     return (this.isEncrypted ? connectTls({ host, port, ...tls }) : createConnection({ host, port })).setNoDelay(true);
   }
 
-  /** The path as it is sent. */
+  /** Normalizes a path the way `fetch` does, so that the signature matches. */
   #pathOf(path: string): string {
     const { pathname, search } = new URL(path, this.#url);
     return pathname + search;
@@ -207,13 +211,13 @@ export class LinkClient implements Disposable {
   }
 
   async #send(method: string, path: string, body: Uint8Array, signal: AbortSignal) {
-    for (let isAgain = false; ; isAgain = true) {
-      // A login that nobody waits for would fail unhandled, and end the process.
+    for (let isRetry = false; ; isRetry = true) {
+      // Do not start a login that nothing awaits: an unhandled rejection would terminate the process.
       signal.throwIfAborted();
-      const session = await orAborted(this.#open(), signal);
+      const session = await orAborted(this.#ensureSession(), signal);
       const { counter, headers } = this.#sign(session, method, this.#pathOf(path), body);
       const response = await this.#fetch(method, path, body, headers, signal);
-      if (response.status !== 401 || isAgain) return { response, session, counter };
+      if (response.status !== 401 || isRetry) return { response, session, counter };
       await response.body?.cancel();
       if (this.#session === session) this.#session = undefined;
     }
@@ -226,17 +230,17 @@ export class LinkClient implements Disposable {
       headers,
       signal,
       redirect: "error",
-      // The settings of a proxy are for other servers. The core's threads connect directly, too.
+      // Cluster traffic ignores proxy settings, as the core's download threads do.
       proxy: false,
-      // An answer that grows while it is read would not be bounded.
+      // Decompression would defeat the limit on the size of a reply.
       decompress: false,
       ...(body.length > 0 && { body: body as Uint8Array<ArrayBuffer> }),
       ...(authority !== undefined && { tls: { ca: authority } }),
     });
   }
 
-  /** Runs a part of a request, and names its failure. */
-  async #reach<T>(signal: AbortSignal, own: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  /** Runs `work`, and maps network errors and aborts to Plasmid errors. `own` is the caller's signal. */
+  async #mapErrors<T>(signal: AbortSignal, own: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
@@ -249,7 +253,7 @@ export class LinkClient implements Disposable {
   }
 
   /** Returns the open session, or logs in. */
-  async #open(): Promise<ClientSession> {
+  async #ensureSession(): Promise<ClientSession> {
     if (this.#session !== undefined && performance.now() - this.#session.usedMs < IDLE_MS) return this.#session;
     this.#login ??= this.#hello().finally(() => {
       this.#login = undefined;
@@ -260,7 +264,7 @@ export class LinkClient implements Disposable {
   #hello(): Promise<ClientSession> {
     const { node, secret, peer, version = PROTOCOL_VERSION } = this.#options;
     const signal = AbortSignal.timeout(timeouts.loginMs);
-    return this.#reach(signal, undefined, async () => {
+    return this.#mapErrors(signal, undefined, async () => {
       const hello = { version, node, nonce: newNonce() };
       const body = encodeMessage({ ...hello, proof: proveHello(secret, hello) });
       const response = await this.#fetch("POST", HELLO_PATH, body, {}, signal);
@@ -269,9 +273,9 @@ export class LinkClient implements Disposable {
       if (!response.ok)
         throw new NodeUnavailableError(`the node at ${host} refuses: ${refusalOf(response, answer).message}`);
       const welcome = decodeMessage(answer) as Welcome;
-      if (!isSame(proveWelcome(secret, hello, welcome), welcome.proof))
+      if (!signaturesMatch(proveWelcome(secret, hello, welcome), welcome.proof))
         throw new NodeUnavailableError(`the server at ${host} does not have the secret of this cluster`);
-      if (!areNeighbours(version, welcome.version))
+      if (!areCompatible(version, welcome.version))
         throw new NodeUnavailableError(
           `the node at ${host} speaks version ${welcome.version} of the protocol, not ${version}`,
         );
@@ -296,23 +300,23 @@ async function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   }
 }
 
-/** Reads a body whose length the server has announced. */
+/** Reads a body whose Content-Length is within the message size limit. */
 async function readAll(response: Response): Promise<Uint8Array> {
   const length = Number(response.headers.get("content-length") ?? Number.NaN);
   if (length <= MAX_MESSAGE_BYTES) return await response.bytes();
   await response.body?.cancel();
-  throw new NodeUnavailableError(`the answer of a node is longer than ${MAX_MESSAGE_BYTES} bytes, or has no length`);
+  throw new NodeUnavailableError(`a node's reply exceeds ${MAX_MESSAGE_BYTES} bytes or has no Content-Length`);
 }
 
-/** The error of a response that the other node's server has made. */
+/** Converts another node's error response to an error. */
 function refusalOf({ status }: Response, body: Uint8Array): PlasmidError {
   let error: { code?: unknown; message?: unknown } = {};
   try {
     error = JSON.parse(new TextDecoder().decode(body)).error ?? {};
   } catch {
-    // Another program answers.
+    // The body is not JSON, so the responder is not a Plasmid server.
   }
-  const { code, message = `the status of the answer is ${status}` } = error;
+  const { code, message = `the response has status ${status}` } = error;
   if (status === 503 || typeof code !== "string") return new NodeUnavailableError(String(message));
   return new LinkError(code, String(message));
 }

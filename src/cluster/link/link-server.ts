@@ -4,10 +4,9 @@ import { decodeMessage, encodeMessage } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import {
   ANSWER_HEADER,
-  areNeighbours,
+  areCompatible,
   channelKey,
   type Hello,
-  isSame,
   type LinkIdentity,
   PROTOCOL_VERSION,
   proveHello,
@@ -15,11 +14,12 @@ import {
   SIGNATURE_HEADER,
   sessionKey,
   signAnswer,
+  signaturesMatch,
   signRequest,
 } from "./protocol.ts";
 import { type Session, Sessions } from "./sessions.ts";
 
-/** What a signature covers, beside the body. */
+/** What a signature covers, in addition to the body. */
 export type SignedRequest = Pick<IncomingMessage, "method" | "url" | "headers">;
 
 /** The body and the headers of a response. */
@@ -36,11 +36,11 @@ interface Accepted {
 
 const refusal = (what: string) => new LinkError("ERR_PLASMID_LINK", what);
 
-/** Checks the requests of other nodes. */
+/** Authenticates requests from other nodes. */
 export class LinkServer {
   readonly #identity: LinkIdentity;
   readonly #sessions: Sessions;
-  /** The requests whose answers can be signed. */
+  /** Verified requests, whose replies can be signed. */
   readonly #accepted = new WeakMap<SignedRequest, Accepted>();
 
   constructor(identity: LinkIdentity, sessions = new Sessions()) {
@@ -48,13 +48,13 @@ export class LinkServer {
     this.#sessions = sessions;
   }
 
-  /** Logs a node in. Takes the body of its request, and returns that of the response. @throws LinkError */
+  /** Logs a node in. Takes the request body and returns the response body. @throws LinkError */
   hello(body: Uint8Array): Uint8Array {
     const { node, secret, version = PROTOCOL_VERSION } = this.#identity;
     const hello = readHello(body);
-    if (hello === undefined || !isSame(proveHello(secret, hello), hello.proof))
+    if (hello === undefined || !signaturesMatch(proveHello(secret, hello), hello.proof))
       throw refusal("the node does not have the secret of this cluster");
-    if (!areNeighbours(version, hello.version)) {
+    if (!areCompatible(version, hello.version)) {
       const both = `node ${node} speaks version ${version} of the protocol, and node ${hello.node} version ${hello.version}`;
       throw new LinkError("ERR_PLASMID_LINK_VERSION", `${both}: upgrade the older one, one release at a time`);
     }
@@ -63,38 +63,38 @@ export class LinkServer {
     return encodeMessage({ ...welcome, proof: proveWelcome(secret, hello, welcome) });
   }
 
-  /** Refuses a request before its body is read, if no node that has logged in can have sent it. @throws LinkError */
+  /** Rejects a request that names no valid session, before its body is read. @throws LinkError */
   expect(request: SignedRequest): void {
     this.#read(request);
   }
 
   /**
-   * Returns the id of the node that has sent a request. Each request counts once: the second call for it fails.
+   * Verifies a request's signature and returns the sender's node id. Verifying the same request twice fails.
    *
    * @throws LinkError if no node of this cluster has signed it
    */
   verify(request: SignedRequest, body: Uint8Array): string {
     const accepted = this.#read(request);
     const { session, counter, signature } = accepted;
-    if (!isSame(signRequest(session.key, request.method!, request.url!, counter, body), signature))
-      throw refusal("the signature is wrong");
-    if (!session.counters.accept(counter)) throw refusal("the request came before, or too late");
+    if (!signaturesMatch(signRequest(session.key, request.method!, request.url!, counter, body), signature))
+      throw refusal("the signature is invalid");
+    if (!session.counters.accept(counter)) throw refusal("the request is a replay, or arrived too far out of order");
     this.#sessions.use(session);
     this.#accepted.set(request, accepted);
     return session.node;
   }
 
-  /** Signs the answer to a request that `verify` has accepted. */
+  /** Encodes and signs the reply to a verified request. */
   answer(request: SignedRequest, message: unknown): Answer {
     const accepted = this.#accepted.get(request);
-    if (accepted === undefined) throw refusal("only a verified request has an answer");
+    if (accepted === undefined) throw refusal("cannot sign the reply to an unverified request");
     const { session, counter } = accepted;
     const body = encodeMessage(message);
     const headers = { "content-type": "application/octet-stream", "content-length": String(body.length) };
     return { headers: { ...headers, [ANSWER_HEADER]: signAnswer(session.key, counter, body) }, body };
   }
 
-  /** The key of the channel that a request opens, which `verify` has accepted. */
+  /** Returns the key for the channel that a verified request opens. */
   channelKey(request: SignedRequest): string {
     const { session, counter } = this.#accepted.get(request)!;
     return channelKey(session.key, counter);
@@ -106,7 +106,7 @@ export class LinkServer {
     if (match === null) throw refusal("only nodes of this cluster can use this path");
     const [, node, id, counter, signature] = match as unknown as [string, string, string, string, string];
     const session = this.#sessions.find(id);
-    if (session?.node !== node) throw refusal("the session has ended: log in again");
+    if (session?.node !== node) throw refusal("the session has expired: log in again");
     return { session, counter: Number(counter), signature };
   }
 }

@@ -1,27 +1,27 @@
 import { timingSafeEqual } from "node:crypto";
 
-/** Nodes of this version also work with those of the version before and after it. */
+/** Nodes interoperate if their protocol versions differ by at most one. */
 export const PROTOCOL_VERSION = 1;
-/** The path where a node logs in. The message there keeps its form in all versions. */
+/** The login path. Its message format is the same in all protocol versions. */
 export const HELLO_PATH = "/v1/cluster/hello";
 /** The path that opens a channel: a persistent connection that carries signed frames. */
 export const CHANNEL_PATH = "/v1/cluster/channel";
 /** The header of a signed request: node, session, counter and signature. */
 export const SIGNATURE_HEADER = "plasmid-link";
-/** The header of an answer to a signed request: its signature. */
+/** The response header that carries the signature of the reply. */
 export const ANSWER_HEADER = "plasmid-answer";
 
-/** How two nodes know each other. */
+/** The credentials with which a node authenticates to its peers. */
 export interface LinkIdentity {
-  /** The 16 hex digits of this node. */
+  /** This node's id: 16 hex digits. */
   readonly node: string;
-  /** The text that all nodes of the cluster share. */
+  /** The secret that all nodes of the cluster share. */
   readonly secret: string;
   /** Default: PROTOCOL_VERSION. */
   readonly version?: number | undefined;
 }
 
-/** The first message of a client. */
+/** A client's login message. */
 export interface Hello {
   readonly version: number;
   readonly node: string;
@@ -29,7 +29,7 @@ export interface Hello {
   readonly proof: string;
 }
 
-/** The answer to it. */
+/** The server's reply to a `Hello`. */
 export interface Welcome extends Hello {
   readonly session: string;
 }
@@ -56,7 +56,7 @@ export const proveWelcome = (secret: string, hello: Omit<Hello, "proof">, welcom
 export const sessionKey = (secret: string, hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">) =>
   sign(secret, "session", ...transcript(hello, welcome));
 
-/** The key of a channel's frames. No two channels have the same. */
+/** The key that signs a channel's frames. It is unique to the channel. */
 export const channelKey = (key: string, counter: number) => sign(key, "channel", counter);
 
 const digest = (body: Uint8Array) => new Bun.CryptoHasher("sha256").update(body).digest("hex");
@@ -68,10 +68,10 @@ export const signRequest = (key: string, method: string, path: string, counter: 
 export const signAnswer = (key: string, counter: number, body: Uint8Array) =>
   sign(key, "answer", counter, digest(body));
 
-/** Compares two signatures. The time does not depend on how much of them is equal. */
-export function isSame(known: string, given: unknown): boolean {
+/** Compares two signatures in constant time. */
+export function signaturesMatch(known: string, given: unknown): boolean {
   if (typeof given !== "string" || !/^[0-9a-f]{64}$/.test(given)) return false;
   return timingSafeEqual(Buffer.from(known), Buffer.from(given));
 }
 
-export const areNeighbours = (one: number, other: number) => Math.abs(one - other) <= 1;
+export const areCompatible = (one: number, other: number) => Math.abs(one - other) <= 1;

@@ -1,6 +1,6 @@
 import { CounterWindow } from "./counter-window.ts";
 
-/** What a server remembers of a client that has logged in. */
+/** Server-side state of a client that has logged in. */
 export interface Session {
   readonly id: string;
   readonly node: string;
@@ -8,26 +8,26 @@ export interface Session {
   readonly counters: CounterWindow;
 }
 
-/** A session ends after so long without a request. */
-const SILENCE_MS = 3_600_000;
-/** The first request has to come within this time, because anybody can send a hello again. */
-const FIRST_MS = 10_000;
-const MOST_OPEN = 4096;
-const MOST_NEW = 256;
+/** A session expires after this long without a request. */
+const IDLE_TIMEOUT_MS = 3_600_000;
+/** A new session expires sooner, because an eavesdropper can create sessions by replaying a hello. */
+const FIRST_REQUEST_TIMEOUT_MS = 10_000;
+const MAX_ACTIVE = 4096;
+const MAX_NEW = 256;
 
-/** Sessions in the order of their last use. The oldest one ends when there are too many. */
+/** Sessions in LRU order. The least recently used is evicted when the limit is exceeded. */
 class SessionList {
   readonly #sessions = new Map<string, { session: Session; usedMs: number }>();
   readonly #limit: number;
-  readonly #silenceMs: number;
+  readonly #timeoutMs: number;
 
-  constructor(limit: number, silenceMs: number) {
+  constructor(limit: number, timeoutMs: number) {
     this.#limit = limit;
-    this.#silenceMs = silenceMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   find(id: string, nowMs: number): Session | undefined {
-    this.#removeOld(nowMs);
+    this.#removeExpired(nowMs);
     return this.#sessions.get(id)?.session;
   }
 
@@ -41,22 +41,22 @@ class SessionList {
     this.#sessions.delete(id);
   }
 
-  #removeOld(nowMs: number): void {
+  #removeExpired(nowMs: number): void {
     for (const [id, { usedMs }] of this.#sessions) {
-      if (nowMs - usedMs <= this.#silenceMs) break;
+      if (nowMs - usedMs <= this.#timeoutMs) break;
       this.#sessions.delete(id);
     }
   }
 }
 
-/** The sessions of a server. They live in memory alone, so a request from before a restart is worthless after it. */
+/** A server's sessions. They are not persisted, so a captured request cannot be replayed after a restart. */
 export class Sessions {
-  readonly #open = new SessionList(MOST_OPEN, SILENCE_MS);
-  /** Those without a request so far. They cannot push out the others. */
-  readonly #new = new SessionList(MOST_NEW, FIRST_MS);
+  readonly #active = new SessionList(MAX_ACTIVE, IDLE_TIMEOUT_MS);
+  /** Sessions that have had no request yet. They are kept apart so that they cannot evict active ones. */
+  readonly #new = new SessionList(MAX_NEW, FIRST_REQUEST_TIMEOUT_MS);
   readonly #now: () => number;
 
-  /** `now`: a clock that never goes back, in milliseconds. */
+  /** `now`: a monotonic clock, in milliseconds. */
   constructor(now = () => performance.now()) {
     this.#now = now;
   }
@@ -67,12 +67,12 @@ export class Sessions {
 
   find(id: string): Session | undefined {
     const now = this.#now();
-    return this.#open.find(id, now) ?? this.#new.find(id, now);
+    return this.#active.find(id, now) ?? this.#new.find(id, now);
   }
 
-  /** Notes a valid request. */
+  /** Records that the session has had a valid request. */
   use(session: Session): void {
     this.#new.delete(session.id);
-    this.#open.use(session, this.#now());
+    this.#active.use(session, this.#now());
   }
 }

@@ -16,56 +16,55 @@ type NodeCall = Call<ServerContext>;
 
 const MESSAGE = ["application/octet-stream"] as const;
 
-const MOST_HELLO_BYTES = 4096;
+const MAX_HELLO_BYTES = 4096;
 
-const ANSWERS = { 200: "the answer, signed", 401: "no node of the cluster has signed the request" } as const;
+const ANSWERS = { 200: "the signed reply", 401: "no node of the cluster has signed the request" } as const;
 
 type Answer = (node: NodeService, peer: string, message: unknown, context: ServerContext) => unknown;
 
-/** A message about tasks. */
-function aboutTasks(path: TaskPath, about: string): [string, { about: string; answer: Answer }] {
+function taskMessage(path: TaskPath, about: string): [string, { about: string; answer: Answer }] {
   return [path, { about, answer: (_, peer, message, { tasks }) => tasks.answer(path, peer, message) }];
 }
 
-/** The messages between nodes, by path. Each has a route, and also travels in channels. */
+/** Handlers for messages between nodes, by path. Each message can arrive as an HTTP request or on a channel. */
 const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   "/v1/cluster/objects": {
-    about: "Describes objects to another node, which refers to them from now on.",
+    about: "Describes objects to another node, which holds references to them from then on.",
     answer: (node, peer, message) => node.describe(peer, message),
   },
   "/v1/cluster/references": {
-    about: "Takes the refs that another node has begun or ceased to need.",
+    about: "Updates the references that another node holds.",
     answer: (node, peer, message) => node.updateReferences(peer, message),
   },
   "/v1/cluster/freed": {
-    about: "Takes the objects that their home has freed.",
+    about: "Reports objects that their home node has freed.",
     answer: (node, peer, message) => node.free(peer, message),
   },
   "/v1/cluster/collect": {
-    about: "Collects garbage on this machine, because another node needs the space of the objects that it keeps.",
+    about: "Collects garbage on this machine, to release references to objects whose space another node needs.",
     answer: node => node.collect(),
   },
   "/v1/cluster/ready": {
-    about: "Takes the objects that were not there when this node asked for them, and are now.",
+    about: "Reports that objects which this node is waiting for have been sealed.",
     answer: (node, _, message) => node.fetchReady(message),
   },
   [PRESENCE_PATH]: {
-    about: "Tells another node whether this one has an object.",
+    about: "Returns whether this node has an object.",
     answer: (node, _, message) => node.presence(message),
   },
   ...Object.fromEntries([
-    aboutTasks(TaskPath.IDLE, "Tells another node how many workers have been idle for a while."),
-    aboutTasks(TaskPath.BYTES, "Tells another node how many bytes objects have."),
-    aboutTasks(TaskPath.RUN, "Takes calls of tasks from another node."),
-    aboutTasks(TaskPath.DONE, "Takes the places of results that another node has made."),
-    aboutTasks(TaskPath.STATES, "Tells another node the states of its calls."),
-    aboutTasks(TaskPath.CANCEL, "Cancels tasks of another node."),
-    aboutTasks(TaskPath.ENDED, "Takes the programs of another node that have ended."),
-    aboutTasks(TaskPath.GATE, "Lets a generator of this node go on, whose reader is on another one."),
-    aboutTasks(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
-    aboutTasks(TaskPath.CALL_ACTOR, "Calls actors for another node."),
-    aboutTasks(TaskPath.END_ACTOR, "Ends actors for another node."),
-    aboutTasks(TaskPath.KEEP, "Tells another node whether its objects are needed here, or only in the cache."),
+    taskMessage(TaskPath.IDLE, "Returns how many workers have been idle for a while."),
+    taskMessage(TaskPath.BYTES, "Returns the sizes of objects."),
+    taskMessage(TaskPath.RUN, "Accepts task calls from another node."),
+    taskMessage(TaskPath.DONE, "Reports the results of calls that another node has run."),
+    taskMessage(TaskPath.STATES, "Returns the states of another node's calls."),
+    taskMessage(TaskPath.CANCEL, "Cancels calls that another node has forwarded."),
+    taskMessage(TaskPath.ENDED, "Reports clients that have disconnected from another node."),
+    taskMessage(TaskPath.GATE, "Resumes or stops a generator task whose consumer is on another node."),
+    taskMessage(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
+    taskMessage(TaskPath.CALL_ACTOR, "Calls actors for another node."),
+    taskMessage(TaskPath.END_ACTOR, "Stops actors for another node."),
+    taskMessage(TaskPath.KEEP, "Returns whether another node's objects are in use here, or only cached."),
   ]),
 };
 
@@ -93,7 +92,7 @@ async function channel(call: NodeCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
-  // It would delay the end. Messages also have requests of their own.
+  // A new channel would delay shutdown. The peer falls back to HTTP requests.
   if (context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
   await serveChannel(response, {
     key: node.link.channelKey(request),
@@ -110,7 +109,7 @@ async function channel(call: NodeCall): Promise<void> {
 async function hello(call: NodeCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
-  const body = node.link.hello(await readBody(request, MOST_HELLO_BYTES, context.stalls));
+  const body = node.link.hello(await readBody(request, MAX_HELLO_BYTES, context.stalls));
   response.writeHead(200, { "content-type": MESSAGE[0], "content-length": body.length }).end(body);
 }
 
@@ -126,11 +125,11 @@ async function sendPayload(call: NodeCall): Promise<void> {
     from < 0 ||
     from % CHUNK_BYTES > 0
   )
-    throw new HttpError(400, "ERR_PLASMID_INVALID", "name an object, its slot, and an offset");
+    throw new HttpError(400, "ERR_PLASMID_INVALID", "the request needs a valid object id, slot and offset");
   await node.send(peer, response, path.id!, slot, from);
 }
 
-/** The requests between nodes. Their secret signs each request, so no token is needed. */
+/** Routes for other nodes. Each request is signed with the cluster's secret, so no token is needed. */
 export const NODE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "POST",
@@ -146,7 +145,8 @@ export const NODE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "POST",
     path: CHANNEL_PATH,
-    about: "Takes signed messages of another node, and returns the answers, until one of both closes the connection.",
+    about:
+      "Opens a channel that carries another node's signed messages and their replies, until either side closes it.",
     access: null,
     accepts: MESSAGE,
     gives: MESSAGE,
@@ -160,16 +160,16 @@ export const NODE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/v1/cluster/objects/{id}",
-    about: "Sends the bytes of an object to another node, with a checksum behind each MiB.",
+    about: "Sends the bytes of an object to another node, with a checksum after each MiB.",
     access: null,
     query: [
-      { name: "slot", about: "the object's slot; 0: not known", type: "integer" },
-      { name: "from", about: "where to begin, a multiple of 1 MiB", type: "integer" },
+      { name: "slot", about: "the object's slot; 0 if unknown", type: "integer" },
+      { name: "from", about: "the start offset, a multiple of 1 MiB", type: "integer" },
     ],
     gives: MESSAGE,
     answers: {
       200: "all bytes",
-      206: "the bytes from there on",
+      206: "the bytes from the offset on",
       401: "no node of the cluster has signed the request",
       410: "the object is gone",
     },

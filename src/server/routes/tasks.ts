@@ -9,14 +9,14 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "POST",
     path: "/v1/stores/{store}/tasks",
-    about: "Takes the tasks of a program, one JSON text a line, until it closes the connection.",
+    about: "Accepts a client's task requests, one JSON message per line, until it closes the connection.",
     access: "write",
     accepts: ["application/x-ndjson"],
     gives: ["application/x-ndjson"],
     answers: {
       101: "messages about its tasks follow, after `Upgrade: plasmid-rpc`",
       200: "messages about its tasks in the body, without Upgrade",
-      400: "the program uses another version of the task protocol",
+      400: "the client uses another version of the task protocol",
       404: ANSWERS[404],
     },
     handle: ({ context, path, request, response }) => context.tasks.connect(path.store!, request, response),
@@ -24,7 +24,7 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks",
-    about: "The workers, the tasks that are not done, and the actors.",
+    about: "The workers, the unfinished tasks, and the actors.",
     access: "read",
     answers: ANSWERS,
     handle: ({ context, path, response }) => sendJson(response, 200, context.tasks.of(path.store!).report),

@@ -44,9 +44,9 @@ export async function openServerLink(
       void connection.closed.then(reject);
     });
   } catch (error) {
-    let what = timeout.signal.aborted ? `the server on ${path} does not answer` : `no server answers on ${path}`;
+    let what = timeout.signal.aborted ? `the server on ${path} does not respond` : `no server answers on ${path}`;
     if (error instanceof LinkError) {
-      what = `the server on ${path} refuses: ${error.message}`;
+      what = `the server on ${path} refused the connection: ${error.message}`;
       if (error.code === "ERR_PLASMID_VERSION")
         throw new VersionError(what, { store }, "Use the same release of plasmid-store in the program and the server.");
     }
