@@ -6,7 +6,7 @@ import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { OpenFlag } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
-import type { Order, Report } from "../../src/server/housekeeping-messages.ts";
+import type { Command, Report } from "../../src/server/housekeeping-messages.ts";
 import { Log } from "../../src/server/log.ts";
 import { damageCount, damagePayload } from "../store/damage.ts";
 import { TestServer } from "./client.ts";
@@ -160,8 +160,8 @@ test("a store that cannot be opened yet delays only its own housekeeping", async
   const reports: Report[] = [];
   worker.onmessage = ({ data }) => reports.push(data);
   const shares = { directory, spillFrom: 0.8, spillTo: 0.7, checkEvery: 0 };
-  worker.postMessage({ households: ["bad", "good"].map(name => ({ store: name, ...shares })) } satisfies Order);
-  worker.postMessage({ id: 7, job: { store: "good", evict: "missing" } } satisfies Order);
+  worker.postMessage({ households: ["bad", "good"].map(name => ({ store: name, ...shares })) } satisfies Command);
+  worker.postMessage({ id: 7, job: { store: "good", evict: "missing" } } satisfies Command);
   await until("both are reported", () => reports.length === 2);
   expect(reports).toEqual([
     { delayed: { store: "bad", reason: expect.stringContaining("too short for a store") } },
@@ -184,7 +184,7 @@ test("the housekeeping removes the store and the spilled objects of a killed pro
   const files = () => readdirSync(spill.path).length;
   expect([Store.list({ directory }), files()]).toEqual([["kept", "left"], 1]);
   const worker = new Worker(new URL("../../src/server/housekeeping-worker.ts", import.meta.url));
-  worker.postMessage({ sweep: { directory, spill: [], everyMs: 20 } } satisfies Order);
+  worker.postMessage({ sweep: { directory, spill: [], everyMs: 20 } } satisfies Command);
   await until("the files are gone", () => files() === 0 && Store.list({ directory }).length === 1);
   expect(Store.list({ directory })).toEqual(["kept"]);
   worker.terminate();
