@@ -30,7 +30,7 @@ export interface ApacheArrow {
   tableFromIPC(bytes: Uint8Array): object;
 }
 
-/** Its class `Data`. */
+/** The parts of apache-arrow's `Data` class that are used here. */
 interface Data {
   readonly type: LibraryType;
   readonly length: number;
@@ -50,8 +50,8 @@ interface Table {
   readonly batches: readonly { readonly schema: object; readonly numRows: number; readonly data: Data }[];
 }
 
-/** Classes of types by their number; they get the parameters and the children. */
-type Makers = Record<string, Constructor | undefined>;
+/** apache-arrow's constructors, looked up by name. */
+type Constructors = Record<string, Constructor | undefined>;
 
 /** Stores and loads tables of apache-arrow. */
 export class Apache implements Library {
@@ -67,13 +67,13 @@ export class Apache implements Library {
     const { schema, batches } = table as Table;
     const writer = new ChunkWriter();
     // A batch without rows may lack the data of its columns.
-    const filled = batches.filter(batch => batch.numRows > 0);
-    const columns = filled[0]?.data.children;
-    // For columns with the same name, the library's schema has the type of the last one.
+    const nonEmpty = batches.filter(batch => batch.numRows > 0);
+    const columns = nonEmpty[0]?.data.children;
+    // When columns share a name, the library's schema gives them all the last one's type, so use the data's type.
     const fields = schema.fields.map(({ name, nullable, metadata, type }, i) =>
       describe({ name, nullable, metadata, type: columns?.[i]?.type ?? type }),
     );
-    const stored = filled.map(({ numRows, data }) => ({
+    const stored = nonEmpty.map(({ numRows, data }) => ({
       length: numRows,
       columns: fields.map((field, i) => writer.store(field, chunkOf(data.children[i]!))),
     }));
@@ -86,18 +86,18 @@ export class Apache implements Library {
       fields.map(field => this.#field(field)),
       metadata,
     ) as Table["schema"];
-    const rows = this.#make("Struct", schema.fields);
+    const rows = this.#create("Struct", schema.fields);
     const dictionaries = new Map<readonly StoredArray[], object>();
-    const made = batches.map(({ length, columns }) => {
+    const loaded = batches.map(({ length, columns }) => {
       const children = columns.map((column, i) => this.#data(schema.fields[i]!.type, fields[i]!, column, dictionaries));
       return new RecordBatch(schema, new Data(rows, 0, length, 0, [], children)) as Table["batches"][number];
     });
-    // A batch gives columns with the same name one type in its schema, and a table must have the same one.
-    return new Table(made[0]?.schema ?? schema, made) as object;
+    // RecordBatch unifies the types of same-named columns in its schema, and the Table's schema must match.
+    return new Table(loaded[0]?.schema ?? schema, loaded) as object;
   }
 
-  #make(name: string, ...args: unknown[]): LibraryType {
-    const type = (this.#arrow as unknown as Makers)[name];
+  #create(name: string, ...args: unknown[]): LibraryType {
+    const type = (this.#arrow as unknown as Constructors)[name];
     if (type !== undefined) return new type(...args) as LibraryType;
     throw new InvalidArgumentError(
       `this version of apache-arrow has no type ${name}`,
@@ -107,7 +107,7 @@ export class Apache implements Library {
   }
 
   #field(field: StoredField): LibraryField {
-    return this.#make(
+    return this.#create(
       "Field",
       field.name,
       this.#type(field),
@@ -122,39 +122,39 @@ export class Apache implements Library {
     );
     if (field.dictionary !== undefined) {
       const indexes = this.#type({ ...field, dictionary: undefined });
-      return this.#make("Dictionary", this.#type(field.dictionary), indexes, null, field.ordered);
+      return this.#create("Dictionary", this.#type(field.dictionary), indexes, null, field.ordered);
     }
     const children = (field.children ?? []).map(child => this.#field(child));
     const [name] = Object.entries(Type).find(([, id]) => id === typeId)!;
     const [child] = children;
     switch (typeId) {
       case Type.Int:
-        return this.#make("Int", signed, bitWidth);
+        return this.#create("Int", signed, bitWidth);
       case Type.Float:
-        return this.#make("Float", precision);
+        return this.#create("Float", precision);
       case Type.Decimal:
-        return this.#make("Decimal", scale, precision, bitWidth);
+        return this.#create("Decimal", scale, precision, bitWidth);
       case Type.Date:
-        return this.#make("Date_", unit);
+        return this.#create("Date_", unit);
       case Type.Time:
-        return this.#make("Time", unit, bitWidth);
+        return this.#create("Time", unit, bitWidth);
       case Type.Timestamp:
-        return this.#make("Timestamp", unit, timezone);
+        return this.#create("Timestamp", unit, timezone);
       case Type.FixedSizeBinary:
-        return this.#make("FixedSizeBinary", stride);
+        return this.#create("FixedSizeBinary", stride);
       case Type.FixedSizeList:
-        return this.#make("FixedSizeList", stride, child);
+        return this.#create("FixedSizeList", stride, child);
       case Type.Map:
-        return this.#make("Map_", child, field.keysSorted);
+        return this.#create("Map_", child, field.keysSorted);
       case Type.Union:
-        return this.#make("Union", mode, typeIds, children);
+        return this.#create("Union", mode, typeIds, children);
       case Type.Struct:
-        return this.#make("Struct", children);
+        return this.#create("Struct", children);
       case Type.Interval:
       case Type.Duration:
-        return this.#make(name, unit);
+        return this.#create(name, unit);
       default:
-        return child === undefined ? this.#make(name) : this.#make(name, child);
+        return child === undefined ? this.#create(name) : this.#create(name, child);
     }
   }
 
@@ -170,7 +170,7 @@ export class Apache implements Library {
     const typeIds = facts.typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined;
     const offsets = hasOffsets(facts) ? rest.shift()! : undefined;
     const values = rest.shift();
-    const below = children.map((child, i) =>
+    const childData = children.map((child, i) =>
       this.#data(type.children![i]!.type, field.children![i]!, child, dictionaries),
     );
     let vector: object | undefined;
@@ -189,7 +189,7 @@ export class Apache implements Library {
       validity ?? new Uint8Array(0),
       typeIds,
     ];
-    return new this.#arrow.Data(type, 0, length, nullCount, parts, below, vector, rest) as object;
+    return new this.#arrow.Data(type, 0, length, nullCount, parts, childData, vector, rest) as object;
   }
 }
 
@@ -203,7 +203,7 @@ function chunkOf(data: Data): Chunk {
     values: data.values,
     offsets: data.valueOffsets,
     typeIds: data.typeIds,
-    texts: data.variadicBuffers,
+    dataBuffers: data.variadicBuffers,
     children: data.children.map(chunkOf),
     dictionary: dictionary && { key: dictionary, parts: () => dictionary.data.map(chunkOf) },
   };

@@ -1,4 +1,4 @@
-/** Returns the bits `[start, start + length)` of a bitmap, from the first bit on. They are copied only if they begin inside a byte. */
+/** Returns bits `[start, start + length)` of a bitmap, shifted to bit 0. Copies only if `start` is not byte-aligned. */
 export function bitsOf(bitmap: Uint8Array, start: number, length: number): Uint8Array {
   const shift = start % 8;
   const bytes = Math.ceil(length / 8);
@@ -14,12 +14,12 @@ export const hasBit = (bitmap: Uint8Array, index: number) => (bitmap[index >> 3]
 /** Returns how many of the first `length` bits are 0. */
 export function zeros(bitmap: Uint8Array, length: number): number {
   let ones = 0;
-  for (let i = 0; i < length >> 3; i++) ones += count(bitmap[i]!);
-  if (length % 8 !== 0) ones += count(bitmap[length >> 3]! & ((1 << (length % 8)) - 1));
+  for (let i = 0; i < length >> 3; i++) ones += popcount(bitmap[i]!);
+  if (length % 8 !== 0) ones += popcount(bitmap[length >> 3]! & ((1 << (length % 8)) - 1));
   return length - ones;
 }
 
-function count(byte: number): number {
+function popcount(byte: number): number {
   const pairs = byte - ((byte >> 1) & 0x55);
   const fours = (pairs & 0x33) + ((pairs >> 2) & 0x33);
   return (fours + (fours >> 4)) & 0x0f;

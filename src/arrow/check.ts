@@ -3,10 +3,10 @@ import { elementBytes, hasValidity, isBinary, offsetBytes, parseFormat, Type, ty
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
 /**
- * Checks the parts of a table that another program has written. The libraries would show missing elements as undefined, and allocate memory for
- * columns that are too short.
+ * Validates the buffer sizes of a table written by another process. Otherwise the libraries would return undefined for
+ * missing elements, and allocate memory to pad short columns.
  *
- * @throws InvalidArgumentError if a column does not have the elements that its batch announces.
+ * @throws InvalidArgumentError if a column does not have the elements that its batch declares.
  */
 export function checkBatches({ fields }: StoredSchema, batches: readonly StoredBatch[]): void {
   const checked: Dictionaries = new Map();
@@ -19,7 +19,7 @@ export function checkBatches({ fields }: StoredSchema, batches: readonly StoredB
   }
 }
 
-/** The last dictionary of each field, which many batches may share. */
+/** The dictionary last checked for each field, so that one shared by many batches is checked once. */
 type Dictionaries = Map<StoredField, readonly StoredArray[]>;
 
 /** Checks that a column has at least `needed` elements. */
@@ -27,13 +27,13 @@ function checkColumn(field: StoredField, column: StoredArray, needed: number, ch
   const { length, buffers, children = [], dictionary = [] } = column;
   if (!Number.isSafeInteger(length) || length < needed) throw damaged(field, `${length} elements of ${needed}`);
   const type = parseFormat(field.format);
-  const sizes = length === 0 ? [] : leastBytes(type, length);
+  const sizes = length === 0 ? [] : minBytes(type, length);
   if (hasValidity(type)) sizes.unshift(buffers[0] === null ? 0 : Math.ceil(length / 8));
   for (const [i, bytes] of sizes.entries()) checkBuffer(field, column, i, bytes);
   if (length > 0 && isBinary(type)) checkBuffer(field, column, 2, lastOffset(type, column));
-  const below = field.children ?? [];
-  if (children.length !== below.length) throw damaged(field, `${children.length} children of ${below.length}`);
-  for (const [i, child] of children.entries()) checkColumn(below[i]!, child, leastElements(type, length), checked);
+  const childFields = field.children ?? [];
+  if (children.length !== childFields.length) throw damaged(field, `${children.length} children of ${childFields.length}`);
+  for (const [i, child] of children.entries()) checkColumn(childFields[i]!, child, minElements(type, length), checked);
   if (field.dictionary === undefined || checked.get(field) === dictionary) return;
   checked.set(field, dictionary);
   for (const part of dictionary) checkColumn(field.dictionary, part, 0, checked);
@@ -50,8 +50,8 @@ function lastOffset(type: TypeFacts, { length, buffers }: StoredArray): number {
   return offsetBytes(type) === 8 ? Number(offsets.getBigUint64(length * 8, true)) : offsets.getUint32(length * 4, true);
 }
 
-/** The least bytes of each buffer after the bitmap of the nulls. Buffers that offsets point into may have any size. */
-function leastBytes(type: TypeFacts, length: number): number[] {
+/** The minimum size of each buffer after the validity bitmap. Buffers addressed by offsets may have any size. */
+function minBytes(type: TypeFacts, length: number): number[] {
   switch (type.typeId) {
     case Type.Bool:
       return [Math.ceil(length / 8)];
@@ -80,8 +80,8 @@ function leastBytes(type: TypeFacts, length: number): number[] {
   }
 }
 
-/** The least elements of each child. Children that offsets point into may have any number. */
-function leastElements(type: TypeFacts, length: number): number {
+/** The minimum length of each child array. Children addressed by offsets may have any length. */
+function minElements(type: TypeFacts, length: number): number {
   if (type.typeId === Type.FixedSizeList) return length * type.stride!;
   return type.typeId === Type.Struct || (type.typeId === Type.Union && type.mode === 0) ? length : 0;
 }

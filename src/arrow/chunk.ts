@@ -2,38 +2,38 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { bitsOf, zeros } from "./bits.ts";
 import { elementBytes, hasValidity, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
 import type { Elements, StoredArray, StoredField } from "./stored.ts";
-import { shownTexts } from "./texts.ts";
+import { shownTexts } from "./dataBuffers.ts";
 
 type Offsets = Int32Array | BigInt64Array;
 
-/** A part of a column, as a library has it. */
+/** A library-independent view of one chunk of a column. */
 export interface Chunk {
   readonly length: number;
-  /** The place of the first row in the bitmaps. All other buffers begin with it. */
+  /** Bit offset of the first row in the bitmaps. All other buffers start at the first row. */
   readonly firstBit: number;
   /** Negative if it is unknown. */
   readonly nullCount: number;
   readonly validity?: Uint8Array | null;
   readonly values?: Elements | null;
   readonly offsets?: Offsets | null;
-  /** Of a list view. */
+  /** List views only. */
   readonly sizes?: Offsets | null;
-  /** Of a union. */
+  /** Unions only. */
   readonly typeIds?: Int8Array | null;
-  /** The buffers behind the views of a text or binary view. */
-  readonly texts?: readonly Uint8Array[];
+  /** The data buffers of a Utf8View or BinaryView column. */
+  readonly dataBuffers?: readonly Uint8Array[];
   readonly children: readonly Chunk[];
   readonly dictionary?: Dictionary;
 }
 
 /** The values of a dictionary. */
 export interface Dictionary {
-  /** The same object for each chunk that uses the dictionary. */
+  /** Identity of the dictionary, shared by all chunks that use it. */
   readonly key: object;
   parts(): readonly Chunk[];
 }
 
-/** Stores the rows of columns, and each dictionary once. Nothing is copied but bitmaps and offsets that begin inside of a buffer. */
+/** Converts chunks to stored arrays, each dictionary once. Copies only bitmaps and offsets that need rebasing. */
 export class ChunkWriter {
   readonly #dictionaries = new Map<object, readonly StoredArray[]>();
 
@@ -53,7 +53,7 @@ export class ChunkWriter {
   }
 
   #dictionary(field: StoredField, dictionary: Dictionary | undefined): readonly StoredArray[] {
-    if (dictionary === undefined) throw new InvalidArgumentError("a column of the table has lost its dictionary");
+    if (dictionary === undefined) throw new InvalidArgumentError("a column of the table is missing its dictionary");
     let parts = this.#dictionaries.get(dictionary.key);
     if (parts === undefined) {
       parts = dictionary.parts().map(part => this.store(field, part));
@@ -62,7 +62,7 @@ export class ChunkWriter {
     return parts;
   }
 
-  /** The buffers after the bitmap of the nulls, and the children. */
+  /** Returns the buffers that follow the validity bitmap, and the child arrays. */
   #contents(
     field: StoredField,
     type: TypeFacts,
@@ -88,7 +88,7 @@ export class ChunkWriter {
       }
       case Type.BinaryView:
       case Type.Utf8View:
-        return [shownTexts(values as Uint8Array, chunk.texts ?? [], start, length, validity), []];
+        return [shownTexts(values as Uint8Array, chunk.dataBuffers ?? [], start, length, validity), []];
       case Type.List:
       case Type.LargeList:
       case Type.Map: {
@@ -97,8 +97,8 @@ export class ChunkWriter {
       }
       case Type.ListView:
       case Type.LargeListView: {
-        const own = [chunk.offsets!, chunk.sizes!].map(array => array.subarray(start, start + length));
-        return [own, [child(0, 0, chunk.children[0]!.length)]];
+        const sliced = [chunk.offsets!, chunk.sizes!].map(array => array.subarray(start, start + length));
+        return [sliced, [child(0, 0, chunk.children[0]!.length)]];
       }
       case Type.FixedSizeList:
         return [[], [child(0, start * type.stride!, length * type.stride!)]];
@@ -110,19 +110,19 @@ export class ChunkWriter {
         const offsets = (chunk.offsets as Int32Array).subarray(start, start + length);
         const ranges = type.typeIds!.map(id => rangeOf(offsets, typeIds, id));
         const firsts = new Map(type.typeIds!.map((id, i) => [id, ranges[i]!.first]));
-        const own = ranges.some(({ first }) => first > 0)
+        const sliced = ranges.some(({ first }) => first > 0)
           ? offsets.map((offset, row) => offset - firsts.get(typeIds[row]!)!)
           : offsets;
-        return [[typeIds, own], ranges.map(({ first, end }, i) => child(i, first, end - first))];
+        return [[typeIds, sliced], ranges.map(({ first, end }, i) => child(i, first, end - first))];
       }
       case Type.RunEndEncoded: {
         const ends = chunk.children[0]!.values as Int32Array;
         const runs = Array.from(ends.subarray(0, chunk.children[0]!.length), Number);
         const first = length === 0 ? 0 : runs.findIndex(end => end > start);
         const count = length === 0 ? 0 : runs.findIndex(end => end >= start + length) + 1 - first;
-        const moved = runs.slice(first, first + count).map(end => Math.min(end, start + length) - start);
-        const own = (ends as unknown) instanceof BigInt64Array ? moved.map(BigInt) : moved;
-        const values = (ends.constructor as Int32ArrayConstructor).from(own as number[]);
+        const rebased = runs.slice(first, first + count).map(end => Math.min(end, start + length) - start);
+        const sliced = (ends as unknown) instanceof BigInt64Array ? rebased.map(BigInt) : rebased;
+        const values = (ends.constructor as Int32ArrayConstructor).from(sliced as number[]);
         return [[], [{ length: count, nullCount: 0, buffers: [null, values] }, child(1, first, count)]];
       }
       default: {
@@ -133,25 +133,25 @@ export class ChunkWriter {
   }
 }
 
-/** The bitmap of some rows; null if all of them have values. */
+/** Returns the validity bitmap of a row range, or null if the range has no nulls. */
 function validityOf({ validity, nullCount, firstBit }: Chunk, start: number, length: number): Uint8Array | null {
   if (nullCount === 0 || length === 0 || !validity || validity.length === 0) return null;
   const bits = bitsOf(validity, firstBit + start, length);
   return zeros(bits, length) === 0 ? null : bits;
 }
 
-/** The offsets of some rows, from 0 on, and the elements between them. */
+/** Returns the offsets of a row range, rebased to 0, and the range of elements that they cover. */
 function offsetsOf(type: TypeFacts, { offsets }: Chunk, start: number, length: number) {
   if (length === 0) return { offsets: new (offsetBytes(type) === 8 ? BigInt64Array : Int32Array)(1), first: 0, end: 0 };
-  const own = offsets!.subarray(start, start + length + 1);
-  const [first, end] = [Number(own[0]), Number(own[length])];
-  if (first === 0) return { offsets: own, first, end };
-  const moved =
-    own instanceof BigInt64Array ? own.map(offset => offset - BigInt(first)) : own.map(offset => offset - first);
-  return { offsets: moved, first, end };
+  const sliced = offsets!.subarray(start, start + length + 1);
+  const [first, end] = [Number(sliced[0]), Number(sliced[length])];
+  if (first === 0) return { offsets: sliced, first, end };
+  const rebased =
+    sliced instanceof BigInt64Array ? sliced.map(offset => offset - BigInt(first)) : sliced.map(offset => offset - first);
+  return { offsets: rebased, first, end };
 }
 
-/** The elements of one child that a dense union shows. */
+/** Returns the range of one child's elements that a dense union refers to. */
 function rangeOf(offsets: Int32Array, typeIds: Int8Array, id: number): { first: number; end: number } {
   let first = Number.POSITIVE_INFINITY;
   let end = 0;

@@ -31,7 +31,7 @@ export interface Flechette {
 }
 
 /**
- * How flechette shows values; they are the options of its `tableFromIPC`.
+ * How flechette converts values to JavaScript. These are the options of its `tableFromIPC`.
  *
  * @example
  * ```ts
@@ -50,11 +50,11 @@ export interface FlechetteOptions {
   readonly useBigIntTimestamp?: boolean;
   /** Arrow's maps are Maps, not arrays of pairs. Default: false. */
   readonly useMap?: boolean;
-  /** Rows and structs are proxies, which read a column only when it is asked for. Default: false. */
+  /** Rows and structs are proxies that read columns lazily. Default: false. */
   readonly useProxy?: boolean;
 }
 
-/** Its class `Batch`. */
+/** The parts of flechette's `Batch` class that are used here. */
 interface Batch {
   readonly type: LibraryType;
   readonly length: number;
@@ -80,10 +80,12 @@ interface Table {
   readonly children: readonly Column[];
 }
 
-/** The columns over each dictionary. They share their batches, but each type needs its own column, or flechette could not write them. */
+/**
+ * The Columns created for each dictionary. They share batches, but flechette's writer needs one Column per type object.
+ */
 type Dictionaries = Map<readonly StoredArray[], Map<LibraryType, Column>>;
 
-/** The batch lengths of loaded tables without columns, for which flechette has no place. */
+/** Batch lengths of loaded tables that have no columns, which flechette cannot represent. */
 const lengthsWithoutColumns = new WeakMap<object, number[]>();
 
 /** Version 5 of Arrow's metadata, and little-endian numbers. */
@@ -107,9 +109,9 @@ export class FlechetteLibrary implements Library {
     const lengths = children[0]?.data.map(batch => batch.length) ?? lengthsWithoutColumns.get(table) ?? [];
     if (children.some(({ data }) => data.length !== lengths.length || data.some((b, i) => b.length !== lengths[i]))) {
       throw new InvalidArgumentError(
-        "the columns of the table have parts of different lengths",
+        "the columns of the table have batches of different lengths",
         {},
-        "Make each column of parts that end at the same rows.",
+        "Split all columns at the same rows.",
       );
     }
     const writer = new ChunkWriter();
@@ -138,9 +140,9 @@ export class FlechetteLibrary implements Library {
     return table;
   }
 
-  #make(name: string, ...args: unknown[]): LibraryType {
-    const make = (this.#flechette as unknown as Record<string, AnyFunction | undefined>)[name];
-    if (make !== undefined) return make(...args) as LibraryType;
+  #create(name: string, ...args: unknown[]): LibraryType {
+    const factory = (this.#flechette as unknown as Record<string, AnyFunction | undefined>)[name];
+    if (factory !== undefined) return factory(...args) as LibraryType;
     throw new InvalidArgumentError(`this version of @uwdata/flechette has no type ${name}`, {}, "Upgrade it.");
   }
 
@@ -154,41 +156,41 @@ export class FlechetteLibrary implements Library {
     );
     if (field.dictionary !== undefined) {
       const indexes = this.#type({ ...field, dictionary: undefined });
-      return this.#make("dictionary", this.#type(field.dictionary), indexes, field.ordered);
+      return this.#create("dictionary", this.#type(field.dictionary), indexes, field.ordered);
     }
     const children = (field.children ?? []).map(child => this.#field(child));
     const [child] = children;
     switch (typeId) {
       case Type.Null:
-        return this.#make("nullType");
+        return this.#create("nullType");
       case Type.Int:
-        return this.#make("int", bitWidth, signed);
+        return this.#create("int", bitWidth, signed);
       case Type.Float:
-        return this.#make("float", precision);
+        return this.#create("float", precision);
       case Type.Decimal:
-        return this.#make("decimal", precision, scale, bitWidth);
+        return this.#create("decimal", precision, scale, bitWidth);
       case Type.Timestamp:
-        return this.#make("timestamp", unit, timezone);
+        return this.#create("timestamp", unit, timezone);
       case Type.Time:
         // Older versions do not derive the width from the unit.
-        return this.#make("time", unit, bitWidth);
+        return this.#create("time", unit, bitWidth);
       case Type.Date:
       case Type.Interval:
       case Type.Duration:
-        return this.#make(nameOf(typeId), unit);
+        return this.#create(nameOf(typeId), unit);
       case Type.FixedSizeBinary:
-        return this.#make("fixedSizeBinary", stride);
+        return this.#create("fixedSizeBinary", stride);
       case Type.FixedSizeList:
-        return this.#make("fixedSizeList", child, stride);
+        return this.#create("fixedSizeList", child, stride);
       case Type.Map:
-        // The function `map` takes the fields of the entries, and gives them a field of its own.
+        // flechette's `map()` would wrap the key and value in a new entries field, so build the type directly.
         return { typeId, keysSorted: field.keysSorted, children, offsets: Int32Array } as LibraryType;
       case Type.Union:
-        return this.#make("union", mode, children, typeIds);
+        return this.#create("union", mode, children, typeIds);
       case Type.Struct:
         return { typeId, children };
       default:
-        return this.#make(nameOf(typeId), ...children);
+        return this.#create(nameOf(typeId), ...children);
     }
   }
 
@@ -215,7 +217,7 @@ export class FlechetteLibrary implements Library {
       ...{ length, nullCount, typeIds, offsets, sizes },
       type: factor === undefined ? type : { ...type, scale: 0 },
       validity: validity ?? new Uint8Array(0),
-      // Run ends are searched to the end of their array, so it must not include padding.
+      // flechette searches the whole run-ends array, so it must not include padding.
       values: typeId === Type.Int && values && values.length > length ? values.subarray(0, length) : values,
       children: field.children?.map((child, i) =>
         this.#batch(type.children![i]!.type, child, children![i]!, dictionaries),
@@ -252,7 +254,7 @@ export class FlechetteLibrary implements Library {
   }
 }
 
-/** The function that makes a type: `largeUtf8`. */
+/** Returns the name of flechette's factory function for a type, such as `largeUtf8`. */
 function nameOf(typeId: number): string {
   const [name] = Object.entries(Type).find(([, id]) => id === typeId)!;
   return name.charAt(0).toLowerCase() + name.slice(1);
@@ -269,7 +271,7 @@ function chunkOf(batch: Batch): Chunk {
     offsets: batch.offsets,
     sizes: batch.sizes,
     typeIds: batch.typeIds,
-    texts: batch.data,
+    dataBuffers: batch.data,
     children: (batch.children ?? []).map(chunkOf),
     dictionary: dictionary && { key: dictionary.data, parts: () => dictionary.data.map(chunkOf) },
   };

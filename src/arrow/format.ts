@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 
-/** The numbers of Arrow's types, which both libraries use. */
+/** Arrow's type ids, which both libraries use. */
 export const Type = {
   Dictionary: -1,
   Null: 1,
@@ -38,12 +38,12 @@ export interface TypeFacts {
   readonly signed?: boolean;
   readonly precision?: number;
   readonly scale?: number;
-  /** Of dates, times, timestamps, durations and intervals. */
+  /** The unit of a date, time, timestamp, duration or interval. */
   readonly unit?: number;
   readonly timezone?: string | null;
-  /** Bytes of a binary of fixed size, or elements of a list of fixed size. */
+  /** Bytes per FixedSizeBinary value, or elements per FixedSizeList. */
   readonly stride?: number;
-  /** Of a union: 0 sparse, 1 dense. */
+  /** Union mode: 0 is sparse, 1 is dense. */
   readonly mode?: number;
   readonly typeIds?: readonly number[];
 }
@@ -109,7 +109,7 @@ export function formatOf(type: TypeFacts): string {
     case Type.LargeListView:
       return "+vL";
     default:
-      throw new InvalidArgumentError(`a column has a type that is unknown here (number ${type.typeId})`);
+      throw new InvalidArgumentError(`a column has an unknown type (id ${type.typeId})`);
   }
 }
 
@@ -126,7 +126,6 @@ const plain: readonly TypeFacts[] = [
 ].map(facts => (typeof facts === "number" ? { typeId: facts } : facts));
 const byFormat = new Map(plain.map(facts => [formatOf(facts), facts]));
 
-/** The type of a format string. */
 export function parseFormat(format: string): TypeFacts {
   const known = byFormat.get(format);
   if (known !== undefined) return known;
@@ -144,10 +143,10 @@ export function parseFormat(format: string): TypeFacts {
     if (kind === "+w") return { typeId: Type.FixedSizeList, stride: first };
     if (kind === "+us" || kind === "+ud") return { typeId: Type.Union, mode: kind === "+ud" ? 1 : 0, typeIds: numbers };
   }
-  throw new InvalidArgumentError(`${JSON.stringify(format)} is no format of an Arrow column`);
+  throw new InvalidArgumentError(`${JSON.stringify(format)} is not a valid Arrow format string`);
 }
 
-/** The bytes of one element of fixed size; 0 for all other types. */
+/** Bytes per element of a fixed-width type; 0 for all other types. */
 export function elementBytes({ typeId, bitWidth = 0, precision = 0, unit = 0, stride = 0 }: TypeFacts): number {
   switch (typeId) {
     case Type.Int:
@@ -190,7 +189,7 @@ export function offsetBytes({ typeId }: TypeFacts): 4 | 8 {
   return isLarge ? 8 : 4;
 }
 
-/** Whether arrays of a type have a bitmap of their nulls. */
+/** Whether arrays of a type have a validity bitmap. */
 export function hasValidity({ typeId }: TypeFacts): boolean {
   return typeId !== Type.Null && typeId !== Type.Union && typeId !== Type.RunEndEncoded;
 }
@@ -200,12 +199,12 @@ export function isBinary({ typeId }: TypeFacts): boolean {
   return typeId === Type.Binary || typeId === Type.Utf8 || typeId === Type.LargeBinary || typeId === Type.LargeUtf8;
 }
 
-/** Whether a type has views, which any number of data buffers may follow. */
+/** Whether a type is BinaryView or Utf8View, which have a variable number of data buffers. */
 export function isView({ typeId }: TypeFacts): boolean {
   return typeId === Type.BinaryView || typeId === Type.Utf8View;
 }
 
-/** The number of buffers in an array of a type, including the bitmap of the nulls, without the data buffers of views. */
+/** The number of buffers in an array of a type, including the validity bitmap but not the data buffers of views. */
 export function bufferCount(type: TypeFacts): number {
   switch (type.typeId) {
     case Type.Null:

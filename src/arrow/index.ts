@@ -1,4 +1,4 @@
-/** Tables of Arrow, which a store returns in place. */
+/** Arrow tables that are read from a store without copying. */
 
 import { ADVICE } from "../base/advice.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
@@ -17,11 +17,11 @@ export type { Flechette, FlechetteOptions } from "./flechette.ts";
 let reader: Library | undefined;
 
 /**
- * Lets stores and the codec take the tables of a library, apache-arrow or flechette, and return tables of this library. After calls with both,
- * they take the tables of both, and return those of the last one.
+ * Enables stores and the codec to encode and decode the tables of apache-arrow or flechette. If called for both
+ * libraries, tables of either are accepted, and reads return tables of the one registered last.
  *
- * @param options how flechette shows values
- * @throws InvalidArgumentError if it is another library.
+ * @param options how flechette converts values to JavaScript
+ * @throws InvalidArgumentError if `library` is neither of the two.
  * @example
  * ```ts
  * import * as arrow from "apache-arrow";
@@ -56,30 +56,30 @@ function adapt(library: ApacheArrow | Flechette, options: FlechetteOptions): Lib
 }
 
 /**
- * @internal Returns the table of a message: see docs/format.md.
+ * @internal Rebuilds an encoded table (see docs/format.md).
  *
- * @throws InvalidArgumentError if the program has not chosen a library, or the parts do not make a table.
+ * @throws InvalidArgumentError if `useArrow` was not called, or the batches are invalid.
  */
 export function tableOf(schema: StoredSchema, batches: readonly StoredBatch[]): object {
-  const library = chosen();
+  const library = registeredLibrary();
   checkBatches(schema, batches);
   return library.load(schema, batches);
 }
 
 /**
- * @internal Returns the table of a message that has its IPC stream or file: see docs/format.md.
+ * @internal Rebuilds a table that was encoded as an IPC stream or file (see docs/format.md).
  *
- * @throws InvalidArgumentError if the program has not chosen a library, or the bytes are not supported; RangeError if they are damaged.
+ * @throws InvalidArgumentError if `useArrow` was not called, or the data is unsupported; RangeError if it is corrupt.
  */
 export function tableOfStream(bytes: Uint8Array): object {
   const ipc = new IpcReader(bytes);
   return tableOf(ipc.schema, ipc.read());
 }
 
-function chosen(): Library {
+function registeredLibrary(): Library {
   if (reader !== undefined) return reader;
   throw new InvalidArgumentError(
-    "the value contains an Arrow table, but this program has no library for it",
+    "the value contains an Arrow table, but no Arrow library is registered",
     {},
     ADVICE.ERR_PLASMID_INVALID.api,
   );

@@ -1,13 +1,13 @@
 import { formatOf, Type, type TypeFacts } from "./format.ts";
 import type { StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
-/** A library for Arrow's tables. */
+/** An adapter for an Arrow library. */
 export interface Library {
-  /** Its tables inherit from this. */
+  /** The prototype of the library's tables. */
   readonly prototype: object;
-  /** Returns the parts of a table for a message. */
+  /** Converts a table to its encoded form. */
   store(table: object): [schema: StoredSchema, batches: readonly StoredBatch[]];
-  /** Returns a table over the parts of a message. */
+  /** Builds a table over the buffers of the encoded form. */
   load(schema: StoredSchema, batches: readonly StoredBatch[]): object;
 }
 
@@ -19,7 +19,7 @@ export interface LibraryField {
   readonly metadata: ReadonlyMap<string, string> | null;
 }
 
-/** The parameters have other names in apache-arrow. */
+/** A column type in either library. Some parameters appear twice because apache-arrow names them differently. */
 export interface LibraryType extends TypeFacts {
   readonly children?: readonly LibraryField[] | null;
   readonly dictionary?: LibraryType;
@@ -32,7 +32,7 @@ export interface LibraryType extends TypeFacts {
   readonly listSize?: number;
 }
 
-/** Describes a column for a message. */
+/** Converts a library's field to its encoded form. */
 export function describe({ name, type, nullable, metadata }: LibraryField): StoredField {
   const isDictionary = type.typeId === Type.Dictionary;
   const own = isDictionary ? type.indices! : type;
@@ -52,7 +52,7 @@ export function describe({ name, type, nullable, metadata }: LibraryField): Stor
   };
 }
 
-/** Some of the fields are getters, which a copy by `...` would leave out. */
+/** Copies the parameters by name, because some are getters that a spread would skip. */
 function factsOf({ typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds }: LibraryType): TypeFacts {
   return { typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds };
 }

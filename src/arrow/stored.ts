@@ -13,13 +13,13 @@ export type Elements =
   | Float32Array
   | Float64Array;
 
-/** The constructor of such an array. */
+/** A constructor of one of those typed arrays. */
 export interface ElementsConstructor {
   readonly BYTES_PER_ELEMENT: number;
   new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): Elements;
 }
 
-/** A column's name and type in a message: see docs/format.md. */
+/** The encoded form of a column's name and type (see docs/format.md). */
 export interface StoredField {
   readonly name: string;
   readonly format: string;
@@ -32,33 +32,33 @@ export interface StoredField {
   readonly keysSorted?: boolean;
 }
 
-/** The names and types of all columns in a message. */
+/** The encoded form of a table's schema. */
 export interface StoredSchema {
   readonly fields: readonly StoredField[];
   readonly metadata?: ReadonlyMap<string, string>;
 }
 
-/** Elements of a column in a message. */
+/** The encoded form of an Arrow array. */
 export interface StoredArray {
   readonly length: number;
   readonly nullCount: number;
-  /** In the order of Arrow's columnar format. The bitmap of the nulls is null without any. */
+  /** Ordered as in Arrow's columnar format. The validity bitmap is null if there are no nulls. */
   readonly buffers: (Elements | null)[];
   readonly children?: readonly StoredArray[];
-  /** The parts of the dictionary. */
+  /** The dictionary's values, in one or more chunks. */
   readonly dictionary?: readonly StoredArray[];
 }
 
-/** Some rows in a message: an array for each column. */
+/** The encoded form of a record batch. */
 export interface StoredBatch {
   readonly length: number;
   readonly columns: readonly StoredArray[];
 }
 
-/** Returns an array of a field without elements. */
+/** Returns an empty array of a field's type. */
 export function emptyArray({ format, children, dictionary }: StoredField): StoredArray {
   const type = parseFormat(format);
-  // 8 bytes hold the only offset of either width.
+  // An empty array has one offset, and 8 bytes fit either offset width.
   const buffer = (i: number) => (i === 0 && hasValidity(type) ? null : new Uint8Array(8));
   return {
     length: 0,
@@ -69,7 +69,7 @@ export function emptyArray({ format, children, dictionary }: StoredField): Store
   };
 }
 
-/** Returns the same bytes as elements of another type. They are copied only if their address does not allow it. */
+/** Reinterprets the bytes as another typed array. Copies only if they are misaligned. */
 export function viewAs(type: ElementsConstructor, elements: Elements): Elements {
   if ((elements.constructor as unknown) === type) return elements;
   const { buffer, byteOffset, byteLength } = elements;

@@ -1,13 +1,13 @@
-/** A program that loads no new file for this long has probably started. */
+/** An application that loads no new file for this long has probably finished starting. */
 const QUIET_MS = 500;
 
 /**
- * Runs work once a program has loaded its files: when it is quiet, or when it exits. A signal can kill the program before, so the work must be
- * one that a later start can do as well. The program goes on whatever the work throws.
+ * Runs `work` once module loading has gone quiet, or at exit. A signal may kill the process first, so the work must be
+ * something that a later run can redo. Errors from `work` are ignored.
  */
 export class AfterLoading {
   readonly #work: () => void;
-  // The program may replace these functions.
+  // Saved because the application may replace the globals.
   readonly #setTimeout = setTimeout;
   readonly #clearTimeout = clearTimeout;
   #timer: Timer | undefined;
@@ -16,8 +16,8 @@ export class AfterLoading {
     this.#work = work;
   }
 
-  /** Each call puts the work off. */
-  expect(): void {
+  /** Schedules the work, restarting the delay if it is already scheduled. */
+  schedule(): void {
     if (this.#timer === undefined) process.on("exit", this.#run);
     else this.#clearTimeout(this.#timer);
     this.#timer = this.#setTimeout(this.#run, QUIET_MS);
@@ -31,7 +31,7 @@ export class AfterLoading {
     try {
       this.#work();
     } catch {
-      // The next start does it.
+      // The next run retries.
     }
   };
 }

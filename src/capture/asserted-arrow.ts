@@ -3,8 +3,8 @@ import { childrenOf } from "../codec/functions/parser.ts";
 import { skipTrivia } from "./trivia.ts";
 
 /**
- * Corrects the start of arrow functions in `<any>(() => k)`: the parser takes the asserted type for type parameters of the function, and
- * the parenthesis behind it for a part of it.
+ * Fixes the start offset of the arrow function in `<any>(() => k)`. The parser mistakes the type assertion for the
+ * function's type parameters, and includes the following parenthesis in the function.
  */
 export function correctAssertedArrows(text: string, node: Node): void {
   const { typeParameters } = node as Node & { typeParameters?: Node };
@@ -22,6 +22,6 @@ function startOfArrow(text: string, from: number, node: FunctionNode): number {
   const isAsync = node.async && text.startsWith("async", at) && at !== first;
   const isBare = at === first && text.startsWith("=>", skipTrivia(text, node.params[0]!.end));
   const start = isAsync || isBare ? at : opening.at(-1);
-  // Only one parenthesis: these are type parameters.
+  // With a single opening parenthesis, these really are type parameters.
   return start === undefined || start === opening[0] ? node.start : start;
 }

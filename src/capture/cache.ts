@@ -2,15 +2,15 @@ import { appendFileSync, lstatSync, readdirSync, renameSync, rmSync, writeFileSy
 import { join } from "node:path";
 import { cacheFolders, isPrivate, map } from "./start.ts";
 
-/** The greatest size of the cache in bytes. Beyond it, the oldest files are removed until half of the size is left. */
-const MOST_BYTES = 512 * 1024 * 1024;
+/** When the cache exceeds this size, the oldest files are removed until it is half as large. */
+const MAX_BYTES = 512 * 1024 * 1024;
 
-/** The size of the cache is checked once per this many new files. */
-const COUNT_EVERY = 1000;
+/** The cache size is checked once per this many writes. */
+const PRUNE_EVERY = 1000;
 
 /**
- * A folder of this user for files that make the next start faster. A folder that another user could change is not used, because the texts
- * in it are run. A failure costs only time.
+ * A per-user directory of files that speed up the next run. Cached code is executed, so a directory that another user
+ * could modify is never used. I/O errors are ignored: they only make startup slower.
  */
 export class Cache {
   readonly #folder: string | undefined;
@@ -25,22 +25,22 @@ export class Cache {
     return this.#folder === undefined ? undefined : map(this.#folder, name);
   }
 
-  /** A reader finds the old file or the new one, whole. */
+  /** Replaces the file atomically. */
   write(name: string, bytes: Uint8Array): void {
-    this.#change(folder => {
-      if (this.#writes++ % COUNT_EVERY === 0) prune(folder);
-      const draft = join(folder, `.${process.pid}-${this.#writes}-${name}`);
-      writeFileSync(draft, bytes, { mode: 0o600, flag: "wx" });
-      renameSync(draft, join(folder, name));
+    this.#tryWrite(folder => {
+      if (this.#writes++ % PRUNE_EVERY === 0) prune(folder);
+      const temporary = join(folder, `.${process.pid}-${this.#writes}-${name}`);
+      writeFileSync(temporary, bytes, { mode: 0o600, flag: "wx" });
+      renameSync(temporary, join(folder, name));
     });
   }
 
   append(name: string, bytes: Uint8Array): void {
-    this.#change(folder => appendFileSync(join(folder, name), bytes, { mode: 0o600 }));
+    this.#tryWrite(folder => appendFileSync(join(folder, name), bytes, { mode: 0o600 }));
   }
 
-  // A file system that is full or read-only is not asked again.
-  #change(work: (folder: string) => void): void {
+  // Stops writing after the first failure, such as a full or read-only file system.
+  #tryWrite(work: (folder: string) => void): void {
     if (this.#folder === undefined || !this.#isWritable) return;
     try {
       work(this.#folder);
@@ -56,9 +56,9 @@ function prune(folder: string): void {
     return { path: join(folder, name), size, mtimeMs };
   });
   let bytes = files.reduce((sum, { size }) => sum + size, 0);
-  if (bytes <= MOST_BYTES) return;
+  if (bytes <= MAX_BYTES) return;
   for (const { path, size } of files.sort((a, b) => a.mtimeMs - b.mtimeMs)) {
-    if (bytes <= MOST_BYTES / 2) return;
+    if (bytes <= MAX_BYTES / 2) return;
     rmSync(path, { force: true });
     bytes -= size;
   }

@@ -4,18 +4,18 @@ import type { Closure } from "./closure.ts";
 import type { Module } from "./module.ts";
 
 /**
- * Variables of one scope that functions assign, so the functions must share them. The start of the scope declares them to the codec, and the
- * functions refer to that declaration.
+ * The reassigned variables of item scope, which closures must share rather than copy. A declaration inserted at the
+ * start of the scope registers them with the codec, and the closures refer to that declaration.
  */
 export interface Cell {
   readonly name: string;
   readonly scope: Scope;
   readonly variables: readonly Variable[];
-  /** The cell of the nearest outer scope that a function uses together with this one. */
+  /** The cell of the nearest outer scope that a function uses together with this item. */
   readonly outer: Cell | null;
   /** The offset of the declaration. */
   readonly at: number;
-  /** The scope is that of the module. Hoisted functions may use the cell before its declaration. */
+  /** True for the module scope, where hoisted functions may use the cell before its declaration. */
   readonly isTop: boolean;
 }
 
@@ -31,7 +31,7 @@ export function cellsOf(module: Module, closures: readonly Closure[]): ReadonlyM
   let count = 0;
   for (const group of groups.list()) {
     const byScope = Map.groupBy(group, variable => variable.scope);
-    const made = new Map<Scope, Cell>();
+    const created = new Map<Scope, Cell>();
     for (const scope of [...byScope.keys()].sort((a, b) => depth(a) - depth(b))) {
       const variables = byScope.get(scope)!;
       const body = bodyOf(module, scope)!;
@@ -39,11 +39,11 @@ export function cellsOf(module: Module, closures: readonly Closure[]): ReadonlyM
         name: `$plasmidScope${++count}`,
         scope,
         variables,
-        outer: nearest(scope.upper, made),
+        outer: nearest(scope.upper, created),
         at: startOf(body),
         isTop: body.type === "Program",
       };
-      made.set(scope, cell);
+      created.set(scope, cell);
       for (const variable of variables) cells.set(variable, cell);
     }
   }
@@ -55,15 +55,15 @@ function isAssigned(variable: Variable): boolean {
   return variable.references.some(reference => reference.isWrite() && reference.init !== true);
 }
 
-/** Variables that functions use together. */
+/** Disjoint sets of variables, joined when a function uses them together. */
 class Groups {
   private readonly groupOf = new Map<Variable, Set<Variable>>();
   private readonly excluded = new Set<Variable>();
 
   join(a: Variable, b: Variable): void {
     const into = this.groupOf.get(a) ?? new Set([a]);
-    for (const one of this.groupOf.get(b) ?? [b]) into.add(one);
-    for (const one of into) this.groupOf.set(one, into);
+    for (const item of this.groupOf.get(b) ?? [b]) into.add(item);
+    for (const item of into) this.groupOf.set(item, into);
   }
 
   exclude(variable: Variable): void {
@@ -72,13 +72,13 @@ class Groups {
 
   list(): Variable[][] {
     const sets = [...new Set(this.groupOf.values())];
-    return sets.map(set => [...set].filter(one => !this.excluded.has(one))).filter(set => set.length > 0);
+    return sets.map(set => [...set].filter(item => !this.excluded.has(item))).filter(set => set.length > 0);
   }
 }
 
-function nearest(scope: Scope | null, made: ReadonlyMap<Scope, Cell>): Cell | null {
-  for (let one = scope; one !== null; one = one.upper) {
-    const cell = made.get(one);
+function nearest(scope: Scope | null, created: ReadonlyMap<Scope, Cell>): Cell | null {
+  for (let item = scope; item !== null; item = item.upper) {
+    const cell = created.get(item);
     if (cell !== undefined) return cell;
   }
   return null;
@@ -88,13 +88,13 @@ function depth(scope: Scope): number {
   return scope.upper === null ? 0 : 1 + depth(scope.upper);
 }
 
-/** Whether a declaration at the start of the scope can be seen from a function. */
+/** Whether a declaration inserted at the start of `scope` is visible from the function `node`. */
 function isVisible(module: Module, scope: Scope, node: Node): boolean {
   const body = bodyOf(module, scope);
   return body !== null && node.start >= startOf(body) && node.end <= body.end;
 }
 
-/** The statements in which a scope's variables live; null if there is no place for a declaration. */
+/** Returns the block that holds a scope's variables, or null if no declaration can be inserted. */
 function bodyOf(module: Module, scope: Scope): Node | null {
   if (scope === module.scope) return module.program;
   const block = scope.block as unknown as Node & { body?: Node };
@@ -103,7 +103,7 @@ function bodyOf(module: Module, scope: Scope): Node | null {
   return block.body?.type === "BlockStatement" ? block.body : null;
 }
 
-/** Behind the brace and the directives of a block, or at the start of a program. */
+/** Returns the first offset in a block or program where a statement can be inserted, after any directives. */
 export function startOf(body: Node): number {
   const { body: statements } = body as Node & { body: (Node & { directive?: string })[] };
   const directives = statements.filter(statement => statement.directive !== undefined);

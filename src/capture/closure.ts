@@ -8,14 +8,14 @@ import type { Module } from "./module.ts";
 /** A function or class, and what it closes over. */
 export interface Closure {
   readonly node: FunctionNode | Class | ObjectExpression;
-  /** Variables of scopes around it that it uses. */
+  /** The variables of enclosing scopes that the function uses. */
   readonly variables: readonly Variable[];
-  /** Whether it is an arrow function that uses the `this` around it. */
+  /** True for an arrow function that uses the enclosing `this`. */
   readonly usesThis: boolean;
   readonly usesJsx: boolean;
 }
 
-/** All functions and classes of a module that close over anything, the outer ones first. */
+/** Returns all functions and classes of a module that capture anything, outermost first. */
 export function closuresOf(module: Module): Closure[] {
   const found: Closure[] = [];
   visit(module.program);
@@ -35,14 +35,14 @@ function isCode(node: Node): node is FunctionNode | Class {
 }
 
 function closureOf(module: Module, node: FunctionNode | Class): Closure {
-  const skipped = isClass(node) ? notSent(node) : [];
+  const skipped = isClass(node) ? serializedByValue(node) : [];
   const variables = new Set<Variable>();
   for (const { resolved, identifier } of module.scopes.acquire(node as never)?.through ?? []) {
-    // Variables of the engine, such as `arguments`, have no declaration.
+    // Implicit variables, such as `arguments`, have no declaration.
     if (resolved === null || resolved.defs.length === 0) continue;
     const [at] = (identifier as unknown as { range: [number, number] }).range;
     if (skipped.some(({ start, end }) => at >= start && at < end)) continue;
-    // A declared function finds itself by its name.
+    // A function declaration can refer to itself by name without capturing it.
     if (node.type === "FunctionDeclaration" && resolved.defs.some(def => (def.node as unknown) === node)) continue;
     variables.add(resolved);
   }
@@ -54,8 +54,8 @@ export function isClass(node: Node): node is Class {
   return node.type === "ClassExpression" || node.type === "ClassDeclaration";
 }
 
-/** Returns the parts of a class whose values are sent, not their text: the parent, static fields and static blocks. */
-function notSent(node: Class): Node[] {
+/** Returns the parts of a class that are serialized by value, not as source: the superclass and static initializers. */
+function serializedByValue(node: Class): Node[] {
   const statics = node.body.body.filter(
     member => member.type === "StaticBlock" || (member.type === "PropertyDefinition" && member.static),
   );

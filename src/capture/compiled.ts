@@ -3,11 +3,14 @@ import type { Comment, Position, Program, Token } from "acorn";
 import { applyEdits, blank } from "../codec/functions/edits.ts";
 import { sourceMap } from "./source-map.ts";
 
-/** Bun runs a text that starts with this line as it is. */
-const MARK = "// @bun";
+/** Bun skips transpiling source that starts with this line. */
+const PRAGMA = "// @bun";
 
-/** The names that Bun's compiler leaves alone. Options and bunfig.toml can define or drop other names, and `require` is compiled. */
-const LANGUAGE = new Set(
+/**
+ * Globals that Bun's transpiler never touches. Flags and bunfig.toml can define or drop others, and `require` is
+ * rewritten.
+ */
+const STANDARD_GLOBALS = new Set(
   `undefined NaN Infinity globalThis Object Function Array String Number Boolean Symbol BigInt Math JSON Date RegExp Promise Proxy Reflect
    Map Set WeakMap WeakSet WeakRef FinalizationRegistry Iterator Intl Atomics Error AggregateError EvalError RangeError ReferenceError
    SyntaxError TypeError URIError ArrayBuffer SharedArrayBuffer DataView Int8Array Uint8Array Uint8ClampedArray Int16Array Uint16Array
@@ -15,20 +18,20 @@ const LANGUAGE = new Set(
    encodeURI encodeURIComponent decodeURI decodeURIComponent`.split(/\s+/),
 );
 
-/** Nodes that Bun compiles to something else: `import.meta` and `import()`. */
+/** Syntax that Bun's transpiler rewrites: `import.meta` and `import()`. */
 const COMPILED = /\bimport\s*(?:\.|\()/;
 
-/** Other specifiers can be those of macros. */
+/** Any other specifier could be a macro import. */
 const PLAIN_SPECIFIER = /^(?:[./]|node:)/;
 
 /**
- * Marks a rewritten module as compiled if Bun's compiler would only print it again, so that a start need not compile it. Removes comments as
- * the compiler does.
+ * Marks a rewritten module as already transpiled if Bun's transpiler would leave it unchanged, which saves that work at
+ * every startup. Strips comments, as the transpiler does.
  *
  * @returns null if the compiler may be needed
  */
 export function compiled(text: string, path: string): string | null {
-  // Bun reads marked texts as Latin-1. A carriage return would count as a line.
+  // Bun reads marked source as Latin-1. A carriage return would count as an extra line.
   if (!/\.m?js$/.test(path) || /[^\t\n -~]/.test(text) || COMPILED.test(text)) return null;
   const comments: Comment[] = [];
   const tokens: Token[] = [];
@@ -46,22 +49,22 @@ export function compiled(text: string, path: string): string | null {
   if (program.body.some(isNamedByFile)) return null;
   const { analyze } = require("eslint-scope") as typeof import("eslint-scope");
   const { through } = analyze(program as never, { ecmaVersion: 2022, sourceType: "module" }).globalScope!;
-  if (!through.every(({ identifier }) => LANGUAGE.has(identifier.name))) return null;
+  if (!through.every(({ identifier }) => STANDARD_GLOBALS.has(identifier.name))) return null;
   const code = applyEdits(
     text,
     comments.map(({ start, end }) => ({ start, end, text: spaceFor(text, start, end) })),
   );
-  return `${MARK}\n${code}\n${sourceMap(basename(path), positionsOf(text, tokens))}`;
+  return `${PRAGMA}\n${code}\n${sourceMap(basename(path), positionsOf(text, tokens))}`;
 }
 
-/** Whether a statement exports a function without a name, which the compiler names after the file. */
+/** Whether a statement exports an anonymous function, which the transpiler names after the file. */
 function isNamedByFile(statement: Program["body"][number]): boolean {
   if (statement.type !== "ExportDefaultDeclaration") return false;
   const { declaration } = statement;
   return declaration.type === "FunctionDeclaration" && declaration.id === null;
 }
 
-/** Returns as much space as a comment needs so that the code behind it keeps its place. */
+/** Returns whitespace to replace a comment with, so that the following code keeps its line and column. */
 function spaceFor(text: string, start: number, end: number): string {
   const comment = text.slice(start, end);
   const isLast = /[ \t]*(?:\n|$)/y;
@@ -69,7 +72,7 @@ function spaceFor(text: string, start: number, end: number): string {
   return blank(comment) + (isLast.test(text) ? "" : " ".repeat(comment.length - comment.lastIndexOf("\n") - 1));
 }
 
-/** Returns the places that errors name: the start of each line, and each call. */
+/** Returns the positions that stack traces can refer to: the first token of each line, and each call. */
 function positionsOf(text: string, tokens: readonly Token[]): Position[] {
   let line = 0;
   return tokens.flatMap(({ loc, start, end }) => {

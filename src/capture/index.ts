@@ -1,11 +1,11 @@
-// A preload for bunfig.toml: `preload = ["plasmid-store/capture"]`. It adds the captures of functions to all modules that the program loads
-// afterwards, so that their functions can be encoded.
+// A preload for bunfig.toml: `preload = ["plasmid-store/capture"]`. It instruments every module loaded afterwards to
+// record the variables that its closures capture, so that they can be encoded.
 
 import { capturePlugin } from "./start.ts";
 
 Bun.plugin(
   capturePlugin({
-    addHooks: (...given) => (require("./plugin.ts") as typeof import("./plugin.ts")).addHooks(...given),
-    noteClosed: (...given) => (require("./closed.ts") as typeof import("./closed.ts")).noteClosed(...given),
+    addHooks: (...args) => (require("./plugin.ts") as typeof import("./plugin.ts")).addHooks(...args),
+    noteClosed: (...args) => (require("./closed.ts") as typeof import("./closed.ts")).noteClosed(...args),
   }),
 );

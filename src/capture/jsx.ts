@@ -5,13 +5,13 @@ import { childrenOf } from "../codec/functions/parser.ts";
 export interface JsxRuntime {
   /** The module that exports them: `react/jsx-dev-runtime`. */
   readonly module: string;
-  /** The names of the exports, by the names in compiled functions. */
+  /** Maps each name in transpiled code to the name of the export. */
   readonly names: ReadonlyMap<string, string>;
 }
 
 const NAME = /\b(jsxDEV|jsxs?|Fragment)_[0-9a-z]{8}\b/g;
 
-/** Compiles the module to find these functions. Returns null if it calls none. */
+/** Transpiles the module to find the JSX runtime functions that it calls. Returns null if there are none. */
 export function jsxRuntimeOf(text: string): JsxRuntime | null {
   const compiled = new Bun.Transpiler({ loader: "tsx" }).transformSync(text);
   const names = new Map([...compiled.matchAll(NAME)].map(([name, exported]) => [name, exported!]));
@@ -21,7 +21,7 @@ export function jsxRuntimeOf(text: string): JsxRuntime | null {
   return { module: `${source}/jsx-${isDevelopment ? "dev-" : ""}runtime`, names };
 }
 
-/** Whether there is JSX in a function or class, those inside of it included. */
+/** Whether a node or any of its descendants is JSX. */
 export function usesJsx(node: Node): boolean {
   return /^JSX(Element|Fragment)$/.test(node.type) || childrenOf(node).some(usesJsx);
 }

@@ -6,13 +6,13 @@ import { correctAssertedArrows } from "./asserted-arrow.ts";
 import { type JsxRuntime, jsxRuntimeOf, usesJsx } from "./jsx.ts";
 import { stripTypes } from "./strip-types.ts";
 
-/** A parsed module: what runs of it, at the places of the text. */
+/** A parsed module with its types stripped. Node offsets refer to the original source. */
 export interface Module {
   readonly text: string;
   readonly program: Program;
   readonly scopes: ScopeManager;
   readonly scope: Scope;
-  /** Whether it exports one value as CommonJS does: `export = value`. */
+  /** Whether the module uses the CommonJS-style `export = value`. */
   readonly assignsExports: boolean;
   readonly parents: ReadonlyMap<Node, Node>;
   /** The functions that its JSX calls; null without JSX. */
@@ -33,7 +33,7 @@ export function parseModule(text: string, jsx: boolean): Module {
   const program = stripTypes(parsed) as Program;
   const parents = new Map<Node, Node>();
   linkParents(program, parents);
-  // In a module, the text of an `eval` declares nothing outside of itself.
+  // Modules are strict, so `eval` cannot declare variables in the enclosing scope.
   const scopes = analyze(program as never, { ecmaVersion: 2022, sourceType: "module", jsx: true, ignoreEval: true });
   const scope = scopes.acquire(program as never, true) as Scope;
   return {
@@ -47,7 +47,7 @@ export function parseModule(text: string, jsx: boolean): Module {
   };
 }
 
-/** The parser classes. They are created once, because the engine compiles the methods of each new class. */
+/** Parser classes, cached because each new class would be JIT-compiled from scratch. */
 const parsers = new Map<boolean, typeof Parser>();
 
 function parserFor(jsx: boolean): typeof Parser {
@@ -69,25 +69,25 @@ function linkParents(node: Node, parents: Map<Node, Node>): void {
   }
 }
 
-/** Whether Bun runs the text as a module, and not as CommonJS, so that an import may be added to it. */
+/** Whether Bun runs the file as an ES module rather than CommonJS, so that an import may be added. */
 export function isModule(module: Module, path: string): boolean {
   const { program, scopes, assignsExports } = module;
   if (/\.c[jt]s$/.test(path) || assignsExports) return false;
   const outside = scopes.globalScope!.through.map(({ identifier }) => identifier as Node & { name: string });
-  const uses = (...names: string[]) => outside.some(node => names.includes(node.name) && !asksForMain(module, node));
+  const uses = (...names: string[]) => outside.some(node => names.includes(node.name) && !isMainCheck(module, node));
   if (program.body.some(({ type }) => type.startsWith("Export"))) return true;
-  // Bun takes the imports beside these for imports of types, or refuses the text.
+  // In a file that uses these, Bun either treats imports as type imports or rejects the file.
   if (uses("module", "exports")) return false;
   if (program.body.some(({ type }) => type.startsWith("Import"))) return true;
   const isCommon = lexicalUses(program).this || uses("require", "__filename", "__dirname");
   return /\.(m?ts|tsx|mjs)$/.test(path) && !isCommon;
 }
 
-const ASKS_FOR_MAIN = /^(?:require\.main\s*[!=]==?\s*module|module\s*[!=]==?\s*require\.main)$/;
+const MAIN_CHECK = /^(?:require\.main\s*[!=]==?\s*module|module\s*[!=]==?\s*require\.main)$/;
 
-/** Whether a name belongs to `require.main === module`, which Bun also takes in modules. */
-function asksForMain({ text, parents }: Module, node: Node): boolean {
+/** Whether an identifier is part of `require.main === module`, which Bun also allows in ES modules. */
+function isMainCheck({ text, parents }: Module, node: Node): boolean {
   const parent = parents.get(node);
   const comparison = parent?.type === "MemberExpression" ? parents.get(parent) : parent;
-  return comparison !== undefined && ASKS_FOR_MAIN.test(text.slice(comparison.start, comparison.end));
+  return comparison !== undefined && MAIN_CHECK.test(text.slice(comparison.start, comparison.end));
 }

@@ -3,8 +3,9 @@ import type { Node } from "acorn";
 type Loose = Node & Record<string, unknown>;
 
 /**
- * Returns the name that a function or class without one gets from its place, as a property key. An object with that property gives it the same
- * name. Empty if it gets none; null if the name is known only at run time.
+ * Returns the name that JavaScript infers for an anonymous function or class, quoted as a property key. Wrapping the
+ * function in an object with that key preserves the name. Returns "" if no name is inferred, and null if the name is
+ * known only at run time.
  */
 export function naming(node: Node, parents: ReadonlyMap<Node, Node>): string | null {
   const parent = parents.get(node) as Loose;

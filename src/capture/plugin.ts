@@ -5,15 +5,16 @@ import { Sources } from "./sources.ts";
 import { type Hooks, type LoadedFile, literal, onlyPaths, runtime, sourceOf } from "./start.ts";
 
 /**
- * Adds the hooks that find and rewrite files which are not in the cache.
+ * Installs the hooks that find and rewrite files that are not in the cache.
  *
- * Bun asks a plugin for the text of every file that matches its filter, and the plugin can't leave the file to Bun; a CommonJS module has
- * no such text. So the plugin looks at each file when it is resolved, and adds a filter for the path of each one that it rewrites. Bun does
- * not ask about imports without an extension, so the plugin looks at these files when it looks at the importing one.
+ * An `onLoad` hook must return source for every file that matches its filter. It cannot defer to Bun, and it cannot
+ * return a CommonJS module. So each file is inspected when it is resolved, and gets a filter of its own only if it is
+ * rewritten. Imports without an extension bypass `onResolve`, so their targets are inspected together with the
+ * importer.
  *
- * @param files those that are known; the caller has a filter for them
- * @param note writes the resolved imports of all files to the cache
- * @param isNoted whether the cache has such a note for the known files
+ * @param files files that are already known, and that the caller has a filter for
+ * @param note records in the cache whether the log is closed
+ * @param isNoted whether the cache already has that record for the known files
  */
 export function addHooks(
   build: PluginBuilder,
@@ -27,7 +28,7 @@ export function addHooks(
   const load = (path: string) => sourceOf(sources.text(path), path);
   let isResolving = false;
   const afterLoading = new AfterLoading(() => {
-    // The note resolves imports, too, but loads none of them.
+    // `note` resolves imports without loading them, so the hook must ignore those calls.
     isResolving = true;
     try {
       note();
@@ -35,35 +36,35 @@ export function addHooks(
       isResolving = false;
     }
   });
-  // Threads share Bun's cache of folders, so a Worker can't tell whether that is up to date.
-  const expectNote = () => Bun.isMainThread && afterLoading.expect();
-  if (!isNoted) expectNote();
-  const look = (specifier: string, importer: string) => {
+  // Threads share Bun's directory cache, so a Worker can't tell whether it is up to date.
+  const scheduleNote = () => Bun.isMainThread && afterLoading.schedule();
+  if (!isNoted) scheduleNote();
+  const inspect = (specifier: string, importer: string) => {
     const before = sources.added;
     const found = sources.find(specifier, importer);
-    if (sources.added > before) expectNote();
+    if (sources.added > before) scheduleNote();
     if (found?.kind === "rewritten") build.onLoad({ filter: onlyPaths([found.path]) }, ({ path }) => load(path));
     return found;
   };
-  const lookAtUnasked = () => {
-    for (let next = sources.nextUnasked(); next !== undefined; next = sources.nextUnasked()) look(...next);
+  const inspectUnhooked = () => {
+    for (let next = sources.nextUnhooked(); next !== undefined; next = sources.nextUnhooked()) inspect(...next);
   };
   const resolve = (specifier: string, importer: string) => {
-    // The look itself resolves, which asks again.
+    // Inspecting a file resolves specifiers, which re-enters this hook.
     if (isResolving || !sources.isNew(specifier, importer)) return undefined;
     isResolving = true;
     try {
-      const found = look(specifier, importer);
-      lookAtUnasked();
-      // A query keeps the filter away from a file that is imported as text.
+      const found = inspect(specifier, importer);
+      inspectUnhooked();
+      // The query suffix keeps the `onLoad` filter from matching a file that is imported as text.
       if (found?.kind === "attributed") return { path: `${found.path}?` };
     } finally {
       isResolving = false;
     }
     return undefined;
   };
-  lookAtUnasked();
-  // Each rewritten module imports the runtime, and a call costs several times as much as the filter.
+  inspectUnhooked();
+  // Every rewritten module imports the runtime. Excluding it in the filter is several times cheaper than a hook call.
   const imports = new RegExp(`^(?!node:|bun:|${literal(runtime)}$)`);
   build.onResolve({ filter: imports }, ({ path, importer }) => resolve(path, importer));
   return { resolve, load };

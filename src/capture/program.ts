@@ -1,15 +1,15 @@
 import type { Cache } from "./cache.ts";
 import { type Header, type Known, type LoadedFile, logOf, stampOf, sumOf } from "./start.ts";
 
-/** The clock of a file system moves in steps: two changes within one leave the same time. */
+/** Granularity of file timestamps: two changes within this interval may get the same timestamp. */
 export const CLOCK_STEP_MS = 100;
 
 /**
- * The files that a program loaded in earlier runs, with their rewritten texts: a log in the cache, to which each new file is added. From
- * the second start on, the log is all that is read.
+ * An append-only log of the files that an application loaded in earlier runs, with their rewritten source. A warm start
+ * reads only this log.
  *
- * It consists of blocks: a line with a sum and a length, a line with the headers of some files, and their texts. To read many headers at
- * once costs a fraction of what it does one by one, so a start that finds many blocks makes them one.
+ * The log is a sequence of blocks: a line with a checksum and a length, a line with the headers of some files, and
+ * their source. Parsing headers in bulk is much faster, so a log with many blocks is compacted into one.
  */
 export class Program {
   readonly #cache: Cache;
@@ -20,12 +20,12 @@ export class Program {
     this.#name = name;
   }
 
-  /** Those that have not changed since. */
+  /** Returns the logged files that are unchanged on disk. Compacts the log if necessary. */
   files(): Known[] {
     const log = this.#cache.read(this.#name);
     if (log === undefined) return [];
-    const { files, isOrdered } = logOf(log);
-    if (!isOrdered) this.#cache.write(this.#name, blockOf(files));
+    const { files, isCompact } = logOf(log);
+    if (!isCompact) this.#cache.write(this.#name, blockOf(files));
     return files;
   }
 
@@ -37,12 +37,12 @@ export class Program {
 
 function blockOf(files: readonly Known[]): Buffer {
   const headers = files.map(
-    ({ path, stamp, attributed, relative, unasked, text }): Header => [
+    ({ path, stamp, attributed, relative, unhooked, text }): Header => [
       path,
       stamp,
       attributed,
       relative,
-      unasked,
+      unhooked,
       text?.length ?? -1,
     ],
   );

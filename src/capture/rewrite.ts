@@ -29,23 +29,22 @@ const HELPERS = {
   exported: EXPORTED,
 };
 
-/** Nothing without one of these holds a function or class. */
+/** A quick filter: source that doesn't match contains no function or class. */
 const HOLDS_CODE = /=>|\bfunction\b|\bclass\b|\)[^;=){]*\{/;
 
 /** The specifier of an import with attributes. */
 const ATTRIBUTED = /(["'])([^"'\n]+)\1\s*(?:,\s*\{\s*)?(?:with|assert)\s*(?::\s*)?\{/g;
 
-/** The specifiers that a module imports with attributes, and maybe others. */
+/** Returns the specifiers that a module imports with attributes. May include false positives. */
 export function attributedImports(text: string): string[] {
   return [...text.matchAll(ATTRIBUTED)].map(([, , specifier]) => specifier!);
 }
 
 /**
- * A module in which each function and class says what it closes over. Nothing is moved to another line, so errors still show the
- * right one.
+ * Instruments a module so that each function and class records what it captures. Line numbers are preserved.
  *
- * @param runtime the module that has `capture`, as an absolute path
- * @returns null if there is nothing to say, or if the text, or what would become of it, is not understood: then the module runs as it is
+ * @param runtime absolute path of the module that exports `capture`
+ * @returns null if nothing is captured, or if the source or the result fails to parse; the module then runs unchanged
  */
 export function rewrite(text: string, path: string, runtime: string): string | null {
   if (!HOLDS_CODE.test(text)) return null;
@@ -68,7 +67,7 @@ export function rewrite(text: string, path: string, runtime: string): string | n
   return isValid(rewritten, transpiler) ? shorten(rewritten, transpiler) : null;
 }
 
-/** Whether Bun's own parser takes the text. */
+/** Whether Bun's own parser accepts the source. */
 function isValid(text: string, transpiler: Bun.Transpiler): boolean {
   try {
     transpiler.scan(text);
@@ -80,13 +79,13 @@ function isValid(text: string, transpiler: Bun.Transpiler): boolean {
 
 /** The methods and accessors of an object that close over anything. */
 interface Methods {
-  /** The entries of those with a name, as text. */
+  /** Generated table entries for the methods with static names. */
   readonly table: string[];
-  /** Those whose name is known only at run time. */
+  /** Methods with computed names. */
   readonly computed: Closure[];
 }
 
-/** All that the methods of an object close over. */
+/** Merges the captures of an object's methods. */
 function joined(object: ObjectExpression, methods: readonly Closure[]): Closure {
   const variables = [...new Set(methods.flatMap(method => method.variables))];
   return { node: object, variables, usesThis: false, usesJsx: methods.some(method => method.usesJsx) };
@@ -143,7 +142,7 @@ class Rewriter {
     }
   }
 
-  /** An object's methods are captured when the object is made. */
+  /** An object literal's methods are captured when the object is created. */
   private addMethod(closure: Closure, property: Property): void {
     const object = this.module.parents.get(property) as ObjectExpression;
     const key = this.module.text.slice(property.key.start, property.key.end);
@@ -167,27 +166,30 @@ class Rewriter {
     const after = name === "" ? "" : ` }, ${name}`;
     const isNew = parent.type === "NewExpression" && (parent as Node & { callee: Node }).callee === node;
     const [open, close] = isNew ? ["(", ")"] : ["", ""];
-    // Nothing ends a class declaration; an expression would go on with the next line.
+    // A class declaration needs no semicolon, but the call that replaces it could continue on the next line.
     const end = node.type === "ClassDeclaration" || this.endsStatement(node) ? ";" : "";
     this.wrap(node, `${open}${before}`, `${after}, ${this.arguments(closure)})${close}${end}`);
   }
 
-  /** Whether a function is the value of a computed property of an object. Fields of classes get their values later than their keys. */
+  /**
+   * Whether a function is the value of a computed property in an object literal. Class fields don't qualify, because
+   * their values are evaluated later than their keys.
+   */
   private isKeyed(node: Node, parent: Node): boolean {
     if (parent.type !== "Property" || !(parent as Property).computed) return false;
-    // The parent and the keys of a class may await, which they cannot inside of another function.
+    // A class's `extends` clause and keys may use `await` or `yield`, which would break inside a wrapper function.
     return !isClass(node) || !/\b(?:await|yield)\b/.test(this.module.text.slice(node.start, node.end));
   }
 
-  /** A function gets the name of its property, which is known only when the object is made. */
+  /** Handles a function that is named after a computed key, which is known only when the object is created. */
   private addKeyed(closure: Closure, { key }: Property): void {
     this.wrap(key, `${KEY}(`, ")");
     this.wrap(closure.node, `${KEYED}($plasmidName => ({ [$plasmidName]: `, ` }), ${this.arguments(closure)})`);
   }
 
   /**
-   * Whether the statement ends behind an arrow function only because nothing that may follow one is on the next line: as an argument
-   * it would go on there.
+   * Whether the statement ends after this arrow function only through automatic semicolon insertion. Once the function
+   * is wrapped in a call, the next line would continue the expression.
    */
   private endsStatement(node: Node): boolean {
     if (node.type !== "ArrowFunctionExpression" || (node as FunctionNode).body.type !== "BlockStatement") return false;
@@ -198,7 +200,7 @@ class Rewriter {
 
   private wrap(node: Node, before: string, after: string): void {
     this.found.push({ start: node.start, end: node.start, text: before });
-    // If two functions end at the same place, the inner one comes first.
+    // If two functions end at the same offset, the inner one is closed first.
     this.found.unshift({ start: node.end, end: node.end, text: after });
   }
 
@@ -219,7 +221,9 @@ class Rewriter {
     return innermost === undefined ? captures : `${captures}, ${innermost.name}`;
   }
 
-  /** Returns the functions that compiled JSX calls, by their names there. In development, it also gets `this`, for messages only. */
+  /**
+   * Returns capture entries for the JSX runtime functions. Development JSX also passes `this`, for diagnostics only.
+   */
   private jsxMembers(node: Node, usesThis: boolean): string[] {
     const { module, names } = this.module.jsx!;
     const members = [...names].map(
@@ -229,7 +233,7 @@ class Rewriter {
     return members;
   }
 
-  /** Returns the outer cells of the declarations in a function. */
+  /** Returns the cells outside a function that the cell declarations inside it refer to. */
   private cellsNamedIn({ start, end }: Node): Cell[] {
     const isInside = ({ at }: Cell) => at > start && at < end;
     const outer = [...this.cells.values()].filter(isInside).map(cell => cell.outer);

@@ -1,12 +1,12 @@
 import { blank } from "../codec/functions/edits.ts";
 
-/** A documentation comment that starts its line. An unclosed one matches too, or each of them would scan the rest of the text. */
+/** A doc comment at the start of a line. Unclosed ones match too, or each would rescan the rest of the source. */
 const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?(?:\*\/|(?![\s\S]))/gm;
 
-/** Comments that tools read, which stay. */
+/** Comments that affect tools, which must be kept. */
 const HAS_EFFECT = /@jsx|@bun|@license|@preserve|PURE__|NO_SIDE_EFFECTS__/;
 
-/** A module without its documentation, so that Bun reads less at each start. All that runs keeps its line. */
+/** Strips doc comments so that Bun parses less at each startup. Line numbers are preserved. */
 export function shorten(text: string, transpiler: Bun.Transpiler): string {
   // Macros run when a module is transpiled.
   if (/\bmacro\b/.test(text)) return text;

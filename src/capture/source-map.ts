@@ -3,11 +3,11 @@ import type { Position } from "acorn";
 const DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /**
- * Returns the comment that says where the code of a text comes from, if the text has one line more at its start than the source has. Bun reads
- * it when it prints an error, and then shows the lines of the file.
+ * Returns an inline source map for output that is the original source shifted down by one line. Bun uses it to show the
+ * original lines in errors.
  *
- * @param name the name of the source's file
- * @param positions places of the source, in order
+ * @param name the source file's name
+ * @param positions the source positions to map, in order
  */
 export function sourceMap(name: string, positions: readonly Position[]): string {
   let mappings = "";
@@ -23,7 +23,7 @@ export function sourceMap(name: string, positions: readonly Position[]): string 
       mappings += ",";
     }
     const deltas = [position.column - column, 0, position.line - last.line, position.column - last.column];
-    mappings += deltas.map(variableLength).join("");
+    mappings += deltas.map(encodeVlq).join("");
     line = target;
     column = position.column;
     last = position;
@@ -32,8 +32,8 @@ export function sourceMap(name: string, positions: readonly Position[]): string 
   return `//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toBase64()}`;
 }
 
-/** Writes a number in the digits of source maps: five bits each, the lowest first, with the sign in the lowest of all. */
-function variableLength(value: number): string {
+/** Encodes a Base64 VLQ: five bits per digit, least significant first, with the sign in the lowest bit. */
+function encodeVlq(value: number): string {
   let rest = value < 0 ? (-value << 1) | 1 : value << 1;
   let digits = "";
   do {

@@ -7,28 +7,28 @@ import { bytesOf, type LoadedFile, NOTHING, programName, type Rewritten, resolve
 /** An import that the loader must handle. */
 export type Found = { readonly kind: "rewritten" | "attributed"; readonly path: string };
 
-/** The files of a program: which ones are rewritten, and to what. */
+/** Tracks which of an application's files are rewritten, and their rewritten source. */
 export class Sources {
-  /** How many files were added to those that later starts know. */
+  /** Number of files that this run has added to the log. */
   added = 0;
   readonly #filter: RegExp;
   readonly #runtime: string;
   readonly #cache: Cache;
   readonly #version: string;
   readonly #program: Program;
-  /** Specifiers that need no second look, by the folder that they start from. */
+  /** Specifiers that were already inspected, by the importer's directory. */
   readonly #known = new Map<string, Set<string>>();
-  /** The module whose imports are being resolved: most come one after the other. */
+  /** The most recent importer, cached because a module's imports are usually resolved consecutively. */
   #importer = "";
-  #knownThere = this.#knownIn("");
-  /** Paths of files that were looked at and run as they are. */
+  #knownForImporter = this.#knownIn("");
+  /** Paths of inspected files that need no rewriting. */
   readonly #plain = new Set<string>();
   readonly #attributed = new Set<string>();
   readonly #texts = new Map<string, Uint8Array>();
-  /** Imports that Bun does not ask about, of the files that were noted since `nextUnasked` returned undefined. */
-  readonly #unasked: [specifier: string, importer: string][] = [];
+  /** Imports that bypass `onResolve` and are waiting to be inspected. */
+  readonly #unhooked: [specifier: string, importer: string][] = [];
 
-  /** `filter`: the paths of files that may be rewritten. `runtime`: the module that has `capture`. */
+  /** `filter` matches the paths that may be rewritten. `runtime` is the module that exports `capture`. */
   constructor(filter: RegExp, runtime: string, cache: Cache) {
     this.#filter = filter;
     this.#runtime = runtime;
@@ -37,49 +37,49 @@ export class Sources {
     this.#program = new Program(cache, programName(this.#version, filter));
   }
 
-  /** Takes over files that need not be looked at. */
+  /** Registers files from the log, which need no inspection. */
   remember(files: readonly LoadedFile[]): void {
-    for (const file of files) this.#note(file.path, file);
+    for (const file of files) this.#record(file.path, file);
   }
 
-  /** Whether the loader has to ask `find`: true once for each file, and for each import with attributes. */
+  /** Whether the loader must call `find`: true once per file, and always for an import with attributes. */
   isNew(specifier: string, importer: string): boolean {
     if (this.#attributed.size > 0 && this.#attributed.has(`${importer}\0${specifier}`)) return true;
     if (importer !== this.#importer) {
       this.#importer = importer;
-      this.#knownThere = this.#knownIn(importer.slice(0, importer.lastIndexOf("/") + 1));
+      this.#knownForImporter = this.#knownIn(importer.slice(0, importer.lastIndexOf("/") + 1));
     }
-    if (this.#knownThere.has(specifier)) return false;
-    this.#knownThere.add(specifier);
+    if (this.#knownForImporter.has(specifier)) return false;
+    this.#knownForImporter.add(specifier);
     return true;
   }
 
-  /** The next import that is new and that Bun does not ask about; undefined if there is none. The caller asks `find`. */
-  nextUnasked(): [specifier: string, importer: string] | undefined {
-    let next = this.#unasked.pop();
-    while (next !== undefined && !this.isNew(...next)) next = this.#unasked.pop();
+  /** Returns the next new import that bypasses `onResolve`, if any. The caller passes it to `find`. */
+  nextUnhooked(): [specifier: string, importer: string] | undefined {
+    let next = this.#unhooked.pop();
+    while (next !== undefined && !this.isNew(...next)) next = this.#unhooked.pop();
     return next;
   }
 
   /** The special treatment that the file needs; undefined if it is loaded as usual. */
   find(specifier: string, importer: string): Found | undefined {
-    // A package imports files of the program by their whole paths only.
+    // Packages can import application files only by absolute path.
     if (specifier.startsWith(".") && importer.includes("/node_modules/")) return undefined;
     const isAttributed = this.#attributed.has(`${importer}\0${specifier}`);
     const folder = dirname(importer);
-    if (!isAttributed && specifier.startsWith("../") && this.#isNoted(join(folder, specifier))) return undefined;
+    if (!isAttributed && specifier.startsWith("../") && this.#isRecorded(join(folder, specifier))) return undefined;
     const path = resolve(specifier, folder);
     if (path === undefined || !this.#filter.test(path)) return undefined;
     if (isAttributed) return { kind: "attributed", path };
-    if (this.#isNoted(path)) return undefined;
+    if (this.#isRecorded(path)) return undefined;
     const rewritten = this.#rewritten(readFileSync(path), path);
-    this.#note(path, rewritten);
+    this.#record(path, rewritten);
     this.#program.add({ path, ...rewritten });
     this.added++;
     return rewritten.text === null ? undefined : { kind: "rewritten", path };
   }
 
-  /** The text of a rewritten file, which is read again when the program loads it again: it may have changed. */
+  /** Returns a file's rewritten source. A repeated load rereads the file, which may have changed. */
   text(path: string): Uint8Array {
     const ready = this.#texts.get(path);
     this.#texts.set(path, NOTHING);
@@ -97,33 +97,32 @@ export class Sources {
     return known;
   }
 
-  #isNoted(path: string): boolean {
+  #isRecorded(path: string): boolean {
     return this.#texts.has(path) || this.#plain.has(path);
   }
 
-  #note(path: string, { text, attributed, unasked = [] }: Rewritten): void {
+  #record(path: string, { text, attributed, unhooked = [] }: Rewritten): void {
     const name = path.lastIndexOf("/") + 1;
     this.#knownIn(path.slice(0, name)).add(`./${path.slice(name)}`);
     if (text === null) this.#plain.add(path);
     else this.#texts.set(path, text);
     for (const specifier of attributed) this.#attributed.add(`${path}\0${specifier}`);
-    for (const specifier of unasked) this.#unasked.push([specifier, path]);
+    for (const specifier of unhooked) this.#unhooked.push([specifier, path]);
   }
 
-  /** The key is the content and the name, so a moved or restored file is not rewritten again. */
+  /** Cached by content and base name, so a moved or restored file is not rewritten again. */
   #rewritten(source: Buffer, path: string): Rewritten {
     const key = new Bun.CryptoHasher("sha256")
       .update(`${this.#version}\n${basename(path)}\n`)
       .update(source)
       .digest("hex");
     const cached = this.#cache.read(key);
-    // The first line: whether the module was rewritten, its imports with attributes, its relative ones, those that Bun does not ask about,
-    // and the sum of the text, which follows.
+    // A cache entry is one JSON header line followed by the rewritten source.
     const end = cached?.indexOf(10) ?? -1;
     if (cached !== undefined && end >= 0) {
-      const [isRewritten, attributed, relative, unasked, sum] = JSON.parse(cached.toString("utf8", 0, end));
+      const [isRewritten, attributed, relative, unhooked, sum] = JSON.parse(cached.toString("utf8", 0, end));
       const text = cached.subarray(end + 1);
-      if (sumOf(text) === sum) return { text: isRewritten ? text : null, attributed, relative, unasked };
+      if (sumOf(text) === sum) return { text: isRewritten ? text : null, attributed, relative, unhooked };
     }
     const { importsOf } = require("./imports.ts") as typeof import("./imports.ts");
     const { compiled } = require("./compiled.ts") as typeof import("./compiled.ts");
@@ -131,11 +130,11 @@ export class Sources {
     const before = textOf(source);
     const after = rewrite(before, path, this.#runtime);
     const attributed = attributedImports(before);
-    const { relative, unasked } = importsOf(after ?? before, path);
+    const { relative, unhooked } = importsOf(after ?? before, path);
     const text = bytesOf(after === null ? "" : (compiled(after, path) ?? after));
-    const header = Buffer.from(`${JSON.stringify([after !== null, attributed, relative, unasked, sumOf(text)])}\n`);
+    const header = Buffer.from(`${JSON.stringify([after !== null, attributed, relative, unhooked, sumOf(text)])}\n`);
     this.#cache.write(key, Buffer.concat([header, text]));
-    return { text: after === null ? null : text, attributed, relative, unasked };
+    return { text: after === null ? null : text, attributed, relative, unhooked };
   }
 }
 

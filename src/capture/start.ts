@@ -1,39 +1,39 @@
 import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, type Stats } from "node:fs";
 import type { BunPlugin, Loader, OnLoadResultSourceCode, PluginBuilder } from "bun";
 
-// A start whose modules are all in the cache loads only this file of the preload, so it imports nothing but `node:fs`.
+// A warm start loads only this file of the preload, so it imports nothing but `node:fs`.
 
-/** The result for a module's text. */
+/** The result of rewriting a module. */
 export interface Rewritten {
-  /** The new text, as `bytesOf` writes it. null: the module is unchanged. */
+  /** The new source, encoded by `bytesOf`; null if the module is unchanged. */
   readonly text: Uint8Array | null;
   /** The specifiers of imports with attributes, which load text or data, not modules. */
   readonly attributed: readonly string[];
-  /** The relative specifiers that it imports; without them it may import any. */
+  /** The relative specifiers that the module imports. If missing, it may import anything. */
   readonly relative?: readonly string[] | null | undefined;
-  /** The specifiers of its imports that Bun does not ask plugins about, such as `./file` and the names of packages. */
-  readonly unasked?: readonly string[] | undefined;
+  /** Specifiers that bypass `onResolve` hooks, such as `./file` and package names. */
+  readonly unhooked?: readonly string[] | undefined;
 }
 
-/** A file of the program as it was loaded. */
+/** An application file as it was loaded. */
 export interface LoadedFile extends Rewritten {
   readonly path: string;
 }
 
-/** Times of the last changes, size and inode. */
+/** Identifies a version of a file: mtime, ctime, size and inode. */
 export type Stamp = readonly [modified: number, changed: number, bytes: number, inode: number];
 
 export interface Known extends LoadedFile {
   readonly stamp: Stamp;
 }
 
-/** `bytes`: the length of the text; -1 if the file runs as it is. */
+/** A file's record in the log. `bytes` is the length of the rewritten source, or -1 if the file is unchanged. */
 export type Header = [
   path: string,
   stamp: Stamp,
   attributed: readonly string[],
   relative: readonly string[] | null | undefined,
-  unasked: readonly string[] | undefined,
+  unhooked: readonly string[] | undefined,
   bytes: number,
 ];
 
@@ -43,9 +43,9 @@ export interface Hooks {
   load(path: string): OnLoadResultSourceCode;
 }
 
-/** The rest of the preload, which is loaded when it is called. */
+/** The remainder of the preload, which is loaded on first use. */
 export interface Rest {
-  /** `note` finds out for the next start whether the log is closed. `isNoted`: the cache says so for these files. */
+  /** `note` records for the next run whether the log is closed. `isNoted` is true if that record is up to date. */
   addHooks(
     build: PluginBuilder,
     filter: RegExp,
@@ -56,23 +56,24 @@ export interface Rest {
   noteClosed(folder: string, name: string, filter: RegExp): boolean;
 }
 
-/** The log is written again when it has more blocks than this, or more records that are out of date. */
-const MOST_BLOCKS = 32;
-const MOST_STALE = 1000;
+/** The log is compacted when it exceeds this many blocks, or this many stale records. */
+const MAX_BLOCKS = 32;
+const MAX_STALE = 1000;
 
 const source = import.meta.dir.slice(0, import.meta.dir.lastIndexOf("/"));
 
-/** The module that has `capture`. */
+/** The module that exports `capture`. */
 export const runtime = `${source}/codec/functions/runtime.ts`;
 
-/** Replaces the text of a loaded file. */
+/** Placeholder for source that has already been handed to the loader. */
 export const NOTHING = new Uint8Array();
 
 /**
- * A plugin for Bun's loader that writes `capture` around functions and classes. It takes .ts, .tsx, .mts, .mjs and .jsx, and .js where
- * package.json in the working directory says `"type": "module"`; nothing below a `node_modules`, and nothing of Plasmid's own.
+ * A Bun plugin that wraps functions and classes in `capture` calls. It handles .ts, .tsx, .mts, .mjs and .jsx files,
+ * and .js files if the working directory's package.json has `"type": "module"`. It skips `node_modules` and Plasmid
+ * itself.
  *
- * It serves the files that the program loaded before from the cache. The first other file loads the rest of the preload.
+ * Files from earlier runs are served from the cache. The first cache miss loads the rest of the preload.
  */
 export function capturePlugin(rest: Rest): BunPlugin {
   return { name: "plasmid-store/capture", setup: build => setup(build, rest) };
@@ -107,18 +108,18 @@ function setup(build: PluginBuilder, rest: Rest): void {
     return;
   }
 
-  // Only relative imports are known to stay within the log: packages import files of the program by other specifiers.
-  const asked = new Set<string>();
+  // A closed log covers only relative imports. Packages can still reach application files through other specifiers.
+  const seen = new Set<string>();
   let isResolving = false;
   build.onResolve(
     { filter: new RegExp(`^(?!\\.|node:|bun:|${literal(runtime)}$)`) },
     ({ path: specifier, importer }) => {
-      // The look itself resolves, which asks again.
+      // Resolving the specifier below re-enters this hook.
       if (hooks !== undefined || isResolving || files.has(specifier)) return undefined;
       const from = importer.slice(0, importer.lastIndexOf("/") + 1);
-      const question = `${from}\0${specifier}`;
-      if (asked.has(question)) return undefined;
-      asked.add(question);
+      const key = `${from}\0${specifier}`;
+      if (seen.has(key)) return undefined;
+      seen.add(key);
       isResolving = true;
       const path = resolve(specifier, from);
       isResolving = false;
@@ -129,21 +130,22 @@ function setup(build: PluginBuilder, rest: Rest): void {
 }
 
 /**
- * What an earlier start found out about a state of the log: the folders in which a new module could take the place of another, with the time
- * of the last change and the modules of each; null: the log is not closed.
+ * The cached result of `isClosed` for one state of the log. Lists the directories in which a new module could shadow an
+ * imported one, each with its ctime and a hash of its module names. The list is null if the log is not closed.
  */
 export type Closed = [state: string, folders: [path: string, changed: number, modules: string][] | null];
 
 /**
- * Whether the relative imports of all files in the log lead only to files in the log, or to files that are never rewritten. The start that
- * filled the log has noted it; if that start was killed before, this one does. undefined: a file has changed, so this start fills the log.
+ * Whether every relative import of a logged file resolves to a logged file or to one that is never rewritten. The run
+ * that filled the log normally cached the answer; if it was killed first, this run computes it. Returns undefined if a
+ * file has changed, so that this run has to update the log.
  */
 function isClosed(folder: string, name: string, log: Log, note: () => boolean): boolean | undefined {
-  if (log.files.length === 0 && log.isOrdered) return undefined;
-  const noted = log.isOrdered ? readClosed(folder, name) : undefined;
-  if (noted !== undefined && noted[0] === log.state) {
-    if (noted[1] === null) return false;
-    if (noted[1].every(([path, at, modules]) => changedAt(path) === at || modulesIn(path) === modules)) return true;
+  if (log.files.length === 0 && log.isCompact) return undefined;
+  const record = log.isCompact ? readClosed(folder, name) : undefined;
+  if (record !== undefined && record[0] === log.state) {
+    if (record[1] === null) return false;
+    if (record[1].every(([path, at, modules]) => changedAt(path) === at || modulesIn(path) === modules)) return true;
   }
   return log.isCurrent ? note() : undefined;
 }
@@ -160,10 +162,10 @@ export function closedName(name: string): string {
 }
 
 export function changedAt(folder: string): number | undefined {
-  return infoOf(folder)?.ctimeMs;
+  return tryLstat(folder)?.ctimeMs;
 }
 
-/** Changes with the names of the modules in a folder. */
+/** Returns a hash of the module names in a directory. */
 export function modulesIn(folder: string): string {
   try {
     const names = readdirSync(folder).filter(name => /\.[cm]?[jt]sx?$|^package\.json$/.test(name));
@@ -174,13 +176,13 @@ export function modulesIn(folder: string): string {
 }
 
 export interface Log {
-  /** Those that have not changed since. */
+  /** The logged files that are unchanged on disk. */
   readonly files: Known[];
-  /** Whether no file has changed since. */
+  /** Whether all logged files are unchanged on disk. */
   readonly isCurrent: boolean;
-  /** Whether the log needs not be written again. */
-  readonly isOrdered: boolean;
-  /** Changes with the contents of the log, and with the number of files that have changed since. */
+  /** False if the log should be compacted. */
+  readonly isCompact: boolean;
+  /** A fingerprint of the log's contents and the number of unchanged files. */
   readonly state: string;
 }
 
@@ -197,7 +199,7 @@ export function logOf(log: Buffer): Log {
   let records = 0;
   while (at < log.length) {
     const block = blockAt(log, at);
-    // A process was killed while it wrote: what follows can't be told apart.
+    // A writer was killed mid-block, so the rest of the log can't be parsed.
     if (block === undefined) break;
     for (const file of block.files) found.set(file.path, file);
     records += block.files.length;
@@ -205,11 +207,11 @@ export function logOf(log: Buffer): Log {
     at = block.end;
   }
   const files = [...found.values()].filter(({ path, stamp }) => isSame(stamp, stampOf(path)));
-  const isOrdered = at >= log.length && sums.length <= MOST_BLOCKS && records - files.length <= MOST_STALE;
-  return { files, isCurrent: files.length === found.size, isOrdered, state: `${sums} ${files.length}` };
+  const isCompact = at >= log.length && sums.length <= MAX_BLOCKS && records - files.length <= MAX_STALE;
+  return { files, isCurrent: files.length === found.size, isCompact, state: `${sums} ${files.length}` };
 }
 
-/** undefined if it is not whole. */
+/** Parses one block of the log. Returns undefined if it is truncated or corrupt. */
 function blockAt(log: Buffer, start: number): { sum: string; files: Known[]; end: number } | undefined {
   const headersAt = log.indexOf(10, start) + 1;
   const [sum = "", length] = log.toString("latin1", start, headersAt).split(" ");
@@ -217,42 +219,45 @@ function blockAt(log: Buffer, start: number): { sum: string; files: Known[]; end
   if (sumOf(log.subarray(headersAt, end)) !== sum) return undefined;
   let at = log.indexOf(10, headersAt) + 1;
   const headers: Header[] = JSON.parse(log.toString("utf8", headersAt, at));
-  const files = headers.map(([path, stamp, attributed, relative, unasked, bytes]) => {
+  const files = headers.map(([path, stamp, attributed, relative, unhooked, bytes]) => {
     const text = bytes < 0 ? null : log.subarray(at, at + bytes);
     at += text?.length ?? 0;
-    return { path, stamp, attributed, relative, unasked, text };
+    return { path, stamp, attributed, relative, unhooked, text };
   });
   return { sum, files, end };
 }
 
-/** Tells a text that was written whole from one that was not. */
+/** A checksum that detects partial writes. */
 export function sumOf(bytes: Uint8Array): string {
   return String(Bun.hash(bytes));
 }
 
-/** Changes with each change of the file; undefined if the file changed after `latest`, or is none. */
+/** Returns undefined if the path is not a regular file, or changed after `latest`. */
 export function stampOf(path: string, latest = Number.POSITIVE_INFINITY): Stamp | undefined {
-  const info = infoOf(path);
+  const info = tryLstat(path);
   if (info === undefined || !info.isFile() || info.ctimeMs > latest) return undefined;
   return [info.mtimeMs, info.ctimeMs, info.size, info.ino];
 }
 
 const MAYBE_MISSING = { throwIfNoEntry: false } as const;
 
-function infoOf(path: string): Stats | undefined {
+function tryLstat(path: string): Stats | undefined {
   try {
     return lstatSync(path, MAYBE_MISSING);
   } catch {
-    return undefined; // a file has taken the place of a folder above
+    return undefined; // a parent directory was replaced by a file
   }
 }
 
-/** Compares numbers: the text of a stamp costs as much time as the call that reads it. */
+/** Compares field by field, because converting a stamp to a string costs as much as the `lstat` call. */
 function isSame(a: Stamp, b: Stamp | undefined): boolean {
   return b !== undefined && a[0] === b[0] && a[1] === b[1] && a[2] === b[2] && a[3] === b[3];
 }
 
-/** Maps a file, because the caller may need only a part of it. Files of the cache are replaced or grow, but are never truncated. */
+/**
+ * Uses mmap because the caller may need only part of the file. Cache files are replaced or appended to, never
+ * truncated.
+ */
 export function map(folder: string, name: string): Buffer | undefined {
   try {
     const { buffer, byteOffset, length } = Bun.mmap(`${folder}/${name}`, { shared: false });
@@ -262,10 +267,13 @@ export function map(folder: string, name: string): Buffer | undefined {
   }
 }
 
-/** `PLASMID_CAPTURE_CACHE`, or the user's folder for caches, or one in the folder for temporary files. Empty: no cache. */
+/**
+ * Candidate cache directories: `PLASMID_CAPTURE_CACHE` (empty disables the cache), or else the user's cache directory
+ * and then one in the temporary directory.
+ */
 export function cacheFolders(): string[] {
-  const { PLASMID_CAPTURE_CACHE: given, XDG_CACHE_HOME: caches, HOME: home, TMPDIR: temporary } = process.env;
-  if (given !== undefined) return given.startsWith("/") ? [given] : [];
+  const { PLASMID_CAPTURE_CACHE: configured, XDG_CACHE_HOME: caches, HOME: home, TMPDIR: temporary } = process.env;
+  if (configured !== undefined) return configured.startsWith("/") ? [configured] : [];
   const base = caches || (home && `${home}/.cache`);
   const folders = base ? [`${base}/plasmid/capture`] : [];
   return [...folders, `${temporary || "/tmp"}/plasmid-capture-${process.getuid!()}`].filter(path =>
@@ -273,7 +281,7 @@ export function cacheFolders(): string[] {
   );
 }
 
-/** Makes the folder if it is missing. True if no other user, but for root, can change its contents, or replace it. */
+/** Creates the directory if it is missing. Returns true if no other user except root can modify or replace it. */
 export function isPrivate(folder: string): boolean {
   try {
     if (lstatSync(folder, MAYBE_MISSING) === undefined) mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -281,9 +289,9 @@ export function isPrivate(folder: string): boolean {
     const real = realpathSync(folder);
     const { uid, mode } = lstatSync(real);
     if (uid !== own || (mode & 0o077) !== 0) return false;
-    for (let above = real; above !== "/"; ) {
-      above = above.slice(0, above.lastIndexOf("/")) || "/";
-      const { uid, mode } = lstatSync(above);
+    for (let parent = real; parent !== "/"; ) {
+      parent = parent.slice(0, parent.lastIndexOf("/")) || "/";
+      const { uid, mode } = lstatSync(parent);
       const isSticky = (mode & 0o1000) !== 0;
       if ((uid !== own && uid !== 0) || ((mode & 0o022) !== 0 && !isSticky)) return false;
     }
@@ -293,12 +301,14 @@ export function isPrivate(folder: string): boolean {
   }
 }
 
-/** The name of the program's log. */
+/** Returns the file name of the application's log. */
 export function programName(version: string, filter: RegExp): string {
   return `program-${Bun.hash([version, filter.source, process.cwd(), Bun.main].join("\n")).toString(36)}`;
 }
 
-/** Changes with all that decides what a text is rewritten to: the files of this folder, and the versions of Bun and of the parsers. */
+/**
+ * A fingerprint of everything that affects rewriting: this directory's files, and the versions of Bun and the parsers.
+ */
 export function versionOf(runtime: string): string {
   const own = readdirSync(import.meta.dir).map(name => stampOf(`${import.meta.dir}/${name}`));
   const manifest = stampOf(`${import.meta.dir}/../../package.json`);
@@ -309,11 +319,11 @@ export function resolve(specifier: string, folder: string): string | undefined {
   try {
     return Bun.resolveSync(specifier, folder);
   } catch {
-    return undefined; // the loader says so itself
+    return undefined; // Bun's loader reports the error
   }
 }
 
-/** Returns a filter for these paths. It groups them by folder, so that most other paths fail early. */
+/** Returns a regular expression for exactly these paths, grouped by directory so that most other paths fail early. */
 export function onlyPaths(paths: readonly string[]): RegExp {
   const folders = new Map<string, string[]>();
   for (const path of paths) {
@@ -323,11 +333,11 @@ export function onlyPaths(paths: readonly string[]): RegExp {
     if (names === undefined) folders.set(folder, [path.slice(end)]);
     else names.push(path.slice(end));
   }
-  // All names of a folder are escaped at once; no name holds a slash.
+  // Escapes all names of a directory in one call. Names never contain a slash.
   const groups = [...folders].map(
     ([folder, names]) => `${literal(folder)}(?:${literal(names.join("/")).replaceAll("/", "|")})`,
   );
-  // Within a lookahead the engine compiles a long list in a third of the time.
+  // JavaScriptCore compiles a long alternation three times as fast inside a lookahead.
   return new RegExp(`^(?=(?:${groups.join("|")})$)`);
 }
 
@@ -345,12 +355,15 @@ export function literal(path: string): string {
   return path.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 
-/** Returns a text in UTF-8. It begins with a byte order mark unless it is ASCII, so that a start need not search it. */
+/** Encodes source as UTF-8. Non-ASCII source gets a byte order mark, so that `sourceOf` needn't scan it. */
 export function bytesOf(text: string): Buffer {
   return Buffer.from(Buffer.byteLength(text) === text.length ? text : `\uFEFF${text}`);
 }
 
-/** Returns a text of `bytesOf` for the loader. Bun loads bytes several times as fast as a string, but reads them as Latin-1. */
+/**
+ * Converts the output of `bytesOf` for the loader. Bun loads bytes much faster than a string, but reads them as
+ * Latin-1.
+ */
 export function sourceOf(bytes: Uint8Array, path: string): OnLoadResultSourceCode {
   return { contents: bytes[0] === 0xef ? new TextDecoder().decode(bytes) : bytes, loader: loaderOf(path) };
 }

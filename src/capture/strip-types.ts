@@ -1,7 +1,7 @@
 import type { Node } from "acorn";
 
-/** Nodes that only say what a type is: their expression is what runs. */
-const AROUND = new Set([
+/** Type-only wrappers around an expression. */
+const TYPE_WRAPPERS = new Set([
   "TSAsExpression",
   "TSSatisfiesExpression",
   "TSNonNullExpression",
@@ -23,13 +23,13 @@ const TYPES = new Set([
 type Loose = Node & Record<string, unknown>;
 
 /**
- * A tree without its types: what JavaScript would make of it, at the same places. Enumerations and namespaces become variables; what is
- * inside of a namespace is left out.
+ * Strips TypeScript syntax from a tree, preserving offsets. Enums and namespaces become plain variables; namespace
+ * bodies are dropped.
  */
 export function stripTypes(node: Node): Node | null {
   const loose = node as Loose;
   if (loose.declare === true || loose.importKind === "type" || loose.exportKind === "type") return null;
-  if (AROUND.has(node.type)) return stripTypes(loose.expression as Node);
+  if (TYPE_WRAPPERS.has(node.type)) return stripTypes(loose.expression as Node);
   if (node.type === "TSParameterProperty") return stripTypes(loose.parameter as Node);
   if (node.type === "TSEnumDeclaration" || node.type === "TSModuleDeclaration") return variable(loose);
   if (node.type.startsWith("TS")) return null;
@@ -43,13 +43,13 @@ export function stripTypes(node: Node): Node | null {
 }
 
 function stripValue(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(stripElement).filter(one => one !== DROPPED);
+  if (Array.isArray(value)) return value.map(stripElement).filter(item => item !== DROPPED);
   return isNode(value) ? stripTypes(value) : value;
 }
 
 const DROPPED = Symbol("dropped");
 
-/** Holes of patterns and arrays stay. */
+/** Preserves holes in arrays and patterns. */
 function stripElement(value: unknown): unknown {
   return isNode(value) ? (stripTypes(value) ?? DROPPED) : value;
 }
@@ -62,7 +62,7 @@ function variable(node: Loose): Node | null {
   return { type: "VariableDeclaration", kind: "var", declarations: [declarator], start, end, range } as unknown as Node;
 }
 
-/** An export whose declaration was a type. */
+/** Whether the node is an export whose declaration was a type. */
 function dropsDeclaration(node: Loose): boolean {
   if (node.type === "ExportDefaultDeclaration") return node.declaration === null;
   return node.type === "ExportNamedDeclaration" && node.declaration === null && node.source === null && isEmpty(node);

@@ -1,4 +1,4 @@
-/** Matches one item at a time: the engine gives up on a group that repeats too often, and reports no match. */
+/** Matches one item at a time, because JavaScriptCore reports no match when a group repeats too many times. */
 const TRIVIA = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
 
 /** Returns the offset after the whitespace and comments that start at `from`. */

@@ -12,7 +12,7 @@ const OPTIONS = { useBigInt: true, useDate: true };
 
 let library: typeof flechette | undefined;
 
-/** Loads the library for Arrow's tables, which is an optional dependency. Without it, tables have no form, and cannot be read. */
+/** Loads flechette, an optional dependency. Without it, Arrow tables can be neither read nor written. */
 export async function loadArrow(): Promise<void> {
   if (library !== undefined) return;
   try {
@@ -31,7 +31,7 @@ export function toArrow(table: flechette.Table, format: IpcFormat = "stream"): U
   return Buffer.concat(toArrowPieces(table, format));
 }
 
-/** The stream or file of a table. The buffers of its columns are not copied. @throws InvalidArgumentError if it has no such form */
+/** Serializes a table without copying its column buffers. @throws InvalidArgumentError if IPC cannot represent it */
 export function toArrowPieces(table: flechette.Table, format: IpcFormat = "stream"): Pieces {
   return writeIpc(...adapter().store(table), format);
 }
@@ -43,7 +43,7 @@ export function fromArrow(bytes: Uint8Array): flechette.Table {
 
 /** A stream or file of which only the metadata has been read. */
 export interface ArrowInput {
-  /** What `read` will allocate; undefined if the columns can be used in place. */
+  /** The bytes that `read` will allocate; undefined if the columns can be used in place. */
   readonly convertedBytes: number | undefined;
   read(): flechette.Table;
 }
@@ -63,7 +63,7 @@ export function openArrow(bytes: Uint8Array): ArrowInput {
 }
 
 function adapter(): FlechetteLibrary {
-  if (library === undefined) throw new Error("Arrow's tables need the package @uwdata/flechette: install it");
+  if (library === undefined) throw new Error("Arrow tables need the package @uwdata/flechette: install it");
   return new FlechetteLibrary(library, OPTIONS);
 }
 

@@ -48,7 +48,7 @@ export function rowsOf({ names, children, numRows }: Table): Group {
   return new Group(numRows, structReader(names.map(String), columns));
 }
 
-/** Many batches can share a dictionary that has many batches itself. */
+/** Cached dictionary readers. Many batches can share a dictionary that itself has many batches. */
 type Dictionaries = Map<Column, Reader>;
 
 function columnReader(column: Column, dictionaries: Dictionaries): Reader {
@@ -163,7 +163,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
       return i => read(Number(values[i]));
     }
     default:
-      throw new InvalidArgumentError(`a column has a type that is unknown here (number ${type.typeId})`);
+      throw new InvalidArgumentError(`a column has an unknown type (id ${type.typeId})`);
   }
 }
 

@@ -6,11 +6,11 @@ import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
 /** The formats that `plasmid put` and `plasmid load` read. */
 export type OwnFormat = Exclude<Form["name"], "raw"> | "jsonLines" | "save";
 
-/** What a file is, and how it gets into a store. */
+/** A file format, and how to import it into a store. */
 interface FileFormat {
-  /** Completes "it is". */
+  /** A description that completes the phrase "it is ...". */
   readonly name: string;
-  /** The format to read the file as, or the result of `command`. Undefined if that depends on its contents. */
+  /** The format to read the file (or the output of `command`) as. Undefined if that depends on the contents. */
   readonly readAs?: OwnFormat;
   /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
   readonly command?: string;
@@ -21,14 +21,14 @@ export const SNIFF_BYTES = 16_384;
 
 const python = (code: string, args: string) => `python -c 'import sys, ${code}' ${args}`;
 
-/** The conversion of a table. `read` is a Python expression with the module `m`. */
+/** Builds the command that converts a table to Arrow. `read` is a Python expression in which `m` is `module`. */
 function viaArrow(module: string, read: string, args = "FILE"): Omit<FileFormat, "name"> {
   const write = "w = a.ipc.new_file(sys.argv[-1], t.schema); w.write(t); w.close()";
   const code = `pyarrow as a, ${module} as m; t = a.table(${read}); ${write}`;
   return { readAs: "arrow", command: python(code, `${args} OUT.arrow`) };
 }
 
-/** The conversion of one array in a file that has several by name. `open` is a function of the module `m`. */
+/** Builds the command that extracts one named array as .npy. `open` is a Python function in which `m` is `module`. */
 function viaNpy(module: string, open: string): Omit<FileFormat, "name"> {
   const code = `numpy, ${module} as m; numpy.save(sys.argv[3], ${open}(sys.argv[1])[sys.argv[2]])`;
   return { readAs: "npy", command: python(code, "FILE KEY OUT.npy") };
@@ -47,7 +47,7 @@ const BINARY_FORMATS: readonly (readonly [signature: string | RegExp, format: Fi
   ["ARROW1", { name: "an Arrow file", readAs: "arrow" }],
   ["\xff\xff\xff\xff", { name: "an Arrow stream", readAs: "arrow" }],
   ["plasmid save ", { name: "a saved store", readAs: "save" }],
-  // It starts with the length of its header, which can look like any short signature.
+  // Checked early: safetensors starts with its header length, which can look like any short signature.
   [/^.{4}\0{4}\{\s*"/s, { name: "a safetensors file", ...viaNpy("safetensors.numpy", "m.load_file") }],
   [
     "PAR1",
@@ -98,7 +98,8 @@ export const JSON_LINES_TO_JSON = python(
 );
 
 /**
- * Names the format of a file that could not be read, and says how to get it into a store. Returns undefined if it has no other known format.
+ * Identifies the format of a file that could not be read, and explains how to import it. Returns undefined if no other
+ * format is recognized.
  *
  * @param bytes the file, or its start if `given` is a binary format
  * @param given the format that it was read as
@@ -118,7 +119,7 @@ export function explainFormat(
   return readAs === given ? undefined : `it is ${name}: ${howToRead(readAs)}`;
 }
 
-/** Why a file was refused. An explanation of its format replaces the reader's error, unless that has a position. */
+/** Describes why a file was rejected. `explanation` replaces the parser's error, unless that error has a position. */
 export function reasonOf(error: unknown, explanation: string | undefined): string {
   const { message } = error as Error;
   if (explanation === undefined) return message;
@@ -127,7 +128,7 @@ export function reasonOf(error: unknown, explanation: string | undefined): strin
 
 function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat | undefined {
   const head = bytes.subarray(0, SNIFF_BYTES);
-  // As a stream, so that a character that is cut off is not an invalid one.
+  // Streaming mode, so that a truncated last character is not treated as invalid.
   const text = new TextDecoder(encodingOf(head)).decode(head, { stream: true });
   // Text comes first, because a CSV file may start with "ORCID".
   // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
@@ -143,7 +144,7 @@ function binaryFormatOf(head: Uint8Array): FileFormat | undefined {
 }
 
 function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefined): FileFormat | undefined {
-  // Text is only refused for its encoding.
+  // Reading as text can only have failed because of the encoding.
   if (given === "text") return undefined;
   const isJsonGiven = given === "json" || given === "jsonLines";
   const text = isJsonGiven ? textOrEmpty(bytes) : head;
@@ -162,10 +163,10 @@ function textOrEmpty(bytes: Uint8Array): string {
   }
 }
 
-/** In the order in which a tie is decided: numbers in the others may have decimal commas. */
+/** Earlier delimiters win ties. The comma is last because other formats may contain decimal commas. */
 const DELIMITERS = { "\t": "tab-separated CSV (TSV)", ";": "CSV with semicolons", "|": "CSV with bars", ",": "CSV" };
 
-/** It is CSV if at least two lines, and half of all, have the same number of one delimiter. */
+/** Detects CSV: at least two lines, and at least half of all lines, have the same count of one delimiter. */
 function csvFormatOf(head: string, encoding: string): FileFormat | undefined {
   const lines = head.replace(/"[^"]*"/g, "_").match(/[^\r\n]+/g) ?? [];
   const candidates = Object.entries(DELIMITERS).flatMap(([delimiter, name]) => {

@@ -9,15 +9,17 @@ import { parseJson } from "./parse-json.ts";
 import type { Pieces } from "./pieces.ts";
 import { writeJson } from "./write-json.ts";
 
-/** One way to write a value as bytes. */
+/** A serialization format for values. */
 export interface Form {
   readonly name: "raw" | "text" | "json" | "npy" | "arrow" | "encoded";
-  /** Its media type. */
+  /** The media type. */
   readonly type: string;
-  /** Whether the value has this form without a loss. */
+  /** Whether the format can represent the value without loss. */
   fits(value: unknown): boolean;
   write(value: unknown): Uint8Array;
-  /** The bytes of `write` as views of the value, if `write` copies large arrays. The bytes of Blobs come later. */
+  /**
+   * Like `write`, but returns views of large arrays instead of copying them. Asynchronous if the value contains Blobs.
+   */
   pieces?(value: unknown): Pieces | Promise<Pieces>;
   /** @throws if the bytes are not of this form */
   read(body: Uint8Array): unknown;
@@ -39,7 +41,7 @@ const isBinary = (value: unknown) => ArrayBuffer.isView(value) || value instance
 const isNumeric = (value: unknown) => ArrayBuffer.isView(value) && !(value instanceof DataView);
 const utf8 = new TextEncoder();
 
-/** The forms, in the order in which a value chooses its own. */
+/** All formats, in order of preference. */
 export const FORMS: readonly Form[] = [
   { name: "raw", type: "application/octet-stream", fits: isBinary, write: bytesOf, read: body => body },
   {
@@ -78,7 +80,7 @@ export const FORMS: readonly Form[] = [
     fits: () => true,
     write: value => encode(value),
     pieces: encodePieces,
-    // Only the programs know the classes.
+    // The application's classes are not available in this process.
     read: body => decode(body, { unknown: "keep" }),
   },
 ];

@@ -2,9 +2,9 @@ import { fitsDouble, MAX_JSON_DIGITS } from "./json-parser.ts";
 
 const BIGINT_LIMIT = 10n ** BigInt(MAX_JSON_DIGITS);
 
-/** Whether `parseJson` returns an equal value for the text of `writeJson`. */
+/** Whether a value survives a round trip through `writeJson` and `parseJson`. */
 export function isJson(value: unknown): boolean {
-  // With a list of its own, because values may be deeper than the stack.
+  // Iterative, because deeply nested values would overflow the call stack.
   const seen = new Set<object>();
   const rest: unknown[] = [value];
   while (rest.length > 0) {
@@ -15,7 +15,7 @@ export function isJson(value: unknown): boolean {
       continue;
     }
     if (typeof next === "bigint") {
-      // A small BigInt would come back as a number, and a huge one not at all.
+      // A small BigInt would be parsed back as a number, and a huge one would be rejected.
       if ((next < 0n ? -next : next) >= BIGINT_LIMIT || fitsDouble(String(next))) return false;
       continue;
     }
@@ -28,7 +28,7 @@ export function isJson(value: unknown): boolean {
     } else {
       if (prototype !== Object.prototype && prototype !== null) return false;
       if (Object.hasOwn(next, "toJSON") || Object.getOwnPropertySymbols(next).length > 0) return false;
-      // A missing property reads as undefined, too.
+      // Dropping an undefined property loses nothing, because a missing one also reads as undefined.
       for (const property of Object.values(next)) if (property !== undefined) rest.push(property);
     }
   }

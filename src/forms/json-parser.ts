@@ -8,7 +8,7 @@ export const BACKSLASH = 0x5c;
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.])/y;
 const LITERAL = /(?:true|false|null)\b/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
-/** What an error quotes: a word, or one character. */
+/** The token that an error message quotes: a word, or one character. */
 const TOKEN = /[\w.+-]{1,24}|./suy;
 
 type Container = unknown[] | Record<string, unknown>;
@@ -24,7 +24,7 @@ export class JsonParser {
     this.#positionOf = positionOf;
   }
 
-  /** Uses a stack of its own, because the nesting limit is beyond that of the call stack. @throws SyntaxError */
+  /** Iterative, because `MAX_JSON_DEPTH` levels would overflow the call stack. @throws SyntaxError */
   parse(): unknown {
     const open: Container[] = [];
     /** For each open object, the key whose value is being read. */
@@ -127,8 +127,8 @@ export class JsonParser {
 }
 
 /**
- * Whether a double holds this integer, and prints with its digits. 10 ** 16 does. 2 ** 60 prints as 1152921504606847000, so an id with that
- * value would come out wrong.
+ * Whether an integer is exact as a double and also prints with the same digits. True for 10 ** 16, but not for 2 ** 60,
+ * which prints as 1152921504606847000 and would corrupt an id.
  */
 export function fitsDouble(digits: string): boolean {
   const number = Number(digits);

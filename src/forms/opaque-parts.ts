@@ -3,13 +3,13 @@ import type { OpaqueValue } from "../codec/index.ts";
 /** The extension type of an instance: see docs/format.md. */
 const INSTANCE = 41;
 
-/** The contents of an object whose class is not known here: its properties, or the contents of its collection. */
+/** Returns the properties or collection entries of an object whose class is not registered in this process. */
 export function opaqueParts({ type, class: name, parts }: OpaqueValue): unknown {
   if (type !== INSTANCE) {
     const rest = parts.filter(part => part !== name);
     return rest.length === 1 ? rest[0] : rest;
   }
-  // Nil and the class come first, then keys and values.
+  // The parts are nil, the class, and then alternating keys and values.
   const keys = parts.filter((_, i) => i >= 2 && i % 2 === 0);
   return Object.fromEntries(keys.map((key, i) => [key, parts[2 * i + 3]]));
 }

@@ -36,7 +36,7 @@ export function isJsonText(text: string): boolean {
   }
 }
 
-/** `JSON.parse` is three times as fast as `JsonParser`, so it reads every text that it gets right. */
+/** Tries `JSON.parse` first, which is three times as fast. Falls back to `JsonParser` for large integers and errors. */
 function parseRange(text: string, start: number, end: number): unknown {
   const json = text.slice(start, end);
   if (!isTooDeep(json)) {
@@ -44,7 +44,7 @@ function parseRange(text: string, start: number, end: number): unknown {
       const value: unknown = JSON.parse(json);
       if (!hasUnsafeNumber(value)) return value;
     } catch {
-      // The engine's error has no position.
+      // JSON.parse's error has no position, so parse again to get one.
     }
   }
   return new JsonParser(json, offset => positionOf(text, start + offset)).parse();
@@ -63,7 +63,7 @@ function isTooDeep(json: string): boolean {
   return false;
 }
 
-/** An upper bound for the depth, in a tenth of the time of a scan. A bracket that follows its sibling, as in `},{`, adds no level. */
+/** A cheap upper bound on the depth, ten times as fast as a full scan. Sibling brackets, as in `},{`, don't count. */
 function hasManyOpenings(json: string): boolean {
   let count = 0;
   for (const bracket of ["[", "{"]) {
@@ -93,7 +93,7 @@ function hasUnsafeNumber(value: unknown): boolean {
   return false;
 }
 
-/** Returns whether it is an unsafe number, and collects it if it is a container. */
+/** Returns true if `value` is an unsafe number. Pushes it onto `containers` if it is an object or array. */
 function visit(value: unknown, containers: object[]): boolean {
   if (typeof value === "number") return Math.abs(value) > Number.MAX_SAFE_INTEGER;
   if (typeof value === "object" && value !== null) containers.push(value);

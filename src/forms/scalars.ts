@@ -1,4 +1,4 @@
-/** Arrow values that JavaScript has no exact type for, as text for people and as JSON. */
+/** An Arrow value that has no exact JavaScript type, formatted both for display and as JSON. */
 export class Scalar {
   constructor(
     readonly text: string,
@@ -6,18 +6,18 @@ export class Scalar {
   ) {}
 }
 
-/** By Arrow's time unit. */
+/** Indexed by Arrow's time unit. */
 const UNITS = ["s", "ms", "us", "ns"];
 const PER_SECOND = [1n, 1000n, 1_000_000n, 1_000_000_000n];
 const NANOSECONDS = PER_SECOND.toReversed();
 
-/** The digits of the widest decimal. A scale can be any 32-bit integer, so larger ones become an exponent. */
+/** The digit count of the widest decimal. A scale can be any 32-bit integer, so larger scales use exponent notation. */
 const MAX_PLAIN_SCALE = 76;
 
 /** The Gregorian calendar repeats every 400 years. */
 const PER_CYCLE = PER_SECOND.map(count => 146_097n * 86_400n * count);
 
-/** An element of a 64-bit column or array in JSON. It is a string if `JSON.parse` would round it. */
+/** Formats a 64-bit integer as JSON, quoted if `JSON.parse` would round it. */
 export function int64Json(value: bigint): string {
   return Number.isSafeInteger(Number(value)) ? String(value) : `"${value}"`;
 }

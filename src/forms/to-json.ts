@@ -21,12 +21,12 @@ export interface JsonOptions {
 }
 
 /**
- * Returns the text of the nearest value that JSON has. docs/output.md lists the conversions.
+ * Converts any value to its closest JSON representation. docs/output.md lists the conversions.
  *
  * @throws TypeError if the value contains itself, or has too many parts or characters; RangeError if it is too deep
  */
 export function toJson(value: unknown, options: JsonOptions = {}): string {
-  // The engine's writer is faster.
+  // Fast path: the native JSON.stringify.
   const { indent, lines, maxParts, maxLength } = options;
   if (!indent && !lines && (maxParts ?? maxLength) === undefined && isJson(value)) return writeJson(value);
   return new Writer(options).value(value) ?? "null";
@@ -43,7 +43,10 @@ class Writer {
   readonly #uniqueNames = new Map<readonly string[], readonly string[]>();
   readonly #labels = new Map<string, string>();
   #partsLeft: number;
-  /** The characters in the members of open containers. A small table can repeat a long value in millions of rows. */
+  /**
+   * Characters written so far in open containers. Limited because a small table can repeat a long value in millions of
+   * rows.
+   */
   #length = 0;
   #depth = 0;
 
@@ -52,7 +55,7 @@ class Writer {
     this.#partsLeft = options.maxParts ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Returns undefined for undefined, which an object leaves out. */
+  /** Returns undefined for `undefined`, so that an enclosing object can omit the property. */
   value(value: unknown): string | undefined {
     if (typeof value === "number") return numberJson(value);
     if (typeof value === "bigint") return String(value);
@@ -80,7 +83,7 @@ class Writer {
     if (value instanceof OpaqueValue) return this.#properties({ class: value.class.name, value: opaqueParts(value) });
     if (value instanceof Error) {
       const { name, message, cause, errors } = value as AggregateError;
-      // A chain of causes may be a cycle. It is cut instead of refused.
+      // A chain of causes may be circular. Cut it off rather than throwing.
       const next = this.#ancestors.has(cause as object) ? undefined : cause;
       return this.#properties({ name, message, ...(value as object), cause: next, errors });
     }
@@ -165,7 +168,7 @@ class Writer {
   }
 }
 
-/** The string that stands for a value, or undefined if it becomes something else. */
+/** Returns the string that represents a value in JSON, or undefined if it is not represented as a string. */
 function stringOf(value: unknown): string | undefined {
   if (typeof value === "string") return value;
   if (typeof value === "symbol" || typeof value === "function") return String(value);

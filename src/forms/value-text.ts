@@ -1,4 +1,4 @@
-/** Exact text for people, shared by the terminal and the web page. */
+/** Lossless formatting of values for display, shared by the CLI and the web page. */
 import type { Tensor } from "../tensor/index.ts";
 import { type Cell, Group } from "./cells.ts";
 import { Scalar } from "./scalars.ts";
@@ -14,7 +14,7 @@ function isUnambiguous(text: string): boolean {
   return text !== "null" && text === text.trim() && !text.startsWith('"');
 }
 
-/** Stops reading once the text is longer than `room`. */
+/** Formats a cell with strings quoted. Stops early once the result is longer than `room`. */
 function quotedText(cell: Cell, room: number): string {
   if (typeof cell === "string") return JSON.stringify(cell.slice(0, Math.max(0, room)));
   if (cell instanceof Scalar) return cell.text;
@@ -30,7 +30,7 @@ function quotedText(cell: Cell, room: number): string {
   return `${text}${names === undefined ? "]" : "}"}`;
 }
 
-/** As `String`, but that drops the sign of -0, and pads a large double with zeros that look like its digits. */
+/** Like `String`, but keeps the sign of -0 and doesn't pad a large double with misleading zeros. */
 export function primitiveText(value: unknown): string {
   if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) return value.toExponential();
   return Object.is(value, -0) ? "-0" : String(value);
@@ -41,7 +41,7 @@ export function isTemporal(value: object): boolean {
   return Object.prototype.toString.call(value).startsWith("[object Temporal.");
 }
 
-/** An element by its position in row-major order. `data` may have another order, and elements that are not in the tensor. */
+/** Returns the element at a row-major position, whatever the tensor's strides are. */
 export function elementAt({ data, shape, strides }: Tensor, position: number): number | bigint {
   let offset = 0;
   for (let axis = shape.length - 1, rest = position; axis >= 0; axis--) {

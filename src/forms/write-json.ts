@@ -2,7 +2,10 @@ import { fitsDouble } from "./json-parser.ts";
 
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
-/** The text of a value that `isJson` accepts. Its numbers read back with the same value and type. @throws RangeError if it is too deep or long */
+/**
+ * Serializes a value that `isJson` accepts, so that numbers round-trip exactly. @throws RangeError if it is too deep or
+ * long
+ */
 export function writeJson(value: unknown): string {
   if (!hasSpecialNumber(value)) return JSON.stringify(value);
   return JSON.stringify(value, (_, part) =>
@@ -18,7 +21,7 @@ export function numberJson(value: number): string {
   return value === 0 ? "-0.0" : value.toExponential();
 }
 
-/** Whether it is a number that `JSON.stringify` refuses or may change. */
+/** Whether the value is a BigInt, or a number that would not round-trip through `JSON.stringify`. */
 function isSpecialNumber(value: unknown): boolean {
   if (typeof value !== "number") return typeof value === "bigint";
   return Object.is(value, -0) || (Math.abs(value) > Number.MAX_SAFE_INTEGER && !fitsDouble(String(value)));

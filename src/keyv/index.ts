@@ -1,5 +1,5 @@
 /**
- * Lets Keyv, and everything that takes a Keyv, keep its values in a cache that all processes share.
+ * A Keyv storage adapter backed by a cache that all processes share.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { Cache, type CacheOptions } from "../cache/index.ts";
  * @example `const options: KeyvPlasmidOptions = { name: "sessions", capacity: "16MiB" };`
  */
 export interface KeyvPlasmidOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. No default. */
+  /** The name of the cache, as for `Cache.open`. Required. */
   name: string;
 }
 
@@ -31,9 +31,9 @@ type Listener = (...args: unknown[]) => void;
  * ```
  */
 export class KeyvPlasmid {
-  /** The options. Keyv reads them. */
+  /** The adapter's options, which Keyv reads. */
   readonly opts: KeyvPlasmidOptions & { dialect: string; url: string };
-  /** Set by Keyv. Each namespace has keys of its own. */
+  /** Set by Keyv. Each namespace has separate keys. */
   namespace: string | undefined;
   readonly #cache: Cache;
 
@@ -41,7 +41,7 @@ export class KeyvPlasmid {
     checkOnlyOptions(options, '{ name: "sessions" }');
     const { name, ...settings } = options ?? {};
     this.#cache = Cache.open(name, settings);
-    // Keyv 5 iterates only over adapters with a known name in their address.
+    // Keyv 5 supports iteration only if the adapter's URL mentions a backend that it knows.
     this.opts = { ...options, dialect: "plasmid", url: `plasmid:${name}?like=redis` };
   }
 
@@ -50,7 +50,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * The value of a key, or undefined.
+   * Returns the value of a key, or undefined.
    *
    * @example `await adapter.get("user/1");`
    */
@@ -59,7 +59,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * The values of several keys.
+   * Returns the values of several keys.
    *
    * @example `await adapter.getMany(["user/1", "user/2"]);`
    */
@@ -69,7 +69,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Stores a value. `ttl`: milliseconds; without one, the value has the ttl of the cache. Returns false if there is no space.
+   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. Returns false if there is no space.
    *
    * @example `await adapter.set("user/1", "Ada", 60_000);`
    */
@@ -87,7 +87,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * True if the key has a value.
+   * Returns whether the key has a value.
    *
    * @example `await adapter.has("user/1");`
    */
@@ -96,7 +96,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Which of the keys have a value.
+   * Returns, for each key, whether it has a value.
    *
    * @example `await adapter.hasMany(["user/1", "user/2"]);`
    */
@@ -106,7 +106,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Deletes a value. False if there was none.
+   * Deletes a value. Returns false if there was none.
    *
    * @example `await adapter.delete("user/1");`
    */
@@ -115,7 +115,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Deletes several values. True if there was any.
+   * Deletes several values. Returns true if any existed.
    *
    * @example `await adapter.deleteMany(["user/1", "user/2"]);`
    */
@@ -125,7 +125,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Deletes all values of the namespace.
+   * Deletes all values in the namespace.
    *
    * @example `await adapter.clear();`
    */
@@ -134,7 +134,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * The keys of the namespace with their values.
+   * Iterates over the keys and values in the namespace.
    *
    * @example `for await (const [key, value] of adapter.iterator()) console.log(key, value);`
    */
@@ -142,13 +142,13 @@ export class KeyvPlasmid {
     const space = this.#space;
     for (const key of space.keys()) {
       const entry = space.entry(key);
-      // It may have ended since.
+      // The entry may have expired or been deleted since it was listed.
       if (entry?.isStale === false) yield [key, entry.value];
     }
   }
 
   /**
-   * Closes the cache. The values stay for others.
+   * Closes the cache. Its values remain available to other processes.
    *
    * @example `await adapter.disconnect();`
    */
@@ -157,7 +157,7 @@ export class KeyvPlasmid {
   }
 
   /**
-   * Does nothing: Keyv listens for errors of connections, and there are none.
+   * Does nothing. Keyv listens for connection errors, which this adapter never has.
    *
    * @example `adapter.on("error", console.error);`
    */

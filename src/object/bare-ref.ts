@@ -3,8 +3,8 @@ import { ObjectRef, type RefHome } from "./ref.ts";
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /**
- * The object of the last bare put. Only a token keeps it, which somebody must end or turn into the handle of another ref. A ref and its buffer
- * for each object would take 300 bytes.
+ * A reusable ref to the object of the last bare put. Only `token` keeps the object alive, so the caller must release
+ * the token or turn it into another ref's handle. This saves allocating a ref and a handle (300 bytes) per object.
  */
 export class BareRef extends ObjectRef {
   token = 0;
@@ -13,7 +13,7 @@ export class BareRef extends ObjectRef {
     super(0, 0, 0, 0, 0, null, home);
   }
 
-  /** Makes this the ref of another object. `words`: slot and id. */
+  /** Points this ref at another object. `words` holds the slot and the id. */
   set(token: number, words: Int32Array): this {
     const ref = this as Mutable<this>;
     ref.slot = words[0]!;

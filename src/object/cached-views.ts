@@ -2,20 +2,20 @@ import { TYPED_ARRAYS } from "../codec/buffers/typed-array.ts";
 import { CLONE_GUARD } from "./clone-guard.ts";
 import type { ObjectRef } from "./ref.ts";
 
-/** The most in-band bytes that are kept of an object. */
-const INBAND_BYTES = 4096;
-/** The most objects that a store's cache remembers. */
-const CACHED_OBJECTS = 1024;
+/** Objects with more in-band bytes are not cached. */
+const MAX_INBAND_BYTES = 4096;
+/** Maximum number of cached objects per store. */
+const MAX_CACHED_OBJECTS = 1024;
 
-/** The typed arrays that a value may be as a whole. */
-const WHOLE = new Map(TYPED_ARRAYS.map(type => [type.prototype, type]));
+/** Typed array constructors by prototype. */
+const TYPES_BY_PROTOTYPE = new Map(TYPED_ARRAYS.map(type => [type.prototype, type]));
 
 /**
- * The result of a get of a large object for the next one: the in-band bytes, and weak references to the buffers. While somebody uses the
- * buffers, the next get decodes over them again. It takes no lease, because the buffers have one.
+ * What a get of a large object caches for the next get: the in-band bytes, and weak references to the buffers. While
+ * the buffers are alive, the next get reuses them and needs no new lease, because they hold one.
  */
 export class CachedViews {
-  /** A ref has its views as the first property. */
+  /** Keeps the structured clone warning working while this is a ref's first property. */
   readonly clone = CLONE_GUARD;
   readonly slot: number;
   readonly a: number;
@@ -23,11 +23,14 @@ export class CachedViews {
   readonly c: number;
   readonly d: number;
   readonly inband: Uint8Array;
-  /** `Segment.privatized` when the buffers were leased. If it has grown since, they may show what this process wrote to them. */
+  /**
+   * `Segment.privatized` at the time of the lease. If it has grown since, the buffers may contain this process's
+   * writes.
+   */
   readonly privatized: number;
   readonly #first: WeakRef<ArrayBuffer>;
   readonly #more: WeakRef<ArrayBuffer>[] | null;
-  // The type, if the value is one typed array: then it is made again without decoding.
+  // Set if the whole value is one typed array, which can then be recreated without decoding.
   #type: (typeof TYPED_ARRAYS)[number] | null = null;
   #byteOffset = 0;
   #length = 0;
@@ -44,28 +47,31 @@ export class CachedViews {
     this.#more = buffers.length === 1 ? null : buffers.slice(1).map(buffer => new WeakRef(buffer));
   }
 
-  /** True if an object of this shape is worth remembering. */
+  /** Whether an object of this shape is worth caching. */
   static fits(inbandBytes: number, buffers: number, references: number): boolean {
-    return inbandBytes <= INBAND_BYTES && buffers > 0 && references === 0;
+    return inbandBytes <= MAX_INBAND_BYTES && buffers > 0 && references === 0;
   }
 
   /** Remembers the type and length of the decoded value if it is one typed array over the buffer. */
   learn(value: unknown): void {
     if (this.#more !== null || !ArrayBuffer.isView(value)) return;
-    const type = WHOLE.get(Object.getPrototypeOf(value));
+    const type = TYPES_BY_PROTOTYPE.get(Object.getPrototypeOf(value));
     if (type === undefined || value.buffer !== this.#first.deref()) return;
     this.#type = type;
     this.#byteOffset = value.byteOffset;
     this.#length = (value as Uint8Array).length;
   }
 
-  /** A new typed array if the value is one, and its buffer lives and was not moved away; otherwise null. */
+  /**
+   * Recreates the value if it is one typed array whose buffer is neither collected nor detached. Otherwise returns
+   * null.
+   */
   view(): unknown {
     const type = this.#type;
     if (type === null) return null;
     const buffer = this.#first.deref();
     if (buffer === undefined || buffer.detached) return null;
-    // The compiler inlines the allocation only for a constructor that it knows by name.
+    // The JIT inlines the allocation only when the constructor is named directly.
     if (type === Float64Array) return new Float64Array(buffer, this.#byteOffset, this.#length);
     if (type === Float32Array) return new Float32Array(buffer, this.#byteOffset, this.#length);
     if (type === Uint8Array) return new Uint8Array(buffer, this.#byteOffset, this.#length);
@@ -73,7 +79,7 @@ export class CachedViews {
     return new type(buffer, this.#byteOffset, this.#length);
   }
 
-  /** The buffers if all of them live and none was moved away; otherwise null. */
+  /** Returns the buffers, or null if any was collected or detached. */
   buffers(): ArrayBuffer[] | null {
     const first = this.#first.deref();
     if (first === undefined || first.detached) return null;
@@ -88,7 +94,7 @@ export class CachedViews {
   }
 }
 
-/** The cached views of a store by slot. The oldest entry goes when there are too many. */
+/** A store's cached views, by slot. Evicts the oldest entry when full. */
 export class ViewCache {
   readonly #bySlot = new Map<number, CachedViews>();
 
@@ -103,7 +109,7 @@ export class ViewCache {
 
   add(views: CachedViews): void {
     this.#bySlot.delete(views.slot);
-    if (this.#bySlot.size >= CACHED_OBJECTS) {
+    if (this.#bySlot.size >= MAX_CACHED_OBJECTS) {
       this.#bySlot.delete(this.#bySlot.keys().next().value!);
     }
     this.#bySlot.set(views.slot, views);

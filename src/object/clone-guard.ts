@@ -6,8 +6,8 @@ export interface CloneGuard {
 }
 
 /**
- * Structured clone reads all own properties, in order. It makes a plain object of a ref, which no store accepts. So the first property
- * of a ref leads to this.
+ * Structured clone turns a ref into a plain object, which no store accepts. It reads own properties in order, so a
+ * ref's first property points to this guard, whose getter logs a warning.
  */
 export const CLONE_GUARD: CloneGuard = Object.defineProperty({}, "ref", {
   enumerable: true,

@@ -13,15 +13,15 @@ interface Shape {
 
 const SPAN_AT = Item.size;
 const INBAND_AT = SPAN_AT + Span.size;
-/** Bytes for an encoded array whose elements are out of band. Several arrays may need more. */
+/** Enough for the in-band encoding of one array with out-of-band elements. Several arrays may need more. */
 const INBAND_BYTES = 64;
 
 /**
- * The item of a typed array, or of several in one buffer, whose elements will be written later. It is reused, so that a new draft allocates
- * nothing. Its name, if it has one, is in the exchange.
+ * The `plasmid_item` for a draft: one typed array, or several in one buffer, whose elements are written later. Reused
+ * so that creating a draft allocates nothing. The name, if any, is passed in the exchange area.
  */
 export class DraftItem {
-  /** Address for the core. */
+  /** The item's address, to pass to the core. */
   readonly at: Pointer;
   readonly #segment: Segment;
   readonly #words: Uint32Array;
@@ -47,7 +47,7 @@ export class DraftItem {
     this.#words[Item.bufferCount >> 2] = 1;
   }
 
-  /** An array of `bytes` (not 0) bytes. */
+  /** Prepares the item for an array of `bytes` bytes, which must not be 0. */
   set(shape: Shape, bytes: number, nameBytes: number, flags: number): void {
     const words = this.#words;
     if (shape !== this.#shape || bytes !== this.#bytes) this.#encode(shape, bytes);
@@ -85,8 +85,8 @@ export class DraftItem {
     this.#bytes = bytes;
   }
 
-  // For a class that a serializer may know. Only the kind and length of an out-of-band array matter, so the encoder gets one over a
-  // placeholder. The collector counts its bytes each time.
+  // For classes that may have a custom serializer. Only the kind and length of an out-of-band array are encoded, so the
+  // array is backed by a placeholder. The garbage collector still counts the placeholder's size each time.
   #encodeOther(shape: Shape, bytes: number): Uint8Array {
     const placeholder = this.#segment.placeholder(bytes);
     try {

@@ -7,13 +7,13 @@ import type { ObjectRef } from "./ref.ts";
 export interface EncodedValue {
   /** The encoded value. */
   inband: Uint8Array;
-  /** The buffers behind it. */
+  /** The out-of-band buffers. */
   buffers: readonly Uint8Array[];
   /** The refs that the value contains. */
   references: readonly ObjectRef[];
 }
 
-/** One object to make, for a `plasmid_item`. */
+/** An object to create, from which a `plasmid_item` is built. */
 export interface EncodedObject extends EncodedValue {
   /** Name in UTF-8. */
   name?: Uint8Array;
@@ -21,16 +21,16 @@ export interface EncodedObject extends EncodedValue {
   flags: number;
 }
 
-/** The approximate bytes of payload. */
+/** Returns the approximate payload size in bytes. */
 export function payloadBytes(object: EncodedValue): number {
   let bytes = object.inband.byteLength;
   for (const buffer of object.buffers) bytes += buffer.byteLength;
   return bytes;
 }
 
-/** The objects of one call as `plasmid_item[]`, and the memory that they point to, which lives as long as this. */
+/** The `plasmid_item[]` for one call to the core. Keeps the memory that the items point to alive. */
 export class Items {
-  /** For the core. */
+  /** The array that is passed to the core. */
   readonly words: Uint32Array;
   /** `words` as signed numbers. */
   readonly signed: Int32Array;
@@ -62,7 +62,7 @@ export class Items {
     words[(at + Item.flags) >> 2] = object.flags;
   }
 
-  /** Gives the only item buffers of these lengths, which the caller fills later. */
+  /** Reserves buffers of these lengths for the first and only item. The caller fills them later. */
   reserve(lengths: readonly number[]): void {
     const spans = new Uint32Array((lengths.length * Span.size) / 4);
     for (const [i, bytes] of lengths.entries()) setU64(spans, i * Span.size + Span.bytes, bytes);
@@ -79,9 +79,9 @@ export class Items {
     const spans = new Uint32Array((object.buffers.length * Span.size) / 4);
     let at = 0;
     for (const buffer of object.buffers) {
-      // The message has the former length, so no reader could decode the object.
+      // The in-band bytes record the length before detaching, so no reader could decode the object.
       if (buffer.byteLength === 0 && (buffer.buffer as ArrayBuffer).detached)
-        throw new EncodeError("a getter detached a buffer that was met before; put a snapshot of it", "$");
+        throw new EncodeError("a getter detached a buffer that was already encoded; put a copy of it", "$");
       setU64(spans, at + Span.address, this.#address(buffer));
       setU64(spans, at + Span.bytes, buffer.byteLength);
       at += Span.size;
@@ -101,7 +101,7 @@ export class Items {
     return this.words[(i * Item.size + Item.token) >> 2]!;
   }
 
-  /** The code of item `i`, as written by the core. */
+  /** The status code of item `i`, as written by the core. */
   status(i: number): number {
     return this.signed[(i * Item.size + Item.status) >> 2]!;
   }
@@ -112,9 +112,11 @@ export class Items {
   }
 }
 
-/** The item of an object without buffers and refs, whose value and name are in the exchange. It is reused. */
+/**
+ * A reusable `plasmid_item` for an object without buffers or refs. Its value and name are passed in the exchange area.
+ */
 export class SmallItem {
-  /** Address for the core. */
+  /** The item's address, to pass to the core. */
   readonly at: Pointer;
   /** The item as signed words. */
   readonly words = new Int32Array(Item.size / 4);

@@ -6,8 +6,8 @@ import { ObjectRef, type RefHome } from "./ref.ts";
 const TWO_32 = 4294967296;
 
 /**
- * The buffers that the last `plasmid_lease` gave, each of which now owns its lease. To be called before any other call. `contexts` gets the
- * context of each, 0 for one without bytes.
+ * Returns the buffers from the last `plasmid_lease`, each of which now owns its lease. Must precede any other call to
+ * the core. Each buffer's context is appended to `contexts` (0 for an empty buffer).
  */
 export function leasedBuffers(segment: Segment, contexts?: number[]): ArrayBuffer[] {
   const count = segment.counts[Exchange.buffers >> 2]!;
@@ -23,7 +23,7 @@ export function leasedBuffers(segment: Segment, contexts?: number[]): ArrayBuffe
   return buffers;
 }
 
-/** As `leasedBuffers`, but returns copies. The leases end with the next call. */
+/** Like `leasedBuffers`, but returns copies. The leases are released by the next call to the core. */
 export function copiedLeases(segment: Segment): ArrayBuffer[] {
   return leasedBuffers(segment).map(buffer => {
     const copy = buffer.slice();
@@ -32,7 +32,7 @@ export function copiedLeases(segment: Segment): ArrayBuffer[] {
   });
 }
 
-/** Ends these buffers, on which nobody works any more, and what these refs keep. Otherwise a garbage collection would do that. */
+/** Releases these buffers and refs now, instead of at garbage collection. They must no longer be in use. */
 export function endLeases(segment: Segment, buffers: readonly ArrayBuffer[], references: readonly ObjectRef[]): void {
   for (const buffer of buffers) segment.detachAndRelease(buffer);
   // Refs may share a handle.
@@ -43,9 +43,9 @@ export function endLeases(segment: Segment, buffers: readonly ArrayBuffer[], ref
 /** For handles that several refs share, how many of these have been released. */
 const releasedRefs = new WeakMap<ArrayBuffer, number>();
 
-/** Ends what one ref keeps. Refs that share a handle keep their objects until the last of them is released. */
+/** Releases one ref. Refs that share a handle keep their objects alive until the last of them is released. */
 export function releaseRef(segment: Segment, ref: ObjectRef): void {
-  // A frozen ref could not remember its release, so it keeps its object until it is collected.
+  // A frozen ref can't be marked as released, so it holds its object until it is garbage collected.
   if (Object.isFrozen(ref)) return;
   const { handle } = ref;
   ref.handle = null;
@@ -63,7 +63,9 @@ function readU64(rows: Pointer, at: number): number {
   return read.u32(rows, at) + read.u32(rows, at + 4) * TWO_32;
 }
 
-/** The contained refs that the last `plasmid_lease` gave, bound to `home`. To be called before any other call. */
+/**
+ * Returns the contained refs from the last `plasmid_lease`, bound to `home`. Must precede any other call to the core.
+ */
 export function leasedReferences(segment: Segment, home: RefHome): ObjectRef[] {
   const count = segment.counts[Exchange.references >> 2]!;
   const refs = new Array<ObjectRef>(count);
@@ -94,7 +96,7 @@ export function leasedReferences(segment: Segment, home: RefHome): ObjectRef[] {
   return refs;
 }
 
-/** The number of refs in the group that begins with the row at `from`. A row without a slot has no object, and its ref no handle. */
+/** Counts the refs in the group that starts at row `from`. Rows with slot 0 have no object, and are not counted. */
 function refsInGroup(words: Int32Array, from: number): number {
   let refs = 0;
   for (let w = from; w < words.length && words[w + 5] === words[from + 5]; w += ReferenceRow.size >> 2)

@@ -1,14 +1,14 @@
 import { isUtf8 } from "node:buffer";
 
-/** MessagePack's mark of a text with a length of four bytes. */
+/** MessagePack's type byte for a string with a 32-bit length. */
 const STR_32 = 0xdb;
 const HEAD_BYTES = 5;
 
-/** A value that is one long text, as its UTF-8 in the store. A server sends it without decoding it. */
+/** A long string, left as UTF-8 in the store so that the server can send it without decoding. */
 export class LongText {
   readonly bytes: Uint8Array;
 
-  /** `message`: one for which `isWholeOf` is true. */
+  /** `message` must satisfy `isWholeOf`. */
   constructor(message: Uint8Array) {
     this.bytes = message.subarray(HEAD_BYTES);
   }

@@ -2,7 +2,7 @@ import { Decoder, Encoder } from "../codec/index.ts";
 import type { EncodedValue } from "./item.ts";
 import type { ObjectRef } from "./ref.ts";
 
-/** Takes values that are encoded already. */
+/** A pass-through encoder for values that are already an `EncodedValue`. */
 export class MessageEncoder extends Encoder {
   override encode(value: unknown): Uint8Array<ArrayBuffer> {
     const { inband, buffers, references } = value as EncodedValue;
@@ -16,7 +16,7 @@ export class MessageEncoder extends Encoder {
   }
 }
 
-/** Leaves values encoded: gives an `EncodedValue`. */
+/** A pass-through decoder that returns the `EncodedValue` itself. */
 export class MessageDecoder extends Decoder {
   override decodeFrom(
     source: Uint8Array,

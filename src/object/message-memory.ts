@@ -1,21 +1,21 @@
-/** Memory kept between calls; what does not fit gets memory of its own. */
+/** Size of the arena that is kept between calls. Messages that don't fit are allocated separately. */
 const KEPT_BYTES = 1 << 24;
 
 /**
- * Keeps the messages of one call, each of which would otherwise be overwritten by the next. Later calls use the memory again, because the
- * first write to new memory takes 10 times as long as a copy.
+ * An arena for copies of one call's encoded messages, which the encoder would otherwise overwrite. It is reused across
+ * calls, because the first write to fresh memory takes 10 times as long as the copy itself.
  */
 export class MessageMemory {
   #bytes = new Uint8Array(0);
   #used = 0;
 
-  /** Runs `work`, and then ends the copies that it has made. A getter in a value may make such a call during another one. */
+  /** Runs `work`, then frees the copies that it made. Reentrant, because a getter in a value may start another call. */
   use<T>(work: () => T): T {
     const start = this.#used;
     try {
       return work();
     } finally {
-      // Memory takes no space before the first write to it.
+      // Allocate the full size at once: pages use no memory until they are written.
       if (start === 0 && this.#used > this.#bytes.length && this.#bytes.length < KEPT_BYTES) {
         this.#bytes = new Uint8Array(KEPT_BYTES);
       }

@@ -9,62 +9,65 @@ import { CLONE_GUARD, type CloneGuard } from "./clone-guard.ts";
 export interface RefHome {
   /** Name of the store. */
   readonly name: string;
-  /** True after the store was closed here, which ends its handles. */
+  /** True once this process has closed the store, which releases all handles. */
   readonly closed: boolean;
   /** Pins the object. */
   pin(target: ObjectRef): void;
   /** Pins the object with options. Returns the name of the pin. */
   pinFor(target: ObjectRef, options: ExportOptions): PinName;
-  /** Pins the object once for all JSON of this process. */
+  /** Pins the object for `toJSON`, at most once per process. */
   pinForJson(target: ObjectRef): void;
-  /** Where the object was made, if the store is a node of a cluster. */
+  /** Where the object was created, if the store is a node of a cluster. */
   originOf(target: ObjectRef): Origin | undefined;
-  /** Ends what the ref keeps. */
+  /** Releases the ref's hold on its object. */
   release(target: ObjectRef): void;
 }
 
-/** The place where an object was made. Other nodes fetch it from there. */
+/** Where an object was created. Other nodes fetch it from there. */
 export interface Origin {
-  /** The number of the node, as 16 hexadecimal digits. */
+  /** The node id, as 16 hexadecimal digits. */
   readonly node: string;
-  /** The object's slot there. */
+  /** The object's slot on that node. */
   readonly slot: number;
-  /** The store does not know of another node. */
+  /** True if the store knows of no other origin than its own node. */
   readonly isHere?: boolean;
 }
 
 /** The origins of parsed refs that do not belong to a store yet. A field would make every ref larger. */
 const parsedOrigins = new WeakMap<ObjectRef, Origin>();
 
-/** Returns the origin in the text from which the ref was parsed. */
+/** Returns the origin in the string that the ref was parsed from. */
 export function parsedOriginOf(ref: ObjectRef): Origin | undefined {
   return parsedOrigins.get(ref);
 }
 
 /**
- * The life of the pin of an exported ref. With both options, the first end counts.
+ * The lifetime of an exported ref's pin. If both options are set, the pin is released by whichever comes first.
  *
  * @example `const text = ref.export({ ttlMs: 60_000, owner: "process" });`
  */
 export interface ExportOptions {
-  /** The pin ends after this many milliseconds. Default: no limit. */
+  /** The pin expires after this many milliseconds. Default: no limit. */
   ttlMs?: number;
-  /** `"process"`: the pin ends when this process ends for any reason, or closes the store. Default: it outlives the process. */
+  /**
+   * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
+   * process.
+   */
   owner?: "process";
 }
 
 const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttlMs: 1, owner: 1 });
 
-/** The part of an exported text that names one pin: its slot, and two words of its id. */
+/** The part of an exported string that identifies one pin: its slot, and two words of its id. */
 export type PinName = readonly [slot: number, first: number, second: number];
 
 const TEXT =
   /^plasmid:([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})@([0-9]{1,10})(?:\/([0-9a-f]{16}))?(?:!([0-9]{1,10})\.([0-9a-f]{8})([0-9a-f]{8}))?$/;
-/** Names of objects are as a rule shorter. */
-const SHORTEST_TEXT = "plasmid:".length + 32 + "@0".length;
+/** A quick filter for `isRefText`: most object names are shorter than this. */
+const MIN_TEXT_LENGTH = "plasmid:".length + 32 + "@0".length;
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
-/** The engine writes the digits of bytes five times as fast as those of four numbers. */
+/** Scratch space for `idText`: `toHex` is five times as fast as formatting four numbers. */
 const idBytes = new Uint8Array(16);
 const idWords = new DataView(idBytes.buffer);
 
@@ -73,22 +76,25 @@ function hex(word: number): string {
 }
 
 /**
- * A reference to one object, for ever. As long as the program has a ref that belongs to a store, its object is not evicted. Refs can be
- * part of other values, which then keep the object. `export()` turns a ref into text for another process. `using` ends what a ref keeps
- * with its block.
+ * A reference that always identifies the same object. The object is not evicted while a ref bound to a store is alive.
+ * A stored value that contains a ref keeps that object alive too. `export()` turns a ref into a string for another
+ * process. `using` releases the ref at the end of the block.
  *
  * @example
  * ```ts
  * const ref: ObjectRef<Float64Array> = store.put(rows);
- * store.put({ rows: ref, label: "raw" }, { name: "raw" }); // keeps the rows, too
+ * store.put({ rows: ref, label: "raw" }, { name: "raw" }); // also keeps the rows alive
  * ```
  */
 export class ObjectRef<T = unknown> implements Disposable {
   /** The type of the object's value. The field is never set. */
   declare readonly value?: T;
-  /** @internal The views of an earlier get, which the next one returns again. The first property, so that structured clone warns. */
+  /**
+   * @internal Views from an earlier get, reused by the next. Must be the first property, so that structured clone
+   * warns.
+   */
   cachedViews: CachedViews | CloneGuard;
-  /** @internal The probable slot of the object in its table. */
+  /** @internal The object's slot in the table. Only a hint. */
   slot: number;
   /** @internal The words of the id, as signed numbers. */
   readonly a: number;
@@ -98,12 +104,12 @@ export class ObjectRef<T = unknown> implements Disposable {
   readonly c: number;
   /** @internal */
   readonly d: number;
-  /** @internal The collection of this buffer ends the handle. Null: this ref does not keep its object. */
+  /** @internal Garbage collecting this buffer releases the handle. Null if this ref does not keep its object alive. */
   handle: ArrayBuffer | null;
   /** @internal The store to which the ref belongs. */
   home: RefHome | null;
 
-  /** @internal Programs get refs from stores and from `ObjectRef.parse`. */
+  /** @internal Applications get refs from a store or from `ObjectRef.parse`. */
   constructor(
     slot: number,
     a: number,
@@ -124,10 +130,10 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Returns the ref of an exported text. The ref keeps its object from its first use with a store on. `store.parse` returns one that
-   * keeps its object at once.
+   * Parses an exported string. The ref keeps its object alive only from its first use with a store. `store.parse`
+   * returns a ref that does so immediately.
    *
-   * @throws InvalidArgumentError if the text is not that of a ref.
+   * @throws InvalidArgumentError if the string is not a ref.
    * @example `const ref = ObjectRef.parse<Float64Array>(text);`
    */
   static parse<T = unknown>(text: string): ObjectRef<T> {
@@ -139,8 +145,9 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Pins the object, and returns text for `ObjectRef.parse` in any process. The text is valid until `unpin` or `free`. With options, the
-   * pin ends by itself, or when a reader replaces it by a ref: `store.parse(text, { adopt: true })`.
+   * Pins the object, and returns a string that any process can pass to `ObjectRef.parse`. The string is valid until
+   * `unpin` or `free`. With options, the pin is released automatically, or when a reader adopts it with
+   * `store.parse(text, { adopt: true })`.
    *
    * @throws InvalidArgumentError if the ref does not belong to a store yet; FreedError, ObjectLostError; with options TableFullError.
    * @example `const text = ref.export({ ttlMs: 60_000 }); // "plasmid:…"`
@@ -157,8 +164,9 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Returns the text for JSON. All JSON of a process shares one pin per object. After the process has ended or closed the store, the object
-   * stays until nothing else can be evicted or spilled. `export` returns text that is valid in any case.
+   * Returns the ref string for JSON. All `toJSON` calls in a process share one pin per object. After the process exits
+   * or closes the store, the object stays until nothing else can be evicted or spilled. Use `export` for a string that
+   * is guaranteed to stay valid.
    *
    * @throws the errors of `export`.
    * @example `const json = JSON.stringify({ features: ref });`
@@ -178,8 +186,8 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Returns the text without pinning the object. The text is valid as long as something else keeps the object. In a cluster it also names
-   * the node that has the object.
+   * Returns the ref as a string, without pinning the object. The string is valid only while something else keeps the
+   * object alive. In a cluster it also identifies the node that holds the object.
    *
    * @example
    * ```ts
@@ -192,8 +200,8 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Ends what this ref keeps: at the end of its block with `using`, instead of at a garbage collection. The ref still names its object, and
-   * can be used as long as something else keeps that. Other refs to the object keep it. A second call does nothing.
+   * Releases this ref's hold on the object now, rather than at garbage collection. The ref remains usable as long as
+   * something else, such as another ref, keeps the object alive. Calling it again does nothing.
    *
    * @example
    * ```ts
@@ -225,7 +233,7 @@ export function idText({ a, b, c, d }: Pick<ObjectRef, "a" | "b" | "c" | "d">): 
   return idBytes.toHex();
 }
 
-/** The text that lists of this store's objects have, without a node. */
+/** Returns the ref string without a node id, as it appears in object listings. */
 export function localText(ref: ObjectRef): string {
   return `plasmid:${idText(ref)}@${ref.slot >>> 0}`;
 }
@@ -243,23 +251,23 @@ function matchText(text: string): RegExpExecArray {
   const match = typeof text === "string" || isTextLike(text) ? TEXT.exec(text) : null;
   if (match !== null) return match;
   throw new InvalidArgumentError(
-    `this is not the text of an ObjectRef: ${shown(text)}`,
+    `this is not an ObjectRef string: ${shown(text)}`,
     {},
     "Pass the result of ref.export().",
   );
 }
 
-/** A ref, a Buffer or the result of `String#match` stands for its text. */
+/** Whether the value is accepted in place of a ref string: a ref, a String, a Buffer or a `String#match` result. */
 function isTextLike(value: unknown): boolean {
   return isRef(value) || value instanceof String || value instanceof Buffer || Array.isArray(value);
 }
 
-/** Is this the text of a ref? Then it is never a name. */
+/** Whether a string is a ref. Such a string is never treated as an object name. */
 export function isRefText(text: string): boolean {
-  return text.length >= SHORTEST_TEXT && TEXT.test(text);
+  return text.length >= MIN_TEXT_LENGTH && TEXT.test(text);
 }
 
-/** Returns the name of the pin in an exported text, if it has one. @throws InvalidArgumentError if the text is not that of a ref. */
+/** Returns the pin named in an exported string, if any. @throws InvalidArgumentError if the string is not a ref. */
 export function pinNameOf(text: string): PinName | undefined {
   const [slot, first, second] = matchText(text).slice(7);
   if (slot === undefined) return undefined;
@@ -268,7 +276,7 @@ export function pinNameOf(text: string): PinName | undefined {
 
 markClass(ObjectRef.prototype, "ObjectRef");
 
-/** Whether a value is a ref, also one of an earlier load of this package. */
+/** Whether a value is a ref, including one created by an earlier load of this package. */
 export function isRef(value: unknown): value is ObjectRef {
   return isOfClass(value, ObjectRef.prototype);
 }

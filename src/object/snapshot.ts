@@ -3,8 +3,8 @@ import type { EncodedValue } from "./item.ts";
 import { isRef, type ObjectRef } from "./ref.ts";
 
 /**
- * An encoded value that shares no memory with the original, so the program may change that. Every put accepts it in place of the value.
- * It costs a copy of the large buffers, so it is only for values that have to wait.
+ * An encoded value that shares no memory with the original, so the caller may mutate the original. Every put accepts a
+ * snapshot in place of the value. It copies large buffers, so it is used only when a put is deferred.
  */
 export class Snapshot implements EncodedValue {
   readonly inband: Uint8Array;
@@ -34,8 +34,8 @@ export interface Preserved {
   /** The size of its snapshot. */
   readonly bytes: number;
   /**
-   * Returns the value itself if it has not changed, and otherwise a clone of its earlier state: see `Cloner`. Always using clones would
-   * repeat an object that the parts share once for each part.
+   * Returns the original value if it is unchanged, and otherwise a clone of its earlier state (see `Cloner`). Always
+   * cloning would duplicate objects that several parts share.
    */
   restore(): unknown;
 }
@@ -59,8 +59,8 @@ const lastCopies = new WeakMap<ArrayBufferLike, WeakRef<Uint8Array>>();
 const copies = new WeakSet<ArrayBufferLike>();
 
 /**
- * Returns a copy that nobody writes to. Calls with the same bytes share one: otherwise a thousand waiting calls with the same large argument
- * would need a thousand times its memory.
+ * Returns a copy that must not be modified. Calls with identical bytes share one copy, so that a thousand queued calls
+ * with the same large argument don't need a thousand copies.
  */
 export function privateCopy(bytes: Uint8Array): Uint8Array {
   if (copies.has(bytes.buffer)) return bytes;

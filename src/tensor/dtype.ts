@@ -20,16 +20,16 @@ export type TensorData =
   | Float64Array;
 
 /**
- * An element of such an array.
+ * The element type of a Tensor's typed array.
  *
  * @example `const element: ElementOf<BigInt64Array> = 1n;`
  */
 export type ElementOf<A extends TensorData> = A[number];
 
 /**
- * The type of a Tensor's elements, by its name in numpy.
+ * The type of a Tensor's elements, named as in numpy.
  *
- * @example `const truths = new Tensor(Uint8Array.of(1, 0), [2], undefined, "bool");`
+ * @example `const mask = new Tensor(Uint8Array.of(1, 0), [2], undefined, "bool");`
  */
 export type DType =
   | "bool"
@@ -45,14 +45,14 @@ export type DType =
   | "float32"
   | "float64";
 
-/** The constructor of an array of elements. */
+/** A typed array constructor. */
 export interface TensorDataConstructor {
   readonly BYTES_PER_ELEMENT: number;
   new (length: number): TensorData;
   new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): TensorData;
 }
 
-/** The arrays by the type of their elements. An engine may have no Float16Array. */
+/** Typed array constructors by dtype. Float16Array may be missing from the runtime. */
 const arrays: ReadonlyMap<DType, TensorDataConstructor | undefined> = new Map<DType, TensorDataConstructor | undefined>(
   [
     ["int8", Int8Array],
@@ -73,31 +73,31 @@ const arrays: ReadonlyMap<DType, TensorDataConstructor | undefined> = new Map<DT
 const names = new Map([...arrays].filter(([dtype]) => dtype !== "bool").map(([dtype, type]) => [type?.name, dtype]));
 names.set("Uint8ClampedArray", "uint8");
 
-/** Returns the array for elements of a type. */
+/** Returns the typed array constructor for a dtype. */
 export function arrayOf(dtype: DType): TensorDataConstructor {
   const type = arrays.get(dtype);
   if (type !== undefined) return type;
   throw new InvalidArgumentError(
-    `there is no array for elements of type ${String(dtype)}`,
+    `unsupported dtype ${String(dtype)}`,
     {},
     `Use one of ${[...arrays.keys()].join(", ")}.`,
   );
 }
 
-/** Checks the elements of a Tensor, and returns their type. `dtype` is the one that the caller gave, if any. */
+/** Validates a Tensor's data against the caller's `dtype`, if any, and returns the resulting dtype. */
 export function dtypeOf(data: TensorData, dtype: DType | undefined): DType {
-  const own = ArrayBuffer.isView(data) ? names.get((data as TensorData)[Symbol.toStringTag]) : undefined;
-  if (own === undefined) {
+  const inferred = ArrayBuffer.isView(data) ? names.get((data as TensorData)[Symbol.toStringTag]) : undefined;
+  if (inferred === undefined) {
     throw new InvalidArgumentError(
       "the data of a Tensor must be a typed array",
       {},
       "Use Float64Array.from(values), or another typed array.",
     );
   }
-  if (dtype === undefined || dtype === own || (dtype === "bool" && own === "uint8")) return dtype ?? own;
+  if (dtype === undefined || dtype === inferred || (dtype === "bool" && inferred === "uint8")) return dtype ?? inferred;
   throw new InvalidArgumentError(
-    `dtype is ${String(dtype)}, but the data is of type ${own}`,
+    `dtype is ${String(dtype)}, but the data is of type ${inferred}`,
     {},
-    'Leave the dtype out, or use "bool" with a Uint8Array.',
+    'Omit the dtype, or use "bool" with a Uint8Array.',
   );
 }

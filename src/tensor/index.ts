@@ -1,4 +1,4 @@
-/** Tensors: arrays with several dimensions, which a store returns in place. */
+/** Multidimensional arrays that are read from a store without copying. */
 import { registerModule } from "../codec/index.ts";
 import { Tensor } from "./tensor.ts";
 

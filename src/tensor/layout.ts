@@ -1,7 +1,7 @@
 import { isCount, shown } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 
-/** The most dimensions, as in numpy. */
+/** The same limit as in numpy. */
 export const MAX_DIMENSIONS = 64;
 
 /** The number of elements of a shape. */
@@ -9,7 +9,7 @@ export function sizeOf(shape: readonly number[]): number {
   return shape.reduce((size, length) => size * length, 1);
 }
 
-/** The strides of elements that follow each other, the last index first. */
+/** Strides of a contiguous array in row-major (C) order. */
 export function rowMajor(shape: readonly number[]): number[] {
   const strides = new Array<number>(shape.length);
   for (let axis = shape.length - 1, step = 1; axis >= 0; axis--) {
@@ -19,34 +19,34 @@ export function rowMajor(shape: readonly number[]): number[] {
   return strides;
 }
 
-/** The strides of elements that follow each other, the first index first: Fortran's order. */
+/** Strides of a contiguous array in column-major (Fortran) order. */
 export function columnMajor(shape: readonly number[]): number[] {
   return rowMajor([...shape].reverse()).reverse();
 }
 
-/** Whether a layout is the one with these strides. The strides of axes of length 1 do not matter, nor do those of an empty Tensor. */
+/** Whether `strides` is equivalent to `as`. Strides don't matter for axes of length 1, or for an empty Tensor. */
 export function isLaidOut(shape: readonly number[], strides: readonly number[], as: readonly number[]): boolean {
   return shape.includes(0) || shape.every((length, axis) => length === 1 || strides[axis] === as[axis]);
 }
 
-/** The number of elements from the first that a layout shows to the last. */
+/** The number of elements from the first that a layout addresses to the last, including gaps. */
 export function spanOf(shape: readonly number[], strides: readonly number[]): number {
   if (shape.includes(0)) return 0;
   return shape.reduce((span, length, axis) => span + (length - 1) * strides[axis]!, 1);
 }
 
-/** Returns a copy of a shape that nobody can change. */
+/** Validates a shape and returns a frozen copy. */
 export function checkShape(shape: readonly number[]): readonly number[] {
   const valid = Array.isArray(shape) && shape.length <= MAX_DIMENSIONS && shape.every(isCount);
   if (valid && Number.isSafeInteger(sizeOf(shape))) return Object.freeze([...shape]);
   throw new InvalidArgumentError(
-    `the shape is ${show(shape)}`,
+    `invalid shape ${show(shape)}`,
     {},
-    `Give the length of each dimension: at most ${MAX_DIMENSIONS} whole numbers that are not negative.`,
+    `Pass the length of each dimension: at most ${MAX_DIMENSIONS} non-negative integers.`,
   );
 }
 
-/** Returns a copy of strides that nobody can change. They must show only elements that the data has. */
+/** Validates that strides stay within the `available` elements, and returns a frozen copy. */
 export function checkStrides(
   strides: readonly number[],
   shape: readonly number[],
@@ -54,9 +54,9 @@ export function checkStrides(
 ): readonly number[] {
   if (!Array.isArray(strides) || strides.length !== shape.length || !strides.every(isCount)) {
     throw new InvalidArgumentError(
-      `the strides are ${show(strides)} for the shape ${show(shape)}`,
+      `invalid strides ${show(strides)} for the shape ${show(shape)}`,
       {},
-      "Give one for each dimension, in elements; they cannot be negative.",
+      "Pass one non-negative stride per dimension, in elements.",
     );
   }
   const span = spanOf(shape, strides);
@@ -66,19 +66,19 @@ export function checkStrides(
   );
 }
 
-/** Returns the strides that show the same elements, in the same order, in another shape; null if none do. */
+/** Returns strides that address the same elements in the same order under shape `to`, or null if that needs a copy. */
 export function reshaped(
   shape: readonly number[],
   strides: readonly number[],
   to: readonly number[],
 ): readonly number[] | null {
   if (shape.includes(0)) return rowMajor(to);
-  // Axes of length 1 have no step of their own.
+  // The stride of an axis of length 1 is irrelevant.
   const axes = shape.flatMap((length, axis) => (length === 1 ? [] : [{ length, stride: strides[axis]! }]));
   const result = new Array<number>(to.length).fill(1);
   let from = 0;
   for (let axis = 0; axis < to.length; ) {
-    // The shortest groups of old and new axes with the same number of elements.
+    // Find the shortest runs of old and new axes that have the same number of elements.
     const first = axis;
     const start = from;
     let wanted = to[axis++]!;
@@ -99,7 +99,7 @@ export function reshaped(
   return result;
 }
 
-/** A shape, strides or an index, for messages. */
+/** Formats a shape, strides or an index for an error message. */
 export function show(numbers: unknown): string {
   return Array.isArray(numbers) ? `[${numbers.slice(0, MAX_DIMENSIONS).map(shown).join(", ")}]` : shown(numbers);
 }

@@ -4,9 +4,9 @@ import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } 
 import { Tensor } from "./tensor.ts";
 
 const MAGIC = "\x93NUMPY";
-/** The elements begin at a multiple of this, so that every typed array can lie over them. */
+/** The data offset is a multiple of this, so that it is aligned for every typed array. */
 const ALIGNMENT = 64;
-/** @internal So many bytes at the start of a file tell the length of its header. */
+/** @internal Number of leading bytes needed to determine the header's length. */
 export const NPY_PREFIX_BYTES = 12;
 
 /** @internal The contents of a header. */
@@ -14,11 +14,11 @@ export interface NpyLayout {
   readonly dtype: DType;
   readonly shape: readonly number[];
   readonly strides: readonly number[];
-  /** The offset of the elements. They end with the file. */
+  /** Offset of the data, which extends to the end of the file. */
   readonly start: number;
 }
 
-/** The types of elements by their codes in a file, without the byte order. */
+/** Dtypes by their .npy type code, without the byte order prefix. */
 const dtypes: ReadonlyMap<string, DType> = new Map([
   ["b1", "bool"],
   ["i1", "int8"],
@@ -36,11 +36,11 @@ const dtypes: ReadonlyMap<string, DType> = new Map([
 const codes = new Map([...dtypes].map(([code, dtype]) => [dtype, code]));
 
 /**
- * Reads a `.npy` file of numpy. The Tensor is a view of the bytes, also in Fortran's order. They are copied only if they begin at an address
- * that the type of the elements does not allow.
+ * Reads a numpy `.npy` file. The Tensor is a view of the bytes, even in Fortran order. The bytes are copied only if
+ * they are misaligned for the element type.
  *
- * @throws InvalidArgumentError if the bytes are not such a file, or have elements that JavaScript has no array for: objects, records, text,
- * dates, complex numbers, or numbers in big-endian order.
+ * @throws InvalidArgumentError if the bytes are not a `.npy` file, or the dtype has no typed array: objects, records,
+ * strings, dates, complex numbers, or big-endian numbers.
  * @example `const weights = fromNpy(await Bun.file("weights.npy").bytes());`
  */
 export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
@@ -55,13 +55,13 @@ export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
 }
 
 /**
- * Writes a Tensor as a `.npy` file of numpy. A Tensor in Fortran's order keeps it.
+ * Serializes a Tensor as a numpy `.npy` file. Fortran order is preserved.
  *
  * @example `await Bun.write("weights.npy", toNpy(tensor));`
  */
 export function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer> {
   if (!(tensor instanceof Tensor)) {
-    throw new InvalidArgumentError("toNpy() needs a Tensor", {}, "Make one: new Tensor(data, shape).");
+    throw new InvalidArgumentError("toNpy() needs a Tensor", {}, "Create one with new Tensor(data, shape).");
   }
   const [header, data] = npyPieces(tensor);
   const file = new Uint8Array(header.length + data.length);
@@ -70,7 +70,7 @@ export function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer> {
   return file;
 }
 
-/** @internal Returns the two parts of a file. The data is a view of the Tensor, unless its elements are in neither order. */
+/** @internal Returns a file's header and data. The data is copied only if the Tensor is not contiguous. */
 export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array] {
   const { shape, strides, dtype, size } = tensor;
   const isRowMajor = isLaidOut(shape, strides, rowMajor(shape));
@@ -88,20 +88,22 @@ export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array
   return [header, new Uint8Array(data.buffer, data.byteOffset, data.byteLength)];
 }
 
-/** @internal Returns the offset of the elements. `head` has the prefix of the file, or all of a shorter one. */
+/**
+ * @internal Returns the data offset. `head` holds the first `NPY_PREFIX_BYTES` of the file, or all of a shorter file.
+ */
 export function npyHeaderEnd(head: Uint8Array, fileBytes: number): number {
-  if (String.fromCharCode(...head.subarray(0, 6)) !== MAGIC) throw damaged("it does not begin as one");
+  if (String.fromCharCode(...head.subarray(0, 6)) !== MAGIC) throw damaged("the magic string is missing");
   const version = head[6]!;
   if (!(version >= 1 && version <= 3)) throw damaged(`its version ${version} is unknown`);
   const start = textStart(head);
-  if (fileBytes < start) throw damaged("its end is missing");
+  if (fileBytes < start) throw damaged("it is truncated");
   const view = new DataView(head.buffer, head.byteOffset, head.length);
   const end = start + (version === 1 ? view.getUint16(8, true) : view.getUint32(8, true));
-  if (end > fileBytes) throw damaged("its end is missing");
+  if (end > fileBytes) throw damaged("it is truncated");
   return end;
 }
 
-/** @internal Reads the header in `head`, and checks that the rest of the file has the length of its array. */
+/** @internal Parses the header in `head`, and checks that the file size matches it. */
 export function npyLayout(head: Uint8Array, fileBytes: number): NpyLayout {
   const start = npyHeaderEnd(head, fileBytes);
   const text = new TextDecoder().decode(head.subarray(textStart(head), start));
@@ -111,12 +113,12 @@ export function npyLayout(head: Uint8Array, fileBytes: number): NpyLayout {
   const shape = shapeIn(text);
   const length = sizeOf(shape) * arrayOf(dtype).BYTES_PER_ELEMENT;
   const found = fileBytes - start;
-  if (found < length) throw damaged(`its array has ${length} bytes, but only ${found} are there`);
+  if (found < length) throw damaged(`its array has ${length} bytes, but only ${found} are present`);
   if (found > length) throw damaged(`${found - length} bytes follow its array`);
   return { dtype, shape, strides: order === "True" ? columnMajor(shape) : rowMajor(shape), start };
 }
 
-/** @internal Makes the Tensor of a header over the elements at `at`, without reading them. */
+/** @internal Creates a Tensor over the data at offset `at`, without reading the data. */
 export function tensorOf({ dtype, shape, strides }: NpyLayout, buffer: ArrayBufferLike, at = 0): Tensor {
   return new Tensor(new (arrayOf(dtype))(buffer, at, sizeOf(shape)), shape, strides, dtype);
 }
@@ -129,10 +131,10 @@ function dtypeIn(header: string): DType {
   const descr = /(["'])descr\1\s*:\s*(\[|(["'])(.{0,64}?)\3)/.exec(header);
   if (descr === null) throw badHeader(header);
   const type = descr[4];
-  if (type === undefined) throw unsupported("records (a structured dtype)", "Save each field as an array of its own.");
+  if (type === undefined) throw unsupported("records (a structured dtype)", "Save each field as a separate array.");
   const dtype = dtypes.get(type.slice(1));
   if (type.startsWith("|O")) throw unsupported("Python objects", "Save an array of numbers.");
-  if (dtype === undefined) throw unsupported(`elements of type ${type}`, "Save an array of numbers or truth values.");
+  if (dtype === undefined) throw unsupported(`elements of type ${type}`, "Save an array of numbers or booleans.");
   if (type.startsWith(">")) {
     throw unsupported(`big-endian elements (${type})`, `Save array.astype("<${type.slice(1)}").`);
   }
@@ -141,7 +143,7 @@ function dtypeIn(header: string): DType {
 
 function shapeIn(header: string): readonly number[] {
   const tuple = /(["'])shape\1\s*:\s*\(([^()]*)\)/.exec(header)?.[2];
-  // One more than a valid tuple has with a trailing comma, so that too many dimensions are still too many.
+  // The limit allows for a trailing comma plus one extra item, so that too many dimensions are still detected.
   const items = tuple?.split(",", MAX_DIMENSIONS + 2).map(item => item.trim());
   if (items?.at(-1) === "") items.pop();
   // Python 2 wrote long integers with an L.

@@ -3,22 +3,22 @@ import { arrayOf, type DType, dtypeOf, type ElementOf, type TensorData } from ".
 import { checkShape, checkStrides, isLaidOut, reshaped, rowMajor, show, sizeOf, spanOf } from "./layout.ts";
 
 /**
- * The part of one dimension: an index, `[start, end, step]`, or null for all of it.
+ * A selection along one dimension: an index, `[start, end, step]`, or null for everything.
  *
  * @example `tensor.slice(0, [10, 20], null)`
  */
 export type Range = number | readonly [start?: number, end?: number, step?: number] | null;
 
 /**
- * Elements in arrays as deep as the Tensor has dimensions.
+ * Nested arrays with one level per dimension of a Tensor.
  *
  * @example `const nested: Nested<number> = [[1, 2], [3, 4]];`
  */
 export type Nested<T> = T | Nested<T>[];
 
 /**
- * An array with several dimensions over the elements of a typed array. Views share their elements. A store returns a large Tensor as a view of
- * shared memory, so copy it before you write to it.
+ * A multidimensional array backed by a typed array. Views share their elements. A store returns a large Tensor as a
+ * view of shared memory, so copy it before writing to it.
  *
  * @example
  * ```ts
@@ -32,23 +32,24 @@ export class Tensor<A extends TensorData = TensorData> {
   readonly data: A;
   /** The length of each dimension. */
   readonly shape: readonly number[];
-  /** The distance between neighbours in each dimension, in elements. */
+  /** The distance between adjacent elements along each dimension, in elements. */
   readonly strides: readonly number[];
-  /** The type of the elements, by its name in numpy. */
+  /** The element type, named as in numpy. */
   readonly dtype: DType;
 
   /**
-   * Makes a Tensor over `data` without a copy.
+   * Creates a Tensor over `data` without copying it.
    *
-   * @param data the elements; the first one has the index 0 in each dimension
-   * @param shape the length of each dimension; none for a single element
-   * @param strides the distance between neighbours in each dimension, in elements. Default: the last index changes first, without gaps
-   * @param dtype `"bool"` for truth values in a Uint8Array. Default: the type of the array
-   * @throws InvalidArgumentError if the arguments do not fit together.
+   * @param data the elements, starting with the one at index 0 in every dimension
+   * @param shape the length of each dimension; empty for a scalar
+   * @param strides the distance between adjacent elements along each dimension, in elements. Default: contiguous
+   * row-major
+   * @param dtype `"bool"` for booleans in a Uint8Array. Default: inferred from `data`
+   * @throws InvalidArgumentError if the arguments are inconsistent.
    * @example
    * ```ts
    * const rows = new Tensor(Float32Array.of(1, 2, 3, 4, 5, 6), [2, 3]);
-   * const columns = new Tensor(rows.data, [2, 3], [1, 2]); // Fortran's order
+   * const columns = new Tensor(rows.data, [2, 3], [1, 2]); // Fortran order
    * ```
    */
   constructor(data: A, shape: readonly number[], strides?: readonly number[], dtype?: DType) {
@@ -83,9 +84,10 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 
   /**
-   * Returns a view of a part. An index removes its dimension. Dimensions without a range are complete. Negative numbers count from the end.
+   * Returns a view of part of the Tensor. An index removes its dimension. Dimensions without a range are kept whole.
+   * Negative numbers count from the end.
    *
-   * @throws InvalidArgumentError if an index is outside, or a step is not positive.
+   * @throws InvalidArgumentError if an index is out of bounds, or a step is not positive.
    * @example `tensor.slice([10, 20], null, -1) // rows 10 to 19 of the last channel`
    */
   slice(...ranges: Range[]): Tensor<A> {
@@ -103,9 +105,9 @@ export class Tensor<A extends TensorData = TensorData> {
       const [from = 0, to = length, step = 1] = Array.isArray(range) ? range : [Number.NaN];
       if (!Number.isSafeInteger(step) || step < 1 || !Number.isSafeInteger(from) || !Number.isSafeInteger(to)) {
         throw new InvalidArgumentError(
-          `the range is ${show(range)}`,
+          `invalid range ${show(range)}`,
           {},
-          "Give [start, end, step] with a step from 1.",
+          "Pass [start, end, step] with a step of at least 1.",
         );
       }
       const first = clamp(from, length);
@@ -118,18 +120,18 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 
   /**
-   * Returns a view with the dimensions in another order. Default: reversed.
+   * Returns a view with the dimensions permuted. Without arguments, reverses them.
    *
-   * @throws InvalidArgumentError if the axes are not those of the Tensor, each of them once.
+   * @throws InvalidArgumentError if `axes` is not a permutation of the Tensor's axes.
    * @example `image.transpose(2, 0, 1) // height, width, channel becomes channel, height, width`
    */
   transpose(...axes: number[]): Tensor<A> {
     const order = axes.length === 0 ? [...this.shape.keys()].reverse() : axes;
     if (order.length !== this.shape.length || !this.shape.every((_, axis) => order.includes(axis))) {
       throw new InvalidArgumentError(
-        `the axes are ${show(axes)}`,
+        `invalid axes ${show(axes)}`,
         {},
-        `Name each from 0 to ${this.shape.length - 1} once.`,
+        `List each axis from 0 to ${this.shape.length - 1} once.`,
       );
     }
     return this.#view(
@@ -140,17 +142,17 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 
   /**
-   * Returns a view with the same elements in another shape. One length may be -1: it follows from the others.
+   * Returns a view of the same elements with another shape. One length may be -1, and is then inferred.
    *
-   * @throws InvalidArgumentError if the number of elements differs, or only a copy could have this shape.
+   * @throws InvalidArgumentError if the number of elements differs, or the new shape would require a copy.
    * @example `new Tensor(new Int8Array(6), [2, 3]).reshape(3, -1) // of shape [3, 2]`
    */
   reshape(...shape: number[]): Tensor<A> {
-    const isWhole = shape.every(Number.isSafeInteger);
-    const known = isWhole ? shape.reduce((size, length) => (length === -1 ? size : size * length), 1) : 0;
+    const areIntegers = shape.every(Number.isSafeInteger);
+    const known = areIntegers ? shape.reduce((size, length) => (length === -1 ? size : size * length), 1) : 0;
     const to = shape.map(length => (length === -1 ? this.size / known : length));
     if (
-      !isWhole ||
+      !areIntegers ||
       shape.filter(length => length === -1).length > 1 ||
       !to.every(Number.isSafeInteger) ||
       sizeOf(to) !== this.size
@@ -162,7 +164,7 @@ export class Tensor<A extends TensorData = TensorData> {
     const strides = reshaped(this.shape, this.strides, checkShape(to));
     if (strides === null) {
       throw new InvalidArgumentError(
-        `no view has the shape ${show(to)}`,
+        `cannot reshape to ${show(to)} without copying`,
         {},
         "Copy the Tensor first: tensor.copy().reshape(…).",
       );
@@ -171,7 +173,7 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 
   /**
-   * Returns a copy in private memory, without gaps and in the default order.
+   * Returns a contiguous, row-major copy in private memory.
    *
    * @example `const own = store.getSync(ref).copy(); own.data.fill(0);`
    */
@@ -186,7 +188,7 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 
   /**
-   * Returns the elements as nested arrays; without dimensions, the element.
+   * Returns the elements as nested arrays, or the single element of a scalar Tensor.
    *
    * @example `new Tensor(Int8Array.of(1, 2, 3, 4), [2, 2]).toArray() // [[1, 2], [3, 4]]`
    */
@@ -198,12 +200,12 @@ export class Tensor<A extends TensorData = TensorData> {
     return nest(0, 0);
   }
 
-  /** @internal The parts in a message: see docs/format.md. A view of few of its data's elements is copied, so that it takes only their space. */
+  /** @internal Serializes the Tensor (see docs/format.md). A sparse view is compacted first to save space. */
   [Symbol.for("plasmid.reduce")](): unknown {
     const span = spanOf(this.shape, this.strides);
     const { data, shape, strides, dtype } = span > 2 * this.size ? this.copy() : this;
-    const shown = data.length === span || data.length === this.size ? data : data.subarray(0, span);
-    return [Tensor, [shown, [...shape], [...strides], dtype]];
+    const used = data.length === span || data.length === this.size ? data : data.subarray(0, span);
+    return [Tensor, [used, [...shape], [...strides], dtype]];
   }
 
   #view(start: number, shape: readonly number[], strides: readonly number[]): Tensor<A> {
@@ -234,12 +236,12 @@ export class Tensor<A extends TensorData = TensorData> {
   }
 }
 
-/** A place in a dimension, as in `Array.prototype.slice`. */
-function clamp(place: number, length: number): number {
-  return place < 0 ? Math.max(0, place + length) : Math.min(place, length);
+/** Resolves a negative or out-of-range index, as `Array.prototype.slice` does. */
+function clamp(index: number, length: number): number {
+  return index < 0 ? Math.max(0, index + length) : Math.min(index, length);
 }
 
-/** Copies strided elements to an array, in the default order. */
+/** Copies strided elements into `to` in row-major order. */
 function gather(from: TensorData, to: TensorData, shape: readonly number[], strides: readonly number[]): void {
   const last = shape.length - 1;
   const length = shape[last]!;

@@ -5,11 +5,11 @@ import { sleep } from "../base/clock.ts";
 const readSome = promisify(readAt);
 const writeSome = promisify(writeAt);
 
-/** The most bytes of one system call, so that signals and progress have their turn. */
-const STEP = 8 * 1024 * 1024;
+/** Maximum bytes per system call, so that signal handlers and progress updates get to run. */
+const MAX_IO_BYTES = 8 * 1024 * 1024;
 
-/** Smaller parts share a system call. */
-const BUFFER = 256 * 1024;
+/** Smaller reads and writes are buffered. */
+const BUFFER_BYTES = 256 * 1024;
 
 /** Reads an open file, a pipe for instance, from its current position. */
 export class ByteReader {
@@ -26,8 +26,8 @@ export class ByteReader {
   async fill(target: Uint8Array): Promise<number> {
     let at = 0;
     while (at < target.length) {
-      if (this.#buffered.length === 0 && target.length - at < BUFFER) {
-        const buffer = new Uint8Array(BUFFER);
+      if (this.#buffered.length === 0 && target.length - at < BUFFER_BYTES) {
+        const buffer = new Uint8Array(BUFFER_BYTES);
         this.#buffered = buffer.subarray(0, await this.#read(buffer));
       }
       const length = this.#buffered.length > 0 ? this.#takeBuffered(target, at) : await this.#read(target.subarray(at));
@@ -38,11 +38,11 @@ export class ByteReader {
     return at;
   }
 
-  /** Reads `bytes` bytes, or less if the file ends. It takes no more memory than the file has. */
+  /** Reads `bytes` bytes, or fewer at end of file. Allocates in steps, so a corrupt length can't exhaust memory. */
   async take(bytes: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     for (let left = bytes; left > 0; ) {
-      const part = new Uint8Array(Math.min(STEP, left));
+      const part = new Uint8Array(Math.min(MAX_IO_BYTES, left));
       const length = await this.fill(part);
       parts.push(part.subarray(0, length));
       if (length < part.length) break;
@@ -59,17 +59,17 @@ export class ByteReader {
   }
 
   async #read(target: Uint8Array): Promise<number> {
-    const length = Math.min(STEP, target.length);
-    return (await retried(() => readSome(this.#fd, target, 0, length, null))).bytesRead;
+    const length = Math.min(MAX_IO_BYTES, target.length);
+    return (await retryOnEagain(() => readSome(this.#fd, target, 0, length, null))).bytesRead;
   }
 }
 
 /** Writes to an open file, a pipe for instance. Call `flush` at the end. */
 export class ByteWriter {
   readonly #fd: number;
-  readonly #buffer = new Uint8Array(BUFFER);
+  readonly #buffer = new Uint8Array(BUFFER_BYTES);
   #used = 0;
-  /** The bytes taken so far. */
+  /** The bytes accepted so far, including those still buffered. */
   position = 0;
 
   constructor(fd: number) {
@@ -77,8 +77,8 @@ export class ByteWriter {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    if (this.#used + bytes.length > BUFFER) await this.flush();
-    if (bytes.length > BUFFER) {
+    if (this.#used + bytes.length > BUFFER_BYTES) await this.flush();
+    if (bytes.length > BUFFER_BYTES) {
       await this.#write(bytes);
     } else {
       this.#buffer.set(bytes, this.#used);
@@ -94,14 +94,14 @@ export class ByteWriter {
 
   async #write(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
-      const length = Math.min(STEP, bytes.length - at);
-      at += (await retried(() => writeSome(this.#fd, bytes, at, length, null))).bytesWritten;
+      const length = Math.min(MAX_IO_BYTES, bytes.length - at);
+      at += (await retryOnEagain(() => writeSome(this.#fd, bytes, at, length, null))).bytesWritten;
     }
   }
 }
 
-/** Another program may have made a pipe non-blocking. */
-async function retried<T>(call: () => Promise<T>): Promise<T> {
+/** Retries on EAGAIN, because another process may have made the pipe non-blocking. */
+async function retryOnEagain<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await call();

@@ -2,25 +2,25 @@ import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 
-/** An object on its way. `K` identifies a copied object. */
+/** An object being copied. `K` identifies a finished copy. */
 export interface Passing<K> {
   ref: ObjectRef;
-  /** Its views end when the copy is made. */
+  /** The encoded value. Its views are valid only until the copy completes. */
   message: EncodedValue;
   /** The copies of the objects that it contains, in the order of its references. */
   contained: K[];
-  /** Whether objects that come later may contain it. */
+  /** Whether objects copied later may contain this one. */
   isContained: boolean;
 }
 
-/** The part of a ref's text that is the same for ever. */
+/** Returns the object id in a ref string, without the slot and node, which can change. */
 export function idOf(ref: ObjectRef | string): string {
   return ref.toString().slice("plasmid:".length, "plasmid:".length + 32);
 }
 
 /**
- * Copies objects, and before each object those that it contains. Each is copied once. An object that disappears meanwhile is left out, unless
- * another one contains it, because that one keeps it.
+ * Copies each object once, after the objects that it contains. An object that disappears during the copy is skipped.
+ * Contained objects can't be evicted, because their container keeps them alive.
  */
 export class ObjectCopier<K> {
   readonly #store: Store;
@@ -28,21 +28,22 @@ export class ObjectCopier<K> {
   /** Copies that other objects may contain. */
   readonly #copies = new Map<string, K>();
 
-  /** `store` must be one of `openMessages`. */
+  /** `store` must have been opened with `openMessages`. */
   constructor(store: Store, copy: (object: Passing<K>) => Promise<K>) {
     this.#store = store;
     this.#copy = copy;
   }
 
   /**
-   * Returns the copy. `isContained`: another object may contain it. `isLeaf`: it is known to contain none, which saves a read.
+   * Copies `root` and returns the copy's key. Set `isContained` if another object may contain it, and `isLeaf` if it is
+   * known to contain no refs, which saves a read.
    *
    * @throws FreedError, ObjectLostError, and the errors of the copy
    */
   async copy(root: ObjectRef, isContained: boolean, isLeaf = false): Promise<K> {
     const copied = this.#copies.get(idOf(root));
     if (copied !== undefined) return copied;
-    // With a list of its own, because objects may be nested deeper than the stack.
+    // Iterative, because deeply nested objects would overflow the call stack.
     const open = [{ ref: root, references: isLeaf ? [] : this.#referencesOf(root), next: 0 }];
     for (;;) {
       const top = open.at(-1)!;

@@ -16,8 +16,8 @@ import {
   unknownStartError,
 } from "./save-format.ts";
 
-/** The greatest view of a draft. The buffers of a larger object are collected first. */
-const LARGEST_VIEW = 2 ** 32;
+/** Maximum size of a draft's view. A larger object is read into private memory first. */
+const MAX_VIEW_BYTES = 2 ** 32;
 
 /** Reads a saved store. */
 export class SavedStore {
@@ -29,21 +29,22 @@ export class SavedStore {
     this.header = header;
   }
 
-  /** Reads the beginning. `explain` may identify a file of another format by its first bytes. @throws SaveFileError */
+  /** Reads the file header. `explain` may identify another file format from the first bytes. @throws SaveFileError */
   static async open(from: ByteReader, explain?: (head: Uint8Array) => string | undefined): Promise<SavedStore> {
     const start = await from.take(START.length);
     if (Buffer.compare(start, START) !== 0)
       throw unknownStartError(start, explain?.(Buffer.concat([start, await from.take(SNIFF_BYTES)])));
     const { header, sum } = await readHeader(from);
-    await checkSum(from, sum);
-    if (!("store" in header)) throw new SaveFileError("the file does not begin with its store");
+    await verifyChecksum(from, sum);
+    if (!("store" in header)) throw new SaveFileError("the file does not begin with a store header");
     return new SavedStore(from, header);
   }
 
   /**
-   * Puts the objects into a store, which must be one of `openMessages`. Each is checked before any process can see it.
+   * Loads the objects into a store opened with `openMessages`. Each checksum is verified before the object
+   * becomes visible.
    *
-   * @param onObject gets each ref; the store keeps the object only if it has a pin or is contained
+   * @param onObject called with each ref; the store retains only objects that are pinned or contained in another
    * @throws SaveFileError, and the errors of `Store.put`
    */
   async load(store: Store, replace: boolean, onObject: (ref: ObjectRef) => void = () => {}): Promise<number> {
@@ -52,11 +53,11 @@ export class SavedStore {
       const at = this.#from.position;
       const { header, sum } = await readHeader(this.#from);
       if ("objects" in header) {
-        await checkSum(this.#from, sum);
+        await verifyChecksum(this.#from, sum);
         if (header.objects !== number) throw new SaveFileError(`the file has ${number} objects of ${header.objects}`);
         return number;
       }
-      if (!("inband" in header)) throw new SaveFileError(`the record at byte ${at} is no object`);
+      if (!("inband" in header)) throw new SaveFileError(`the record at byte ${at} is not an object`);
       const references = (header.contains ?? []).map(child => {
         const ref = contained.get(child);
         if (ref === undefined)
@@ -84,10 +85,10 @@ export class SavedStore {
     };
     const bytes = buffers.reduce((end, length) => bufferStart(end) + length, 0);
     let ref: ObjectRef;
-    if (bytes === 0 || bytes > LARGEST_VIEW) {
+    if (bytes === 0 || bytes > MAX_VIEW_BYTES) {
       const parts: Uint8Array[] = [];
       for (const length of buffers) parts.push(await this.#part(length, sum));
-      await checkSum(this.#from, sum);
+      await verifyChecksum(this.#from, sum);
       ref = await store.putAsync({ inband, buffers: parts, references }, options);
     } else {
       using draft = store.internals.drafts.allocateMessage({ inband, buffers, references }, options);
@@ -97,7 +98,7 @@ export class SavedStore {
         end = start + length;
         await this.#fill(draft.view.subarray(start, end), sum);
       }
-      await checkSum(this.#from, sum);
+      await verifyChecksum(this.#from, sum);
       ref = draft.seal();
     }
     for (let more = pinnedByName ? pins : pins - 1; more > 0; more--) store.pin(ref);
@@ -106,13 +107,13 @@ export class SavedStore {
 
   async #part(length: number, sum: Checksum): Promise<Uint8Array> {
     const part = await this.#from.take(length);
-    if (part.length < length) throw cutOff(this.#from);
+    if (part.length < length) throw truncatedError(this.#from);
     sum.add(part);
     return part;
   }
 
   async #fill(target: Uint8Array, sum: Checksum): Promise<void> {
-    if ((await this.#from.fill(target)) < target.length) throw cutOff(this.#from);
+    if ((await this.#from.fill(target)) < target.length) throw truncatedError(this.#from);
     sum.add(target);
   }
 }
@@ -122,21 +123,21 @@ async function readHeader(
 ): Promise<{ header: StoreHeader | ObjectHeader | EndHeader; sum: Checksum }> {
   const at = from.position;
   const length = await from.take(4);
-  if (length.length < 4) throw cutOff(from);
+  if (length.length < 4) throw truncatedError(from);
   const bytes = await from.take(readWord(length));
-  if (bytes.length < readWord(length)) throw cutOff(from);
+  if (bytes.length < readWord(length)) throw truncatedError(from);
   const sum = new Checksum();
   sum.add(length);
   sum.add(bytes);
   return { header: decodeHeader(bytes, at), sum };
 }
 
-async function checkSum(from: ByteReader, sum: Checksum): Promise<void> {
+async function verifyChecksum(from: ByteReader, sum: Checksum): Promise<void> {
   const word = await from.take(4);
-  if (word.length < 4) throw cutOff(from);
+  if (word.length < 4) throw truncatedError(from);
   if (readWord(word) !== sum.value) throw new SaveFileError(`the record that ends at byte ${from.position} is damaged`);
 }
 
-function cutOff(from: ByteReader): SaveFileError {
+function truncatedError(from: ByteReader): SaveFileError {
   return new SaveFileError(`the file is cut off at byte ${from.position}`);
 }

@@ -19,23 +19,23 @@ export interface StoreHeader {
   maxObjects: number;
 }
 
-/** A record with an object. Records are numbered from 0 on, and this counts only objects. */
+/** An object record. Objects are numbered from 0 in file order. */
 export interface ObjectHeader {
   name?: string;
   /** Pins that last until an unpin. */
   pins?: number;
-  /** Whether the name keeps the object. */
+  /** Whether the object is pinned by its name. */
   pinnedByName?: true;
   /** Whether later objects may contain this one. */
   isContained?: true;
-  /** The numbers of the objects that it contains, in the order of its references. */
+  /** The numbers of the contained objects, in the order of this object's references. */
   contains?: number[];
   /** Lengths in bytes. */
   inband: number;
   buffers: number[];
 }
 
-/** The last record. Without it, the file is cut off. */
+/** The last record. A file without it is truncated. */
 export interface EndHeader {
   objects: number;
 }
@@ -52,19 +52,19 @@ export function unknownStartError(start: Uint8Array, explanation?: string): Save
   const version = /^plasmid save (\d+)/.exec(new TextDecoder().decode(start))?.[1];
   if (version === undefined || version === "1")
     return new SaveFileError(
-      `this is not a file of plasmid save${explanation === undefined ? "" : `: ${explanation}`}`,
+      `this file was not written by plasmid save${explanation === undefined ? "" : `: ${explanation}`}`,
     );
   return new SaveFileError(
     `the file has format version ${version}, but this release reads version 1: upgrade plasmid-store`,
   );
 }
 
-/** The checksum of a record, part by part. */
+/** A record's checksum, computed incrementally. */
 export class Checksum {
   value = 0;
 
   add(bytes: Uint8Array): void {
-    // One call of the function takes at most 4 GiB.
+    // `crc32` accepts at most 4 GiB per call.
     this.value = crc32(bytes, this.value);
   }
 }
@@ -100,5 +100,5 @@ export function decodeHeader(bytes: Uint8Array, at: number): StoreHeader | Objec
     if (isObject && isCount(pins) && typeof name === "string") return header as unknown as ObjectHeader;
     if (isCount(objects)) return header as unknown as EndHeader;
   }
-  throw new SaveFileError(`the record at byte ${at} is of no known kind: a newer version may have written it`);
+  throw new SaveFileError(`the record at byte ${at} has an unknown type: a newer version may have written it`);
 }

@@ -19,13 +19,15 @@ import {
 export interface Saved {
   objects: number;
   bytes: number;
-  /** Objects without name and pins that nothing saved contains: only running programs could find them. */
+  /** Number of objects skipped because they are unnamed, unpinned and not contained in a saved object. */
   left: number;
 }
 
 type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 
-/** Writes the objects of a store, with their names, pins and refs. `store` must be one of `openMessages`. */
+/**
+ * Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`.
+ */
 export async function saveStore(store: Store, to: ByteWriter, onObject: () => void = () => {}): Promise<Saved> {
   const saver = new Saver(store, to);
   const { capacity, maxObjects } = store.stats();
@@ -33,10 +35,10 @@ export async function saveStore(store: Store, to: ByteWriter, onObject: () => vo
   await saver.record({ store: store.name, capacity, maxObjects });
   const reachable = (info: ObjectInfo) =>
     (info.state === "sealed" || info.state === "spilled") &&
-    // Locks, channels and so on belong to programs that run.
+    // Locks, channels and other structures belong to running processes.
     info.structure === undefined &&
     (info.name !== undefined || info.pinned.forGood);
-  // Objects that others contain may be written before the list comes to them.
+  // A contained object may be written before the listing reaches it, so collect names and pins first.
   for (const info of store.objects()) if (info.contained > 0 && reachable(info)) saver.remember(info);
   let seen = 0;
   for (const info of store.objects()) {
@@ -74,7 +76,7 @@ class Saver {
       if (!isContained) this.#bindings.set(id, this.#bindingOf(info));
       await this.#copier.copy(this.#store.parse(info.ref), isContained, info.references === 0);
     } catch (error) {
-      // The object is gone since it was listed, or contains one that was freed.
+      // The object has been removed since it was listed, or contains one that was freed.
       if (!(error instanceof FreedError || error instanceof ObjectLostError || error instanceof ObjectNotFoundError))
         throw error;
     } finally {
@@ -107,9 +109,9 @@ class Saver {
   }
 
   #bindingOf({ ref, name, pins: all, pinned }: ObjectInfo): Binding {
-    // Some of several pins may end by themselves.
-    const lasting = all > 1 ? this.#pinsOf(this.#store.parse(ref)) : all;
-    const pins = pinned.forGood ? lasting - (pinned.byName ? 1 : 0) : 0;
+    // If there are several pins, some may be temporary. Only permanent ones are saved.
+    const permanent = all > 1 ? this.#pinsOf(this.#store.parse(ref)) : all;
+    const pins = pinned.forGood ? permanent - (pinned.byName ? 1 : 0) : 0;
     return {
       ...(name !== undefined && { name }),
       ...(pins > 0 && { pins }),
@@ -117,7 +119,7 @@ class Saver {
     };
   }
 
-  /** The pins that belong to no process. */
+  /** Counts the pins that no process owns. */
   #pinsOf(ref: ObjectRef): number {
     return this.#store.holders(ref).find(({ pid, kind }) => pid === 0 && kind === "pin")?.count ?? 0;
   }

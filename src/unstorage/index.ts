@@ -1,5 +1,5 @@
 /**
- * Lets unstorage, and with it Nitro and Nuxt, keep its values in a cache that all processes share.
+ * An unstorage driver (also for Nitro and Nuxt) backed by a cache that all processes share.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { Cache, type CacheOptions } from "../cache/index.ts";
  * @example `const options: PlasmidDriverOptions = { name: "pages", capacity: "16MiB" };`
  */
 export interface PlasmidDriverOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. No default. */
+  /** The name of the cache, as for `Cache.open`. Required. */
   name: string;
 }
 
@@ -33,10 +33,10 @@ export function plasmidDriver(options: PlasmidDriverOptions) {
   checkOnlyOptions(options, '{ name: "pages" }');
   const { name, ...settings } = options ?? {};
   const cache = Cache.open(name, settings);
-  // The ttl of unstorage is in seconds, and 0 is none.
-  const set = (key: string, value: unknown, given?: { ttl?: number }): void => {
-    if (cache.set(key, value, given?.ttl ? { ttl: given.ttl * 1000 } : undefined)) return;
-    // unstorage has no way to return that to the caller.
+  // unstorage's ttl is in seconds, and 0 means none.
+  const set = (key: string, value: unknown, setOptions?: { ttl?: number }): void => {
+    if (cache.set(key, value, setOptions?.ttl ? { ttl: setOptions.ttl * 1000 } : undefined)) return;
+    // unstorage has no way to report a rejected write to the caller.
     const what = `The cache ${shown(name)} has no space for ${shown(key)}, so that key has no value`;
     warnOnce(`unstorage ${name}`, () => `${what}. Raise its capacity.`);
   };

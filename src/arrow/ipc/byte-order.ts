@@ -28,7 +28,7 @@ export function toLittleEndian(type: TypeFacts, index: number, buffer: Uint8Arra
   return bytes;
 }
 
-/** The widths of the numbers in each element of a buffer. Empty for bitmaps, type ids and plain bytes. */
+/** The byte widths of the numbers in each element of a buffer. Empty for bitmaps, type ids and plain bytes. */
 function widthsOf(type: TypeFacts, index: number): readonly number[] {
   const isSizes = index === 2 && (type.typeId === Type.ListView || type.typeId === Type.LargeListView);
   if (index !== 1 && !isSizes) return [];

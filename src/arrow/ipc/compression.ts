@@ -5,7 +5,7 @@ import { decompressLz4 } from "./lz4.ts";
 /** A buffer of a compressed batch begins with its uncompressed length. */
 const PREFIX_BYTES = 8;
 
-/** The length of a buffer that the writer has left uncompressed. */
+/** The declared length that marks a buffer as stored uncompressed. */
 const UNCOMPRESSED = -1n;
 
 type Codec = (input: Uint8Array, length: number) => Uint8Array;
@@ -19,11 +19,11 @@ function decompressZstd(input: Uint8Array, length: number): Uint8Array {
     check(false);
   }
   check(output.length === length);
-  // A short result lies in a larger buffer, which would be stored with it.
+  // A short result is a view of a larger buffer, all of which would be stored with it.
   return output.buffer.byteLength === length ? new Uint8Array(output.buffer) : new Uint8Array(output);
 }
 
-/** The codec of a table `BodyCompression`. @throws RangeError */
+/** Returns the decompressor for a `BodyCompression` table. @throws RangeError */
 export function codecOf(compression: FlatTable): Codec {
   const codec = [decompressLz4, decompressZstd][compression.number(0, 1)];
   check(codec !== undefined && compression.number(1, 1) === 0);

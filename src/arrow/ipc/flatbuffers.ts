@@ -2,12 +2,12 @@ import { isUtf8 } from "node:buffer";
 
 // The part of FlatBuffers that Arrow's metadata needs.
 
-/** Each byte of metadata may be read so often. A damaged offset may lead to the same table again and again. */
+/** Read budget per byte of metadata. Corrupt offsets could otherwise revisit the same table without end. */
 const READS_PER_BYTE = 16;
 
 /** @throws RangeError, as a read past the end of a DataView does */
-export function check(isPossible: boolean): asserts isPossible {
-  if (!isPossible) throw new RangeError("the Arrow data is damaged or cut off");
+export function check(condition: boolean): asserts condition {
+  if (!condition) throw new RangeError("the Arrow data is damaged or cut off");
 }
 
 export const viewOf = (bytes: ArrayBufferView) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -50,7 +50,7 @@ export class FlatTable {
     return Array.from({ length }, (_, i) => new FlatTable(this.#source, first + i * 4));
   }
 
-  /** A vector of integers, or of structs with `members` integers each, flattened. */
+  /** Reads a vector of integers, or a flattened vector of structs with `members` integers each. */
   numbers(index: number, bytes: 4 | 8, members = 1): number[] {
     const { first, length } = this.#vector(index, bytes * members);
     const numbers: number[] = [];

@@ -8,7 +8,7 @@ const Flag = { DICTIONARY: 1, CONTENT_CHECKSUM: 4, CONTENT_SIZE: 8, BLOCK_CHECKS
 const UNCOMPRESSED_BLOCK = 2 ** 31;
 const MIN_MATCH = 4;
 
-/** A byte of input gives at most this many bytes of output. */
+/** LZ4's maximum compression ratio. */
 const MAX_RATIO = 255;
 
 /** Below this length, a loop is faster than a call that copies. */

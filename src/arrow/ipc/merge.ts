@@ -25,7 +25,7 @@ const INDEX_ARRAYS = {
 };
 
 /**
- * Gives all batches of a column the same dictionary, because a file cannot replace one.
+ * Merges each column's dictionaries into one, because the IPC file format doesn't allow replacing a dictionary.
  *
  * @throws InvalidArgumentError if the result would be too long, or contradict an ordered dictionary.
  */
@@ -61,7 +61,7 @@ function mergeColumn(field: StoredField, arrays: readonly StoredArray[]): readon
   const parts = originals.flat();
   if (parts.length <= 1 && originals.length <= 1) return arrays;
   if (lengthOf(parts) > MAX_MERGED_VALUES) throw cannotMerge(field, `they have more than ${MAX_MERGED_VALUES} values`);
-  const [dictionary, indexes] = unite(field.dictionary, mergeColumn(field.dictionary, parts));
+  const [dictionary, indexes] = mergeParts(field.dictionary, mergeColumn(field.dictionary, parts));
   const mappings = new Map<readonly StoredArray[], number[]>();
   let start = 0;
   for (const original of originals) {
@@ -79,7 +79,7 @@ function mergeColumn(field: StoredField, arrays: readonly StoredArray[]): readon
  * Returns a dictionary with the values of all parts, and the new index of each value. Strings and fixed-width values become one
  * part without duplicates, which polars and pandas need. Other types stay in their parts, which are written as deltas.
  */
-function unite(
+function mergeParts(
   field: StoredField,
   parts: readonly StoredArray[],
 ): [dictionary: readonly StoredArray[], indexes: number[]] {

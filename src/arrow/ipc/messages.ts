@@ -62,7 +62,7 @@ function readFile(bytes: Uint8Array): Messages {
   check(schema !== undefined);
   const blocks = [...footer.numbers(2, 8, 3), ...footer.numbers(3, 8, 3)];
   const messages: Message[] = [];
-  // Blocks that overlap could name the same message millions of times.
+  // Limit the total size: overlapping blocks could refer to the same message millions of times.
   for (let i = 0, total = 0; i < blocks.length; i += 3) {
     const message = messageAt(bytes, blocks[i]!);
     check(message !== undefined);
@@ -91,13 +91,13 @@ function messageAt(bytes: Uint8Array, start: number): Message | undefined {
 
 /** Checks that ignoring the `rest` of a stream loses no rows. @throws RangeError, InvalidArgumentError */
 export function checkRest(rest: Uint8Array): void {
-  // Too short for an end marker, so it is the start of a message that was cut off.
+  // Too short for an end marker, so it is the start of a truncated message.
   check(rest.length >= 4 || rest.every(byte => byte === 0));
   const view = viewOf(rest);
   if (rest.length < 16 || view.getInt32(0, true) !== CONTINUATION || view.getInt32(8, true) !== CONTINUATION) return;
   throw new InvalidArgumentError(
     "a second Arrow stream follows the end of the first",
     {},
-    "Put each stream on its own, or write all batches with one writer.",
+    "Store each stream separately, or write all batches with one writer.",
   );
 }

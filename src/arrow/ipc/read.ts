@@ -10,11 +10,13 @@ import { isBigEndian, readSchema } from "./schema.ts";
 
 // The libraries' own readers trust the lengths in the metadata, and each of them misreads or refuses some valid input.
 
-/** The most that the compressed buffers of a stream or file may expand to. It is also the limit for uncompressed input. */
+/** Maximum decompressed size of a stream or file. Matches the limit for uncompressed input. */
 const MAX_DECOMPRESSED_BYTES = 2 ** 32;
 
 export interface IpcArray extends StoredArray {
-  /** How many values of the dictionary precede the array in a stream. Later deltas add more, which it must not use. */
+  /**
+   * The dictionary's length when this array appeared in the stream. The array must not use values from later deltas.
+   */
   readonly dictionaryLength?: number;
 }
 
@@ -57,7 +59,9 @@ export class IpcReader {
       .reduce((sum, length) => sum + length, 0);
   }
 
-  /** Reads the record batches, once. `checkBatches` must accept them before they are used. @throws as the constructor */
+  /**
+   * Reads the record batches. Call only once, and validate the result with `checkBatches`. @throws as the constructor
+   */
   read(): StoredBatch[] {
     if ((this.convertedBytes ?? 0) > MAX_DECOMPRESSED_BYTES) {
       throw new InvalidArgumentError(
@@ -101,7 +105,7 @@ export class IpcReader {
   #array(field: StoredField, body: Body): IpcArray {
     const type = parseFormat(field.format);
     const [length, nulls] = body.nextNode();
-    // Until version 5, unions and runs had a bitmap of their own.
+    // Before metadata version 5, unions and run-end encoded arrays had a validity bitmap.
     if (!hasValidity(type) && type.typeId !== Type.Null && body.message.version < Version.V5) {
       body.nextBuffer();
       check(nulls === 0);
@@ -150,12 +154,12 @@ class Body {
     check(this.length >= 0 && (this.#nodes[0] ?? this.length) === this.length);
     const compression = batch.table(3);
     this.codec = compression && codecOf(compression);
-    // Until version 4, a page number came before the offset and the length.
+    // Before metadata version 4, a page number preceded the offset and the length.
     const members = version < Version.V4 ? 3 : 2;
     const regions = batch.numbers(2, 8, members);
     for (let i = members - 2, total = 0; i < regions.length; i += members) {
       const [offset, length] = [regions[i]!, regions[i + 1]!];
-      // Buffers that overlap could make a short body take any amount of time.
+      // Limit the total size: overlapping buffers could make a small body arbitrarily slow to process.
       total += length;
       check(offset >= 0 && length >= 0 && offset + length <= body.length && total <= body.length);
       this.buffers.push(body.subarray(offset, offset + length));

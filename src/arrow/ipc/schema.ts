@@ -7,7 +7,7 @@ import { check, type Fields, type FlatTable } from "./flatbuffers.ts";
 
 type Parameter = readonly [name: keyof TypeFacts, bytes: 1 | 2 | 4, fallback?: number];
 
-/** The integers with which the table of a type begins. */
+/** The leading integer fields of each type's FlatBuffers table. */
 const PARAMETERS: Readonly<Record<number, readonly Parameter[]>> = {
   [Type.Int]: [
     ["bitWidth", 4],
@@ -34,10 +34,13 @@ const PARAMETERS: Readonly<Record<number, readonly Parameter[]>> = {
 
 const LISTS: readonly number[] = [Type.List, Type.LargeList, Type.ListView, Type.LargeListView, Type.FixedSizeList];
 
-/** The largest decimals have 76 digits. The libraries compute a power of ten. */
+/** Bounds the power of ten that the libraries compute from the scale. The largest decimals have 76 digits. */
 const MAX_SCALE = 1000;
 
-/** Reads a schema, and notes the id of each dictionary-encoded field in `ids`. @throws RangeError, InvalidArgumentError */
+/**
+ * Reads a schema, and records the id of each dictionary-encoded field in `ids`. @throws RangeError,
+ * InvalidArgumentError
+ */
 export function readSchema(schema: FlatTable, ids: Map<StoredField, bigint>): StoredSchema {
   return { fields: schema.tables(1).map(field => readField(field, ids)), ...readMetadata(schema, 2) };
 }
@@ -121,7 +124,7 @@ function writeField(field: StoredField, ids: Map<StoredField, number>): Fields {
     throw new InvalidArgumentError(
       `column ${JSON.stringify(field.name)} is a dictionary of a dictionary, which Arrow's IPC format cannot describe`,
       {},
-      "Read the table in a program.",
+      "Read the table through the API instead.",
     );
   }
   if (field.dictionary !== undefined) ids.set(field, ids.size);

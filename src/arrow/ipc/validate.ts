@@ -6,15 +6,16 @@ import { MAX_INLINE_BYTES, VIEW_BYTES } from "../texts.ts";
 import { viewOf } from "./flatbuffers.ts";
 import type { IpcArray } from "./read.ts";
 
-/** The null count of a writer that has not counted. */
+/** The null count that means "not computed". */
 const UNKNOWN = -1;
 
 /** The maximum precision of a decimal, by its width in bits. */
 const MAX_DIGITS: Readonly<Record<number, number>> = { 32: 9, 64: 18, 128: 38, 256: 76 };
 
 /**
- * Checks every position that the rows of a table refer to, in linear time, because readers follow them unchecked. `checkBatches` must have
- * accepted the table. Plain values are not checked: common writers exceed their ranges, as with a time of 24:00 or a date that is not midnight.
+ * Bounds-checks all offsets and indexes in a table, in linear time, because readers follow them unchecked. The table
+ * must already have passed `checkBatches`. Plain values are not checked: common writers exceed their ranges, for
+ * example with a time of 24:00 or a date that is not midnight.
  *
  * @throws InvalidArgumentError
  */
@@ -62,7 +63,7 @@ function nullsFault({ length, nullCount, buffers: [validity] }: StoredArray, isE
   return isRight ? undefined : `it declares ${nullCount} nulls, but has ${found}`;
 }
 
-/** Describes the first fault of an array, apart from those of its children. */
+/** Describes the first error in an array, not counting its children. */
 function faultOf(
   { format, children = [] }: StoredField,
   array: StoredArray,
@@ -165,7 +166,7 @@ function runsFault({ length, children }: StoredArray, width: number): string | u
   return previous < length ? `its runs cover ${previous} of ${length} elements` : undefined;
 }
 
-/** A signed integer. One of 8 bytes is rounded above 2 ** 53, far beyond any valid position. */
+/** Reads a signed integer. 64-bit values are rounded above 2 ** 53, far beyond any valid position. */
 function integerAt(view: DataView, index: number, width: number): number {
   const at = index * width;
   if (width === 4) return view.getInt32(at, true);
