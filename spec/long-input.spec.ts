@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { attributedImports, rewrite } from "../src/capture/rewrite.ts";
-import { shorten } from "../src/capture/shorten.ts";
+import { stripDocComments } from "../src/capture/shorten.ts";
 import { collectSettings, resolveSettings } from "../src/server/settings/resolve.ts";
 import { parseSize } from "../src/store/size.ts";
 import { temporaryFolder } from "./support/program.ts";
@@ -27,7 +27,7 @@ test("modules with long runs of one token are scanned", () => {
   expect(rewrite(`f("${")".repeat(1_000_000)}")`, "/module.ts", "/runtime.ts")).toBeNull();
   expect(attributedImports(`"a" with${SPACES}; import b from "b" with { type: "text" };`)).toEqual(["b"]);
   const unclosed = `export const text = \`\n${"/** \n".repeat(200_000)}\`;`;
-  expect(shorten(unclosed, new Bun.Transpiler({ loader: "ts" }))).toBe(unclosed);
+  expect(stripDocComments(unclosed, new Bun.Transpiler({ loader: "ts" }))).toBe(unclosed);
 });
 
 test.each([

@@ -199,7 +199,7 @@ describe("invalid Arrow input", () => {
     const column = (maxBatchRows: number) =>
       flechette.columnFromArray([1, 2, 3, 4], flechette.int32(), { maxBatchRows }) as never;
     expect(() => encode(flechette.tableFromColumns({ x: column(2), y: column(3) }))).toThrow(
-      "parts of different lengths",
+      "batches of different lengths",
     );
   });
 });

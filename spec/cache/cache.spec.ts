@@ -1,7 +1,7 @@
 import { describe, expect, jest, spyOn, test } from "bun:test";
-import { FIGURES, Figures } from "../../src/cache/figures.ts";
 import { deepFreeze } from "../../src/cache/freeze.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
+import { STATS_NAME, StatsRecorder } from "../../src/cache/stats.ts";
 import {
   BadNameError,
   EncodeError,
@@ -131,8 +131,8 @@ describe("expiry", () => {
   test("a value with a ttl expires when the clock restarts, as after a restart of the machine", () => {
     const cache = freshCache<number>({ ttl: "1m" });
     using store = Store.open(`cache/${cache.name}`, { directory });
-    const figures = store.internals.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true })!;
-    const { clockLead } = new Figures(figures);
+    const figures = store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, stays: true })!;
+    const { clockLead } = new StatsRecorder(figures);
     clockLead[0] = 86_400_000;
     cache.set("key", 1);
     cache.set("lasting", 2, { ttl: Infinity });
@@ -243,8 +243,8 @@ describe("shared values", () => {
     const value = cache.get("key")!;
     expect(cache.get("key")).toBe(value);
     expect(() => value.list.push(2)).toThrow(TypeError);
-    expect(() => value.map.set(1, 3)).toThrow(/cannot change/);
-    expect(() => value.made.setTime(1)).toThrow(/cannot change/);
+    expect(() => value.map.set(1, 3)).toThrow(/cannot be modified/);
+    expect(() => value.made.setTime(1)).toThrow(/cannot be modified/);
     writer.set("key", { list: [2], map: new Map(), made: new Date(1) });
     expect(cache.get("key")!.list).toEqual([2]);
     writer.delete("key");
@@ -264,9 +264,9 @@ describe("shared values", () => {
     const { frozen, sealed, url, headers, pattern } = cache.get("key")!;
     expect(() => frozen.list.push(2)).toThrow(TypeError);
     expect(() => sealed.get(1)!.push(2)).toThrow(TypeError);
-    expect(() => Object.assign(url, { pathname: "/b" })).toThrow(/cannot change/);
-    expect(() => url.searchParams.set("b", "2")).toThrow(/cannot change/);
-    expect(() => headers.set("a", "2")).toThrow(/cannot change/);
+    expect(() => Object.assign(url, { pathname: "/b" })).toThrow(/cannot be modified/);
+    expect(() => url.searchParams.set("b", "2")).toThrow(/cannot be modified/);
+    expect(() => headers.set("a", "2")).toThrow(/cannot be modified/);
     expect([url.href, headers.get("a"), "banana".replace(pattern, "o")]).toEqual([made.url.href, "1", "bonono"]);
     expect(cache.set("again", cache.get("key")!)).toBe(true);
     expect(cache.get("again")!.url.href).toBe(made.url.href);

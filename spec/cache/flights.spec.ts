@@ -1,18 +1,18 @@
 import { expect, test } from "bun:test";
-import { type Arrived, Flights, type Job } from "../../src/cache/flights.ts";
+import { type ComputeRequest, Flights, type Outcome } from "../../src/cache/flights.ts";
 import { claimBytes } from "../../src/store/shared/claims.ts";
 import { StructureKind } from "../../src/store/shared/structures.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 
 cleanUpAfterEach();
 
-const job = (run: () => Promise<unknown>, arrived: () => Arrived | undefined): Job => ({
+const job = (run: () => Promise<unknown>, arrived: () => Outcome | undefined): ComputeRequest => ({
   id: 1,
   name: "key",
   hardTimeout: 10_000,
   isRefresh: false,
   run,
-  arrived,
+  storedOutcome: arrived,
   isOutdated: () => false,
   fail: () => {},
   onWait: () => {},

@@ -12,9 +12,9 @@ import {
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Cache } from "../../src/capture/cache.ts";
-import { Program } from "../../src/capture/program.ts";
+import { FileLog } from "../../src/capture/file-log.ts";
 import { Sources } from "../../src/capture/sources.ts";
-import { programName, versionOf } from "../../src/capture/start.ts";
+import { logName, versionOf } from "../../src/capture/start.ts";
 import { runProgram, temporaryFolder } from "../support/program.ts";
 
 const FILTER = /\.ts$/;
@@ -22,7 +22,7 @@ const RUNTIME = "/runtime.ts";
 
 /** Returns the sources of a program that starts with this cache, and the files that it knows from earlier starts. */
 function started(cache: Cache) {
-  const files = new Program(cache, programName(versionOf(RUNTIME), FILTER)).files();
+  const files = new FileLog(cache, logName(versionOf(RUNTIME), FILTER)).files();
   const sources = new Sources(FILTER, RUNTIME, cache);
   sources.remember(files);
   return { sources, known: files.map(({ path }) => path) };
@@ -129,15 +129,15 @@ test("a program's log is compacted when it has many blocks, and is read up to th
   Bun.sleepSync(150); // the cache does not trust files that were written just now
   const text = Buffer.from("a text\n");
   const files = paths.map((path, i) => ({ path, text: i % 2 === 0 ? text : null, attributed: ["./a.txt"] }));
-  for (const file of files) new Program(cache, "log").add(file);
+  for (const file of files) new FileLog(cache, "log").add(file);
   const read = () =>
-    new Program(cache, "log").files().map(({ path, text, attributed }) => ({ path, text, attributed }));
+    new FileLog(cache, "log").files().map(({ path, text, attributed }) => ({ path, text, attributed }));
   const before = cache.read("log")!.length;
   expect(read()).toEqual(files);
   expect(cache.read("log")!.length).toBeLessThan(before);
   expect(read()).toEqual(files);
   const added = { path: join(folder.path, "0.ts"), text: null, attributed: [] };
-  new Program(cache, "log").add(added);
+  new FileLog(cache, "log").add(added);
   cache.append("log", Buffer.from("1 2\n[]"));
   for (const _ of ["damaged", "in order"]) expect(read()).toEqual([added, ...files.slice(1)]);
 });

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { compiled } from "../../src/capture/compiled.ts";
+import { markAsTranspiled } from "../../src/capture/compiled.ts";
 import { runProgram, temporaryFolder } from "../support/program.ts";
 
 const MODULE = `import { a } from "./a.js";
@@ -13,7 +13,7 @@ export const f = () => /* now */ k.map(String);
 `;
 
 test("a module that the compiler would not change is marked as compiled, and its code keeps its position", () => {
-  const [mark, ...lines] = compiled(MODULE, "/module.js")!.split("\n");
+  const [mark, ...lines] = markAsTranspiled(MODULE, "/module.js")!.split("\n");
   expect(mark).toBe("// @bun");
   const expected = [
     'import { a } from "./a.js";',
@@ -29,7 +29,7 @@ test("a module that the compiler would not change is marked as compiled, and its
 });
 
 test("a module that the compiler changes is not marked as compiled", () => {
-  expect(compiled(MODULE, "/module.ts")).toBeNull();
+  expect(markAsTranspiled(MODULE, "/module.ts")).toBeNull();
   const changed = [
     "console.log(k);",
     "if (process.env.NODE_ENV) k();",
@@ -46,7 +46,7 @@ test("a module that the compiler changes is not marked as compiled", () => {
     "export const size = DEFINED;",
     "export default function () { return k }",
   ];
-  for (const text of changed) expect([text, compiled(MODULE + text, "/module.js")]).toEqual([text, null]);
+  for (const text of changed) expect([text, markAsTranspiled(MODULE + text, "/module.js")]).toEqual([text, null]);
 });
 
 test("an error in a marked module shows the original lines, and its functions are sent without comments", async () => {

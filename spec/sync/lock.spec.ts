@@ -235,7 +235,7 @@ test("a killed owner leaves its lock to the next process, and a stopped owner ke
   await using waiter = await startActor(store);
   const { token } = await owner.ask("acquire", "job");
   const error = await Lock.acquire(store, "job", { timeoutMs: 10 }).catch(error => error);
-  expect(error.message).toContain(`process ${owner.pid} has it`);
+  expect(error.message).toContain(`process ${owner.pid} holds it`);
   owner.signal("SIGSTOP");
   expect(await Lock.acquire(store, "job", { timeoutMs: 250 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
   const next = waiter.ask("acquire", "job");

@@ -12,7 +12,7 @@ export function bitsOf(bitmap: Uint8Array, start: number, length: number): Uint8
 export const hasBit = (bitmap: Uint8Array, index: number) => (bitmap[index >> 3]! & (1 << (index % 8))) !== 0;
 
 /** Returns how many of the first `length` bits are 0. */
-export function zeros(bitmap: Uint8Array, length: number): number {
+export function countZeros(bitmap: Uint8Array, length: number): number {
   let ones = 0;
   for (let i = 0; i < length >> 3; i++) ones += popcount(bitmap[i]!);
   if (length % 8 !== 0) ones += popcount(bitmap[length >> 3]! & ((1 << (length % 8)) - 1));

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { elementBytes, hasValidity, isBinary, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
+import { elementBytes, hasValidity, isBinary, offsetBytes, parseFormat, Type, type TypeInfo } from "./format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
 /**
@@ -32,7 +32,8 @@ function checkColumn(field: StoredField, column: StoredArray, needed: number, ch
   for (const [i, bytes] of sizes.entries()) checkBuffer(field, column, i, bytes);
   if (length > 0 && isBinary(type)) checkBuffer(field, column, 2, lastOffset(type, column));
   const childFields = field.children ?? [];
-  if (children.length !== childFields.length) throw damaged(field, `${children.length} children of ${childFields.length}`);
+  if (children.length !== childFields.length)
+    throw damaged(field, `${children.length} children of ${childFields.length}`);
   for (const [i, child] of children.entries()) checkColumn(childFields[i]!, child, minElements(type, length), checked);
   if (field.dictionary === undefined || checked.get(field) === dictionary) return;
   checked.set(field, dictionary);
@@ -45,13 +46,13 @@ function checkBuffer(field: StoredField, { buffers }: StoredArray, index: number
   if (found < bytes) throw damaged(field, `${found} bytes of ${bytes} in buffer ${index}`);
 }
 
-function lastOffset(type: TypeFacts, { length, buffers }: StoredArray): number {
+function lastOffset(type: TypeInfo, { length, buffers }: StoredArray): number {
   const offsets = new DataView(buffers[1]!.buffer, buffers[1]!.byteOffset);
   return offsetBytes(type) === 8 ? Number(offsets.getBigUint64(length * 8, true)) : offsets.getUint32(length * 4, true);
 }
 
 /** The minimum size of each buffer after the validity bitmap. Buffers addressed by offsets may have any size. */
-function minBytes(type: TypeFacts, length: number): number[] {
+function minBytes(type: TypeInfo, length: number): number[] {
   switch (type.typeId) {
     case Type.Bool:
       return [Math.ceil(length / 8)];
@@ -81,7 +82,7 @@ function minBytes(type: TypeFacts, length: number): number[] {
 }
 
 /** The minimum length of each child array. Children addressed by offsets may have any length. */
-function minElements(type: TypeFacts, length: number): number {
+function minElements(type: TypeInfo, length: number): number {
   if (type.typeId === Type.FixedSizeList) return length * type.stride!;
   return type.typeId === Type.Struct || (type.typeId === Type.Union && type.mode === 0) ? length : 0;
 }

@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { bitsOf, zeros } from "./bits.ts";
-import { elementBytes, hasValidity, offsetBytes, parseFormat, Type, type TypeFacts } from "./format.ts";
+import { sliceBinaryViews } from "./binary-views.ts";
+import { bitsOf, countZeros } from "./bits.ts";
+import { elementBytes, hasValidity, offsetBytes, parseFormat, Type, type TypeInfo } from "./format.ts";
 import type { Elements, StoredArray, StoredField } from "./stored.ts";
-import { shownTexts } from "./dataBuffers.ts";
 
 type Offsets = Int32Array | BigInt64Array;
 
@@ -45,7 +45,7 @@ export class ChunkWriter {
     if (validity !== undefined) buffers.unshift(validity);
     return {
       length,
-      nullCount: type.typeId === Type.Null ? length : validity ? zeros(validity, length) : 0,
+      nullCount: type.typeId === Type.Null ? length : validity ? countZeros(validity, length) : 0,
       buffers,
       ...(children.length > 0 && { children }),
       ...(field.dictionary !== undefined && { dictionary: this.#dictionary(field.dictionary, chunk.dictionary) }),
@@ -65,7 +65,7 @@ export class ChunkWriter {
   /** Returns the buffers that follow the validity bitmap, and the child arrays. */
   #contents(
     field: StoredField,
-    type: TypeFacts,
+    type: TypeInfo,
     chunk: Chunk,
     start: number,
     length: number,
@@ -88,7 +88,7 @@ export class ChunkWriter {
       }
       case Type.BinaryView:
       case Type.Utf8View:
-        return [shownTexts(values as Uint8Array, chunk.dataBuffers ?? [], start, length, validity), []];
+        return [sliceBinaryViews(values as Uint8Array, chunk.dataBuffers ?? [], start, length, validity), []];
       case Type.List:
       case Type.LargeList:
       case Type.Map: {
@@ -137,17 +137,19 @@ export class ChunkWriter {
 function validityOf({ validity, nullCount, firstBit }: Chunk, start: number, length: number): Uint8Array | null {
   if (nullCount === 0 || length === 0 || !validity || validity.length === 0) return null;
   const bits = bitsOf(validity, firstBit + start, length);
-  return zeros(bits, length) === 0 ? null : bits;
+  return countZeros(bits, length) === 0 ? null : bits;
 }
 
 /** Returns the offsets of a row range, rebased to 0, and the range of elements that they cover. */
-function offsetsOf(type: TypeFacts, { offsets }: Chunk, start: number, length: number) {
+function offsetsOf(type: TypeInfo, { offsets }: Chunk, start: number, length: number) {
   if (length === 0) return { offsets: new (offsetBytes(type) === 8 ? BigInt64Array : Int32Array)(1), first: 0, end: 0 };
   const sliced = offsets!.subarray(start, start + length + 1);
   const [first, end] = [Number(sliced[0]), Number(sliced[length])];
   if (first === 0) return { offsets: sliced, first, end };
   const rebased =
-    sliced instanceof BigInt64Array ? sliced.map(offset => offset - BigInt(first)) : sliced.map(offset => offset - first);
+    sliced instanceof BigInt64Array
+      ? sliced.map(offset => offset - BigInt(first))
+      : sliced.map(offset => offset - first);
   return { offsets: rebased, first, end };
 }
 

@@ -32,7 +32,7 @@ export const Type = {
 } as const;
 
 /** The parameters of a type, without its children. */
-export interface TypeFacts {
+export interface TypeInfo {
   readonly typeId: number;
   readonly bitWidth?: number;
   readonly signed?: boolean;
@@ -51,7 +51,7 @@ export interface TypeFacts {
 const UNITS = "smun";
 
 /** The format string of a type, as in Arrow's C data interface. */
-export function formatOf(type: TypeFacts): string {
+export function formatOf(type: TypeInfo): string {
   const { bitWidth = 0, precision = 0, scale = 0, unit = 0, stride = 0 } = type;
   switch (type.typeId) {
     case Type.Null:
@@ -114,7 +114,7 @@ export function formatOf(type: TypeFacts): string {
 }
 
 const units = [0, 1, 2, 3];
-const plain: readonly TypeFacts[] = [
+const plain: readonly TypeInfo[] = [
   ...[8, 16, 32, 64].flatMap(bitWidth => [true, false].map(signed => ({ typeId: Type.Int, bitWidth, signed }))),
   ...[0, 1, 2].map(precision => ({ typeId: Type.Float, precision })),
   ...[0, 1].map(unit => ({ typeId: Type.Date, unit })),
@@ -126,7 +126,7 @@ const plain: readonly TypeFacts[] = [
 ].map(facts => (typeof facts === "number" ? { typeId: facts } : facts));
 const byFormat = new Map(plain.map(facts => [formatOf(facts), facts]));
 
-export function parseFormat(format: string): TypeFacts {
+export function parseFormat(format: string): TypeInfo {
   const known = byFormat.get(format);
   if (known !== undefined) return known;
   const colon = String(format).indexOf(":");
@@ -147,7 +147,7 @@ export function parseFormat(format: string): TypeFacts {
 }
 
 /** Bytes per element of a fixed-width type; 0 for all other types. */
-export function elementBytes({ typeId, bitWidth = 0, precision = 0, unit = 0, stride = 0 }: TypeFacts): number {
+export function elementBytes({ typeId, bitWidth = 0, precision = 0, unit = 0, stride = 0 }: TypeInfo): number {
   switch (typeId) {
     case Type.Int:
     case Type.Time:
@@ -175,12 +175,12 @@ const withOffsets = new Set<number>([
 ]);
 
 /** Whether arrays of a type have offsets into their elements or children. */
-export function hasOffsets({ typeId, mode }: TypeFacts): boolean {
+export function hasOffsets({ typeId, mode }: TypeInfo): boolean {
   return withOffsets.has(typeId) || (typeId === Type.Union && mode === 1);
 }
 
 /** The bytes of one offset, for a type that has offsets. */
-export function offsetBytes({ typeId }: TypeFacts): 4 | 8 {
+export function offsetBytes({ typeId }: TypeInfo): 4 | 8 {
   const isLarge =
     typeId === Type.LargeBinary ||
     typeId === Type.LargeUtf8 ||
@@ -190,22 +190,22 @@ export function offsetBytes({ typeId }: TypeFacts): 4 | 8 {
 }
 
 /** Whether arrays of a type have a validity bitmap. */
-export function hasValidity({ typeId }: TypeFacts): boolean {
+export function hasValidity({ typeId }: TypeInfo): boolean {
   return typeId !== Type.Null && typeId !== Type.Union && typeId !== Type.RunEndEncoded;
 }
 
 /** Whether a type has offsets into a buffer of bytes. */
-export function isBinary({ typeId }: TypeFacts): boolean {
+export function isBinary({ typeId }: TypeInfo): boolean {
   return typeId === Type.Binary || typeId === Type.Utf8 || typeId === Type.LargeBinary || typeId === Type.LargeUtf8;
 }
 
 /** Whether a type is BinaryView or Utf8View, which have a variable number of data buffers. */
-export function isView({ typeId }: TypeFacts): boolean {
+export function isView({ typeId }: TypeInfo): boolean {
   return typeId === Type.BinaryView || typeId === Type.Utf8View;
 }
 
 /** The number of buffers in an array of a type, including the validity bitmap but not the data buffers of views. */
-export function bufferCount(type: TypeFacts): number {
+export function bufferCount(type: TypeInfo): number {
   switch (type.typeId) {
     case Type.Null:
     case Type.RunEndEncoded:

@@ -8,8 +8,8 @@ import { checkBatches } from "./check.ts";
 import { type Flechette, FlechetteLibrary, type FlechetteOptions } from "./flechette.ts";
 import { IpcReader } from "./ipc/read.ts";
 import type { Library } from "./library.ts";
-import { carryOwnBytes } from "./own-bytes.ts";
 import type { StoredBatch, StoredSchema } from "./stored.ts";
+import { trimBuffers } from "./trim-buffers.ts";
 
 export type { ApacheArrow } from "./apache.ts";
 export type { Flechette, FlechetteOptions } from "./flechette.ts";
@@ -36,7 +36,7 @@ export function useArrow(library: ApacheArrow | Flechette, options: FlechetteOpt
   Object.defineProperty(used.prototype, Symbol.for("plasmid.reduce"), {
     value(this: object) {
       const [schema, batches] = used.store(this);
-      carryOwnBytes(batches);
+      trimBuffers(batches);
       return [tableOf, [schema, batches]];
     },
     configurable: true,

@@ -1,4 +1,4 @@
-import { formatOf, Type, type TypeFacts } from "./format.ts";
+import { formatOf, Type, type TypeInfo } from "./format.ts";
 import type { StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
 /** An adapter for an Arrow library. */
@@ -20,7 +20,7 @@ export interface LibraryField {
 }
 
 /** A column type in either library. Some parameters appear twice because apache-arrow names them differently. */
-export interface LibraryType extends TypeFacts {
+export interface LibraryType extends TypeInfo {
   readonly children?: readonly LibraryField[] | null;
   readonly dictionary?: LibraryType;
   readonly indices?: LibraryType;
@@ -53,6 +53,6 @@ export function describe({ name, type, nullable, metadata }: LibraryField): Stor
 }
 
 /** Copies the parameters by name, because some are getters that a spread would skip. */
-function factsOf({ typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds }: LibraryType): TypeFacts {
+function factsOf({ typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds }: LibraryType): TypeInfo {
   return { typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds };
 }

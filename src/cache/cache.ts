@@ -10,32 +10,35 @@ import { aborted, checkSignal } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
 import { decodedBytesOf, Entries, storeNameOf } from "./entries.ts";
 import type { Entry } from "./entry.ts";
-import { type CacheStats, cacheStatsOf, Figure } from "./figures.ts";
-import type { Arrived, Job } from "./flights.ts";
+import type { ComputeRequest, Outcome } from "./flights.ts";
 import { deepFreeze } from "./freeze.ts";
 import { EntryNames } from "./names.ts";
 import {
   CALL_OPTION_NAMES,
   type CacheOptions,
   type ComputeContext,
+  type Durations,
+  durationsOf,
   type GetOrSetOptions,
   OPEN_OPTION_NAMES,
   type SetOptions,
-  type Times,
   tagsOf,
-  timesOf,
 } from "./options.ts";
+import { type CacheStats, cacheStatsOf, Stat } from "./stats.ts";
 
 const NO_SLOTS: readonly number[] = [];
 
-const KEPT_NAMESPACES = 64;
+const MAX_CACHED_NAMESPACES = 64;
 
-/** The id of the last computation that has returned each object. If a later one reuses it, the caller of the earlier one gets the stored value. */
+/**
+ * For each object, the id of the last computation that returned it. If a later computation reuses the object, the
+ * earlier one's caller gets the stored value instead.
+ */
 const lastReturnedBy = new WeakMap<object, number>();
 let jobCount = 0;
 
 /**
- * A value with its times.
+ * A cached value with its expiry state.
  *
  * @example
  * ```ts
@@ -47,9 +50,9 @@ let jobCount = 0;
  */
 export interface CachedEntry<T> {
   readonly value: T;
-  /** The value has expired, but `getOrSet` may still give it: see `grace`. */
+  /** True if the value has expired but is within its `grace` period, so that `getOrSet` may still return it. */
   readonly isStale: boolean;
-  /** Milliseconds until it expires; 0 if it has. */
+  /** Milliseconds until the value expires; 0 if it has expired. */
   readonly remainingTtl: number;
 }
 
@@ -65,22 +68,22 @@ export interface CachedEntry<T> {
  * ```
  */
 export class Cache<T = unknown> implements Disposable {
-  /** As given to `open`. */
+  /** The name passed to `open`. */
   readonly name: string;
   readonly #entries: Entries;
   readonly #names: EntryNames;
-  readonly #times: Times;
-  /** The slots of this namespace and of those around it. */
+  readonly #times: Durations;
+  /** The invalidation slots of the enclosing namespaces and of this one, outermost first. */
   readonly #levels: readonly number[];
   readonly #decoded: DecodedEntries;
   readonly #isNamespace: boolean;
-  /** Those that the program has asked for, because it may ask in each call. */
+  /** Child namespaces, cached because an application may call `namespace()` on every request. */
   readonly #namespaces = new Map<string, Cache>();
 
   private constructor(
     name: string,
     entries: Entries,
-    times: Times,
+    times: Durations,
     decoded: DecodedEntries,
     parent?: Cache,
     names = new EntryNames(),
@@ -99,9 +102,9 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Opens the cache of this name, or makes it. It is the store `cache/<name>`.
+   * Opens the cache with this name, creating it if necessary. It lives in the store `cache/<name>`.
    *
-   * @throws InvalidArgumentError, and as `Store.open`.
+   * @throws InvalidArgumentError, and the errors of `Store.open`.
    * @example
    * ```ts
    * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close", ttl: "1m" });
@@ -109,27 +112,27 @@ export class Cache<T = unknown> implements Disposable {
    */
   static open<T = unknown>(name: string, options?: CacheOptions): Cache<T> {
     checkOnlyOptions(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
-    const given = options ?? {};
+    const settings = options ?? {};
     for (const option of ["tags", "signal"] as const) {
-      if ((given as GetOrSetOptions)[option] === undefined) continue;
-      OPEN_OPTION_NAMES.warnOnce(option, `Cache.open ignores the option "${option}". Give it to each call.`);
+      if ((settings as GetOrSetOptions)[option] === undefined) continue;
+      OPEN_OPTION_NAMES.warnOnce(option, `Cache.open ignores the option "${option}". Pass it to each call.`);
     }
-    const { decoded = "fresh" } = given;
+    const { decoded = "fresh" } = settings;
     if (decoded !== "fresh" && decoded !== "shared") {
-      throw new InvalidArgumentError(`decoded is ${shown(decoded)}`, {}, 'give "fresh" or "shared"');
+      throw new InvalidArgumentError(`decoded is ${shown(decoded)}`, {}, 'use "fresh" or "shared"');
     }
-    const times = timesOf(given);
-    const kept = new DecodedEntries(decodedBytesOf(given), decoded === "shared");
-    const entries = new Entries(name, given);
-    if (kept.isShared) entries.store.internals.node.onNeedOfSpace(() => kept.dropArrays());
-    return new Cache<T>(name, entries, times, kept);
+    const times = durationsOf(settings);
+    const decodedEntries = new DecodedEntries(decodedBytesOf(settings), decoded === "shared");
+    const entries = new Entries(name, settings);
+    if (decodedEntries.isShared) entries.store.internals.node.onNeedOfSpace(() => decodedEntries.dropArrays());
+    return new Cache<T>(name, entries, times, decodedEntries);
   }
 
   /**
-   * Ends the cache for every process.
+   * Destroys the cache for all processes.
    *
    * @param options.directory An absolute path. Default: as for `open`.
-   * @throws StoreNotFoundError if there is none.
+   * @throws StoreNotFoundError if the cache does not exist.
    * @example
    * ```ts
    * Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" }).close();
@@ -142,19 +145,21 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * The value of a key if it is fresh; otherwise undefined. `entry` tells a missing value from one that is undefined.
+   * Returns the value of a key if it is fresh, and otherwise undefined. Use `entry` to distinguish a miss from a cached
+   * `undefined`.
    *
    * @example `console.log(cache.get("/users"), cache.get("/nothing")); // text undefined`
    */
   get(key: string): T | undefined {
     const entry = this.#read(key);
     const isHit = entry?.isFresh === true;
-    this.#entries.figures.count(isHit ? Figure.HITS : Figure.MISSES);
+    this.#entries.counters.count(isHit ? Stat.HITS : Stat.MISSES);
     return isHit ? (entry.value as T) : undefined;
   }
 
   /**
-   * The value with its times, also within its `grace`. Undefined if there is none.
+   * Returns the value and its expiry state, even if it is stale but within its `grace` period. Returns undefined on a
+   * miss.
    *
    * @example `console.log(cache.entry("/users")?.isStale); // false`
    */
@@ -166,7 +171,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * True if the key has a fresh value.
+   * Returns whether the key has a fresh value.
    *
    * @example `console.log(cache.has("/users")); // true`
    */
@@ -175,7 +180,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Milliseconds until the value expires: 0 if it has, `Infinity` without a ttl, undefined if there is none.
+   * Returns the milliseconds until the value expires: 0 if it is stale, `Infinity` without a ttl, undefined if missing.
    *
    * @example `console.log(cache.remainingTtl("/users")); // Infinity`
    */
@@ -184,7 +189,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Stores a value. Returns false if there is no space for it: then the key has no value.
+   * Stores a value. If there is no space, removes the key's old value and returns false.
    *
    * @throws InvalidArgumentError; EncodeError if the value can't be encoded.
    * @example `cache.set("/groups", "text", { ttl: "30s", tags: ["groups"] });`
@@ -195,10 +200,11 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * The value of a key. If it is missing, `compute` makes it, once in all processes and threads: the others wait for it. If the process that
-   * computes it dies, another one takes over. An error goes to all who wait.
+   * Returns the value of a key, calling `compute` on a miss. Only one caller across all processes and threads computes
+   * the value; the others wait and receive its result or error. If the computing process dies, another one takes over.
    *
-   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if `compute` waits for its own value.
+   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if
+   * `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   async getOrSet(
@@ -207,32 +213,32 @@ export class Cache<T = unknown> implements Disposable {
     options?: GetOrSetOptions,
   ): Promise<T> {
     if (typeof compute !== "function") {
-      throw new InvalidArgumentError(`compute is ${shown(compute)}`, {}, "give a function that returns the value");
+      throw new InvalidArgumentError(`compute is ${shown(compute)}`, {}, "pass a function that returns the value");
     }
     const entry = this.#read(key);
     if (entry?.isFresh) {
       if (options !== undefined) this.#checkUnused(options);
-      this.#entries.figures.count(Figure.HITS);
+      this.#entries.counters.count(Stat.HITS);
       return entry.value as T;
     }
     return this.#compute(key, compute, options, entry);
   }
 
   /**
-   * Deletes a value. A value that is being computed now is not stored. Returns false if there was none.
+   * Deletes a value. The result of a computation in progress will not be stored. Returns false if the key had no value.
    *
    * @example `console.log(cache.delete("/users"), cache.delete("/users")); // true false`
    */
   delete(key: string): boolean {
     const name = this.#names.of(key);
-    this.#entries.end(this.#entries.invalidations.slotOfKey(name));
+    this.#entries.invalidate(this.#entries.invalidations.slotOfKey(name));
     this.#decoded.delete(this.#names.prefix, key);
     return this.#entries.free(name, key, this.#levels);
   }
 
   /**
-   * Makes a value expire now. Within its `grace`, `getOrSet` still gives it while a new one is computed. A value that is being computed now is not
-   * stored. Returns false if there was none.
+   * Expires a value now. During its `grace` period, `getOrSet` still returns it while a new one is computed. The result
+   * of a computation in progress will not be stored. Returns false if the key had no value.
    *
    * @example
    * ```ts
@@ -245,14 +251,15 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Deletes all values with this tag, in this cache and its namespaces. It may also delete one of some 65,000 other tagged values.
+   * Deletes all values with this tag, in this cache and its namespaces. Tags are hashed, so about one in 65,000 other
+   * tagged values may be deleted too.
    *
    * @example `cache.deleteByTag("users");`
    */
   deleteByTag(tag: string): void {
     tagsOf({ tags: [tag] });
     const { invalidations } = this.#entries;
-    this.#entries.end(invalidations.slotOfTag(this.#levels.at(-1)!, tag));
+    this.#entries.invalidate(invalidations.slotOfTag(this.#levels.at(-1)!, tag));
   }
 
   /**
@@ -261,25 +268,25 @@ export class Cache<T = unknown> implements Disposable {
    * @example `cache.clear();`
    */
   clear(): void {
-    this.#entries.end(this.#levels.at(-1)!);
+    this.#entries.invalidate(this.#levels.at(-1)!);
     this.#decoded.clear(this.#names.prefix);
     this.#entries.sweep(this.#names.prefix, this.#levels.at(-1)!);
   }
 
   /**
-   * The keys of all fresh values that begin with a text. It reads each value.
+   * Iterates over the keys that start with `prefix` and have a fresh value. Reads every matching value.
    *
    * @example `for (const key of cache.keys("/")) console.log(key);`
    */
   keys(prefix = ""): Generator<string, void> {
     if (typeof prefix !== "string") {
-      throw new InvalidArgumentError(`the prefix is ${shown(prefix)}`, {}, "give the text with which the keys begin");
+      throw new InvalidArgumentError(`the prefix is ${shown(prefix)}`, {}, "pass a string");
     }
     return this.#keys(prefix);
   }
 
   *#keys(prefix: string): Generator<string, void> {
-    // All names first, and each once: a key that is set again moves to a later place, so a loop that sets each key would not end.
+    // Collect the names first: setting a key moves it later in the table, so a loop that sets each key would never end.
     for (const name of new Set(this.#entries.objects.names())) {
       const key = this.#names.keyIn(name) ?? this.#entries.hashedKey(name, this.#names);
       if (key?.startsWith(prefix) && this.has(key)) yield key;
@@ -287,7 +294,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * A part of this cache with keys of its own. `clear` and `deleteByTag` of this cache include it.
+   * Returns a sub-cache with separate keys. `clear` and `deleteByTag` on this cache also apply to it.
    *
    * @example
    * ```ts
@@ -300,23 +307,23 @@ export class Cache<T = unknown> implements Disposable {
     const known = this.#namespaces.get(name);
     if (known !== undefined) return known as Cache<U>;
     const names = this.#names.within(name);
-    const made = new Cache<U>(this.name, this.#entries, this.#times, this.#decoded, this as Cache, names);
-    if (this.#namespaces.size >= KEPT_NAMESPACES) this.#namespaces.clear();
-    this.#namespaces.set(name, made as Cache);
-    return made;
+    const child = new Cache<U>(this.name, this.#entries, this.#times, this.#decoded, this as Cache, names);
+    if (this.#namespaces.size >= MAX_CACHED_NAMESPACES) this.#namespaces.clear();
+    this.#namespaces.set(name, child as Cache);
+    return child;
   }
 
   /**
-   * The numbers of the cache now.
+   * Returns the cache's current statistics.
    *
    * @example `console.log(cache.stats().total.hits);`
    */
   stats(): CacheStats {
-    return cacheStatsOf(this.#entries.store, this.#entries.figures)!;
+    return cacheStatsOf(this.#entries.store, this.#entries.counters)!;
   }
 
   /**
-   * Closes the cache in this thread, with its namespaces. The values stay for others. A namespace alone has nothing to close.
+   * Closes the cache and its namespaces in this thread. The values remain available to others. No-op on a namespace.
    *
    * @example `cache.close();`
    */
@@ -330,18 +337,18 @@ export class Cache<T = unknown> implements Disposable {
     this.close();
   }
 
-  #timesOf(options: GetOrSetOptions | undefined): Times {
+  #timesOf(options: GetOrSetOptions | undefined): Durations {
     checkOnlyOptions(options, '{ ttl: "30s" }', CALL_OPTION_NAMES);
-    return timesOf(options, this.#times);
+    return durationsOf(options, this.#times);
   }
 
-  // A hit needs no options, but a wrong one must not wait for the first miss.
+  // A hit doesn't use the options, but invalid ones should be reported before the first miss.
   #checkUnused(options: GetOrSetOptions): void {
     this.#timesOf(options);
     tagsOf(options);
   }
 
-  // An object never changes, so a decoded value is right as long as its name leads to the same object.
+  // Objects are immutable, so a decoded value is valid as long as its name is bound to the same object.
   #read(key: string): Entry | undefined {
     const decoded = this.#decoded;
     const { objects, invalidations } = this.#entries;
@@ -352,22 +359,22 @@ export class Cache<T = unknown> implements Disposable {
       if (found.checked !== changes && !this.#entries.isAlive(found.entry, this.#levels)) return undefined;
       found.checked = changes;
       found.isUsed = true;
-      return this.#entries.isUseful(found.entry) ? entryOf(found) : undefined;
+      return this.#entries.isServable(found.entry) ? entryOf(found) : undefined;
     }
     const name = this.#names.of(key);
     if (found !== undefined) decoded.delete(prefix, key);
-    const ref = decoded.isDue() ? objects.find(name) : undefined;
+    const ref = decoded.shouldCache() ? objects.find(name) : undefined;
     const built = builtObjects();
     const entry = ref && this.#entries.read(name, key, this.#levels, ref);
     if (entry !== undefined && !decoded.isShared && builtObjects() !== built) return entry;
     if (entry !== undefined) return decoded.keep(prefix, key, entry, ref!, this.#entries.sizeOfLastRead(ref!), changes);
-    // The name may have got another object since it was found.
+    // The name may have been rebound since the lookup.
     const other = this.#entries.read(name, key, this.#levels);
     if (decoded.isShared) deepFreeze(other?.value);
     return other;
   }
 
-  /** The slots of an entry with these tags: a tag has one in each namespace around the entry. */
+  /** Returns the invalidation slots for an entry's tags: one per tag and enclosing namespace. */
   #slotsOf(options: SetOptions | undefined): readonly number[] {
     const { invalidations } = this.#entries;
     if (options?.tags === undefined) return NO_SLOTS;
@@ -380,7 +387,7 @@ export class Cache<T = unknown> implements Disposable {
     options: GetOrSetOptions | undefined,
     stale: Entry | undefined,
   ): Promise<T> {
-    const { figures, flights, store } = this.#entries;
+    const { counters, flights, store } = this.#entries;
     const times = this.#timesOf(options);
     const slots = this.#slotsOf(options);
     const signal = checkSignal(options, store.name);
@@ -393,12 +400,12 @@ export class Cache<T = unknown> implements Disposable {
     const wait = flights.wait(flight, stale !== undefined && times.timeout !== Infinity, times.hardTimeout);
     try {
       if (stale === undefined) {
-        figures.count(Figure.MISSES);
+        counters.count(Stat.MISSES);
         return this.#ownValue(key, await until(wait.result, signal, store.name), isFirst, flight.job);
       }
       const outcome = await until(within(settled(wait.result), times.timeout), signal, store.name);
       if (outcome !== undefined && "value" in outcome) return this.#ownValue(key, outcome.value, isFirst, flight.job);
-      figures.count(Figure.STALE);
+      counters.count(Stat.STALE);
       return stale.value as T;
     } finally {
       wait.end();
@@ -406,15 +413,17 @@ export class Cache<T = unknown> implements Disposable {
     }
   }
 
-  /** The value for one of the callers that have waited for it: they must not share an object that they may change. */
-  #ownValue(key: string, value: unknown, isFirst: boolean, job: Job): T {
+  /**
+   * Returns a computed value to one waiting caller, copying it if necessary so that callers share no mutable object.
+   */
+  #ownValue(key: string, value: unknown, isFirst: boolean, job: ComputeRequest): T {
     if (typeof value !== "object" || value === null) return value as T;
     if (isFirst && !this.#decoded.isShared && (lastReturnedBy.get(memoryOf(value)) ?? job.id) === job.id)
       return value as T;
-    const { madeAt } = job;
-    const stored = madeAt === undefined ? undefined : this.#read(key);
-    if (stored !== undefined && stored.madeAt === madeAt) return stored.value as T;
-    // A copy also for sharing, because the function may have returned an object that the program still changes.
+    const { createdAt } = job;
+    const stored = createdAt === undefined ? undefined : this.#read(key);
+    if (stored !== undefined && stored.createdAt === createdAt) return stored.value as T;
+    // Copy even in shared mode: `compute` may have returned an object that the application still mutates.
     const copy = copyOf(job.copy ?? value);
     return (this.#decoded.isShared ? deepFreeze(copy) : copy) as T;
   }
@@ -423,20 +432,20 @@ export class Cache<T = unknown> implements Disposable {
     name: string,
     key: string,
     compute: (context: ComputeContext<T>) => T | Promise<T>,
-    times: Times,
+    times: Durations,
     tagSlots: readonly number[],
     stale: Entry | undefined,
-  ): Job {
+  ): ComputeRequest {
     const entries = this.#entries;
     const { invalidations } = entries;
-    const asked = entries.clock();
+    const requestedAt = entries.clock();
     const keySlot = invalidations.slotOfKey(name);
     let found: Pick<Entry, "since" | "slots"> | undefined;
-    /** The object with the value that has arrived. */
+    /** The object that holds the value, if another thread computed it. */
     let foundRef: ObjectRef | undefined;
-    // The caller may get the old value, too, and both may change theirs.
+    // Copied because the caller may also receive the stale value, and either side may mutate it.
     const old = !this.#decoded.isShared && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
-    const job: Job = {
+    const job: ComputeRequest = {
       id: ++jobCount,
       name,
       isOutdated: () =>
@@ -444,37 +453,37 @@ export class Cache<T = unknown> implements Disposable {
         (found !== undefined && !entries.isAlive(found, this.#levels)),
       hardTimeout: times.hardTimeout,
       isRefresh: stale !== undefined,
-      onWait: () => entries.figures.count(Figure.WAITS),
+      onWait: () => entries.counters.count(Stat.WAITS),
       fail: error => {
         if (entries.store.closed) return;
-        entries.figures.count(Figure.ERRORS);
+        entries.counters.count(Stat.ERRORS);
         if (stale !== undefined) entries.failures.warnOfRefresh(key, error);
-        entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.number, tagSlots);
+        entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.sequence, tagSlots);
       },
-      arrived: (): Arrived | undefined => {
+      storedOutcome: (): Outcome | undefined => {
         const ref = entries.objects.find(name);
         const entry = ref && entries.read(name, key, this.#levels, ref);
         if (entry?.isFresh) {
           found = entry;
           foundRef = ref;
-          job.madeAt = entry.madeAt;
+          job.createdAt = entry.createdAt;
           return { value: entry.value };
         }
-        const failed = entries.readError(name, key, this.#levels, asked);
+        const failed = entries.readError(name, key, this.#levels, requestedAt);
         return failed && { error: failed.value };
       },
       run: async (signal, hasOthers) => {
         const state = entries.stateOf(name);
         found = { since: state.most, slots: [...tagSlots, keySlot] };
-        entries.figures.count(Figure.RUNS);
+        entries.counters.count(Stat.RUNS);
         const result = compute({ key, signal, stale: old as T | undefined });
-        // During an `await`, the next function may run and reuse the memory of this value.
+        // Avoid `await` where possible: another computation could run meanwhile and reuse this value's memory.
         const value = isPending(result) ? await result : Bun.peek(result);
-        // A function that heeds its signal may return a part of the value, or a substitute.
-        if (!signal.aborted) job.madeAt = entries.write(name, key, value, times, tagSlots, state);
+        // After an abort, the function may have returned a partial result or a fallback.
+        if (!signal.aborted) job.createdAt = entries.write(name, key, value, times, tagSlots, state);
         if (typeof value !== "object" || value === null) return value;
         lastReturnedBy.set(memoryOf(value), job.id);
-        if (job.madeAt === undefined && (hasOthers() || this.#decoded.isShared)) job.copy = copyOf(value, false);
+        if (job.createdAt === undefined && (hasOthers() || this.#decoded.isShared)) job.copy = copyOf(value, false);
         return value;
       },
     };
@@ -482,7 +491,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 }
 
-/** False for a plain value and for a promise that is fulfilled already. */
+/** False for a plain value and for a promise that is already fulfilled. */
 function isPending(result: unknown): boolean {
   // A subclass may run its work in `then`.
   if (result instanceof Promise && result.constructor === Promise) return Bun.peek.status(result) !== "fulfilled";
@@ -493,19 +502,19 @@ function memoryOf(value: object): object {
   return ArrayBuffer.isView(value) ? value.buffer : value;
 }
 
-/** The same value once more, for one that was not stored. */
+/** Deep-copies a value through the codec. */
 function copyOf(value: unknown, sharesArrays = true): unknown {
   const buffers: Uint8Array[] | undefined = sharesArrays ? [] : undefined;
   try {
     return decode(encode(value, { buffers }), { buffers });
   } catch {
-    // It has a ref to an object of a store.
+    // The value contains an ObjectRef, which can't be encoded outside a store.
     return value;
   }
 }
 
-/** The outcome of a promise, which never rejects. */
-function settled(result: Promise<unknown>): Promise<Arrived> {
+/** Wraps a promise's value or error, so that the result never rejects. */
+function settled(result: Promise<unknown>): Promise<Outcome> {
   return result.then(
     value => ({ value }),
     error => ({ error }),
@@ -513,12 +522,12 @@ function settled(result: Promise<unknown>): Promise<Arrived> {
 }
 
 /** Waits at most `timeoutMs`. With 0, only a computation that finishes without yielding to the event loop is in time. */
-function within(outcome: Promise<Arrived>, timeoutMs: number): Promise<Arrived | undefined> {
+function within(outcome: Promise<Outcome>, timeoutMs: number): Promise<Outcome | undefined> {
   if (timeoutMs > 0) return race(outcome, { timeoutMs, unref: true });
   return Promise.race([outcome, nextTurn().then(() => undefined)]);
 }
 
-/** Waits for a result, at most until the signal is aborted. */
+/** Waits for a result, or rejects when the signal is aborted. */
 function until<R>(result: Promise<R>, signal: AbortSignal | undefined, store: string): Promise<R> {
   if (signal === undefined) return result;
   const onAbort = () => {

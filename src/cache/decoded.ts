@@ -3,81 +3,81 @@ import type { Entry } from "./entry.ts";
 import { deepFreeze } from "./freeze.ts";
 import { Template } from "./template.ts";
 
-/** The size of the objects around a decoded value. */
+/** Estimated bookkeeping overhead per decoded entry. */
 const OVERHEAD_BYTES = 200;
 
-/** Unless values are shared, one of so many reads keeps its value. So hot keys are kept soon, and others cost little. */
-const KEEP_EVERY = 64;
+/**
+ * Unless values are shared, only one read in this many caches its result. Hot keys get cached soon, and cold ones cost
+ * little.
+ */
+const CACHE_EVERY = 64;
 
-/** The memory that a decoded value keeps. */
+/** The memory that a decoded value retains. */
 export interface ValueSize {
-  /** Its encoded bytes, with those of its arrays. */
+  /** The encoded size, including out-of-band arrays. */
   readonly bytes: number;
-  /** Large arrays are views, so the cache cannot evict their object. */
+  /** Large arrays are views of the store, which prevent their object from being evicted. */
   readonly hasArrays: boolean;
 }
 
 /** An entry whose value this thread has decoded. */
 export interface DecodedEntry extends ValueSize {
   readonly entry: Entry;
-  /** Makes the value for each caller; undefined if they share that of `entry`. */
+  /** Creates a copy of the value for each caller; undefined if callers share `entry.value`. */
   readonly template: Template | undefined;
   /** The object that it was decoded from. */
   readonly ref: ObjectRef;
-  /** `Invalidations.changes` when the entry was found to be alive. */
+  /** The value of `Invalidations.changes` when the entry was last validated. */
   checked: number;
   isUsed: boolean;
 }
 
-/**
- * The decoded values that a thread keeps, within a number of bytes, for all namespaces of a cache. One that was used since it was last passed over
- * is spared once.
- */
+/** A per-thread, size-limited cache of decoded values for all namespaces of a cache. Uses second-chance eviction. */
 export class DecodedEntries {
-  /** By the prefix of the namespace, and by the key. */
+  /** Indexed by namespace prefix, then by key. */
   readonly #spaces = new Map<string, Map<string, DecodedEntry>>();
-  readonly #mostBytes: number;
-  /** The callers share frozen values. Otherwise each gets its own. */
+  readonly #maxBytes: number;
+  /** If true, callers share frozen values. Otherwise each gets a copy. */
   readonly isShared: boolean;
   #bytes = 0;
   #reads = 0;
 
-  constructor(mostBytes: number, isShared: boolean) {
-    this.#mostBytes = mostBytes;
+  constructor(maxBytes: number, isShared: boolean) {
+    this.#maxBytes = maxBytes;
     this.isShared = isShared;
   }
 
-  /** Counts a read that must decode its value, and returns whether to keep that. */
-  isDue(): boolean {
-    return this.isShared || ++this.#reads % KEEP_EVERY === 0;
+  /** Counts a read that has to decode its value, and returns whether to cache the result. */
+  shouldCache(): boolean {
+    return this.isShared || ++this.#reads % CACHE_EVERY === 0;
   }
 
   get(prefix: string, key: string): DecodedEntry | undefined {
     return this.#spaces.get(prefix)?.get(key);
   }
 
-  /** Keeps an entry that was just decoded, if that is possible. Returns it for the caller. */
+  /** Caches a newly decoded entry if possible. Returns the entry to hand to the caller. */
   keep(prefix: string, key: string, entry: Entry, ref: ObjectRef, size: ValueSize, checked: number): Entry {
     const template = this.isShared ? undefined : Template.of(entry.value);
     if (this.isShared) deepFreeze(entry.value);
     else if (template === undefined) return entry;
     const bytes = size.bytes + (template?.bytes ?? 0) + OVERHEAD_BYTES + 2 * key.length;
-    if (bytes > this.#mostBytes) return entry;
-    const kept = { entry, template, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
-    this.#add(prefix, key, kept);
-    return entryOf(kept);
+    if (bytes > this.#maxBytes) return entry;
+    const decoded = { entry, template, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
+    this.#add(prefix, key, decoded);
+    return entryOf(decoded);
   }
 
-  #add(prefix: string, key: string, kept: DecodedEntry): void {
+  #add(prefix: string, key: string, decoded: DecodedEntry): void {
     this.delete(prefix, key);
     let space = this.#spaces.get(prefix);
     if (space === undefined) {
       space = new Map();
       this.#spaces.set(prefix, space);
     }
-    space.set(key, kept);
-    this.#bytes += kept.bytes;
-    while (this.#bytes > this.#mostBytes) this.#dropOne();
+    space.set(key, decoded);
+    this.#bytes += decoded.bytes;
+    while (this.#bytes > this.#maxBytes) this.#evictOne();
   }
 
   delete(prefix: string, key: string): void {
@@ -89,7 +89,7 @@ export class DecodedEntries {
     this.#bytes -= found.bytes;
   }
 
-  /** Drops the values of a namespace, and of those in it. */
+  /** Drops the values of a namespace and its descendants. */
   clear(prefix: string): void {
     for (const [name, space] of this.#spaces) {
       if (!name.startsWith(prefix)) continue;
@@ -98,14 +98,14 @@ export class DecodedEntries {
     }
   }
 
-  /** Drops the values that may keep space in the cache. */
+  /** Drops the values whose views may be holding space in the store. */
   dropArrays(): void {
     for (const [prefix, space] of this.#spaces) {
       for (const [key, { hasArrays }] of space) if (hasArrays) this.delete(prefix, key);
     }
   }
 
-  #dropOne(): void {
+  #evictOne(): void {
     for (const [prefix, space] of this.#spaces) {
       for (const [key, found] of space) {
         if (!found.isUsed) {
@@ -120,7 +120,7 @@ export class DecodedEntries {
   }
 }
 
-/** The entry as a caller gets it. */
+/** Returns the entry to hand to a caller, with a copy of the value unless it is shared. */
 export function entryOf({ entry, template }: DecodedEntry): Entry {
   return template === undefined ? entry : { ...entry, value: template.copy() };
 }

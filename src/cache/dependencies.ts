@@ -4,23 +4,24 @@ import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
 
-/** Each group has rows for 64 waits. A wait without a row is not noticed. */
+
+/** Each group has rows for 64 waits. Waits that get no row are not checked. */
 const GROUPS = 16;
 
 /** Any number of threads may record the same wait. */
 const SHARED = { permits: 1, limit: 1e9, joins: true };
 
-/** A value that a function computes or waits for. */
-export interface Wanted {
+/** A value that a function is computing or waiting for. */
+export interface WaitNode {
   /** Identifies its entry among those of all caches. */
   readonly id: string;
-  /** Those of its cache. */
+  /** The wait-for graph of the value's cache. */
   readonly dependencies: Dependencies;
 }
 
 /**
- * The long waits of functions for other values, in all processes. Each is a claim, whose key has the hashes of both values. So it ends with its
- * thread.
+ * A cross-process wait-for graph for deadlock detection. Each edge is a claim keyed by the hashes of both values, so it
+ * disappears when its thread dies.
  */
 export class Dependencies {
   readonly #structures: SharedStructures;
@@ -30,17 +31,20 @@ export class Dependencies {
     this.#structures = structures;
   }
 
-  /** The function of `from` waits for `to`, until the returned function is called. `onCycle` is called if `to` waits for `from` as well. */
-  static watch(from: Wanted, to: Wanted, onCycle: () => void): () => void {
-    const ends: (() => void)[] = [];
+  /**
+   * Records that `from` waits for `to` until the returned function is called. Calls `onCycle` if `to` also waits for
+   * `from`.
+   */
+  static watch(from: WaitNode, to: WaitNode, onCycle: () => void): () => void {
+    const cleanups: (() => void)[] = [];
     const end = () => {
       timer.cancel();
-      for (const each of ends.splice(0)) each();
+      for (const each of cleanups.splice(0)) each();
     };
-    // Each wait is recorded before it reads the others, so the last one of a cycle finds all of them.
+    // Each wait is recorded before the others are read, so the last one to join a cycle sees all of it.
     const check = () => {
       const [low, high] = [from, to].map(({ id }) => Bun.hash.xxHash32(id)) as [number, number];
-      const waits = [...new Set([from.dependencies, to.dependencies])].flatMap(one => one.#record(low, high, ends));
+      const waits = [...new Set([from.dependencies, to.dependencies])].flatMap(one => one.#record(low, high, cleanups));
       if (!leadsTo(waits, high, low)) return;
       end();
       onCycle();
@@ -49,23 +53,23 @@ export class Dependencies {
     return end;
   }
 
-  /** Records a wait, and adds its end to `ends`. Returns all waits. */
-  #record(low: number, high: number, ends: (() => void)[]): Wait[] {
+  /** Records a wait, adds its cleanup function to `cleanups`, and returns all recorded waits. */
+  #record(low: number, high: number, cleanups: (() => void)[]): Wait[] {
     try {
       const layout = { bytes: claimBytes(GROUPS), stays: false };
       this.#claims ??= new Claims(this.#structures, this.#structures.open(StructureKind.cache, "waiting", layout)!);
       const claim = this.#claims.tryTake({ low: low | 0, high: high | 0, ...SHARED });
-      if (claim !== undefined) ends.push(() => claim.claims.end(claim.row, claim.permits));
+      if (claim !== undefined) cleanups.push(() => claim.claims.end(claim.row, claim.permits));
       return this.#claims.list();
     } catch (error) {
-      // The cache has no space or has ended. The wait goes on without this check.
+      // The cache is full or destroyed. Keep waiting without deadlock detection.
       if (error instanceof StoreError) return [];
       throw error;
     }
   }
 }
 
-/** The hash of a function's value, and that of the value that it waits for. */
+/** An edge of the graph: `low` is the hash of the value being computed, `high` that of the value it waits for. */
 interface Wait {
   readonly low: number;
   readonly high: number;

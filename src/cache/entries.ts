@@ -25,77 +25,77 @@ import type { PutCondition } from "../store/write/put-condition.ts";
 import type { ValueSize } from "./decoded.ts";
 import { ENTRY_VERSION, type Entry, laterVersionOf, packEntry, unpackEntry } from "./entry.ts";
 import { Failures } from "./failures.ts";
-import { FIGURES, FIGURES_BYTES, Figures } from "./figures.ts";
 import { Flights } from "./flights.ts";
 import { Invalidations, invalidationBytes } from "./invalidations.ts";
 import { type EntryNames, failedName, isHashed } from "./names.ts";
-import { type CacheOptions, lifeOf, type Times } from "./options.ts";
+import { type CacheOptions, type Durations, jitteredTtl } from "./options.ts";
+import { STATS_BYTES, STATS_NAME, StatsRecorder } from "./stats.ts";
 import { ERROR_TTL_MS, SWEEP_SLICE_MS } from "./timeouts.ts";
 
-/** The store of a cache has the cache's name after this. */
+/** A cache's store is named with this prefix followed by the cache's name. */
 const STORE_PREFIX = "cache/";
 
-/** Each group of claims serves so many bytes of capacity. Without a free row, several threads may compute one value. */
+/** One group of claim rows is allocated per this much capacity. If rows run out, a value may be computed twice. */
 const BYTES_PER_GROUP = 2 ** 18;
-const MOST_GROUPS = 1024;
+const MAX_GROUPS = 1024;
 
-/** The clocks of two threads differ by less. */
-const CLOCK_ERROR_MS = 1000;
+/** Upper bound on the skew between two threads' clocks. */
+const CLOCK_SKEW_MS = 1000;
 
-/** @throws BadNameError if it is no text. */
+/** @throws BadNameError if the name is not a string. */
 export function storeNameOf(cache: string): string {
   return typeof cache === "string" ? `${STORE_PREFIX}${cache}` : checkStoreName(cache);
 }
 
-/** The cache in a store with this name, or undefined. */
+/** Returns the name of the cache that a store holds, or undefined if it is not a cache's store. */
 export function cacheNameOf(store: string): string | undefined {
   return store.startsWith(STORE_PREFIX) ? store.slice(STORE_PREFIX.length) : undefined;
 }
 
-/** The entries of a cache, and what its namespaces share: the store, deletions, figures and computations. */
+/** A cache's entries, and the state that its namespaces share: store, invalidations, statistics and computations. */
 export class Entries {
   readonly store: Store;
   readonly objects: CachedObjects;
   readonly invalidations: Invalidations;
-  readonly figures: Figures;
+  readonly counters: StatsRecorder;
   readonly flights: Flights;
   readonly failures: Failures;
-  /** The slots of `invalidations`. */
-  readonly #ended: SharedStructure;
+  /** The shared structure behind `invalidations`. */
+  readonly #invalidationTable: SharedStructure;
   readonly #clock: SharedClock;
 
   constructor(name: string, options: CacheOptions) {
     const { capacity, directory, lifetime } = options;
     this.failures = new Failures(name);
-    // A value without space is returned all the same, so nobody waits for space.
+    // Never wait for space: a value that doesn't fit is still returned to the caller.
     this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, fullTimeoutMs: 0 });
     try {
       const bytes = this.store.stats().capacity;
-      const groups = Math.min(MOST_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
+      const groups = Math.min(MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
       this.objects = this.store.internals.cachedObjects();
       // This structure holds the format version of the whole cache, so it is opened first.
-      const figures = this.#structure(FIGURES, { bytes: FIGURES_BYTES });
-      this.#ended = this.#structure("ended", { bytes: invalidationBytes(bytes), isVersioned: false });
-      this.invalidations = new Invalidations(this.#ended);
-      this.figures = new Figures(figures);
+      const counters = this.#structure(STATS_NAME, { bytes: STATS_BYTES });
+      this.#invalidationTable = this.#structure("ended", { bytes: invalidationBytes(bytes), isVersioned: false });
+      this.invalidations = new Invalidations(this.#invalidationTable);
+      this.counters = new StatsRecorder(counters);
       this.flights = new Flights(
         this.store.internals.structures,
         this.#structure("computing", { bytes: claimBytes(groups) }),
       );
       const offset = offsetOf(() => this.objects.clock());
-      this.#clock = new SharedClock(figures.ref.join(), () => now() + offset, this.figures.clockLead);
+      this.#clock = new SharedClock(counters.ref.join(), () => now() + offset, this.counters.clockLead);
     } catch (error) {
       this.store.close();
       throw error;
     }
   }
 
-  /** Milliseconds of a clock that all processes share. */
+  /** Reads a clock that all processes share, in milliseconds. */
   clock(): number {
     return this.#clock.read();
   }
 
-  /** The entry of a key, unless it is useless or deleted. `levels`: the slots of its namespaces. */
+  /** Returns a key's entry unless it is past its grace period or invalidated. `levels` are its namespaces' slots. */
   read(name: string, key: string, levels: readonly number[], ref?: ObjectRef): Entry | undefined {
     return this.#validEntry(this.#peek(ref ?? name), name, key, levels);
   }
@@ -106,7 +106,7 @@ export class Entries {
       if (stored !== undefined) this.#rejectLaterVersion(stored, key);
       return undefined;
     }
-    if (!this.isUseful(entry) || (isHashed(name) && entry.key !== key)) return undefined;
+    if (!this.isServable(entry) || (isHashed(name) && entry.key !== key)) return undefined;
     return this.isAlive(entry, levels) ? entry : undefined;
   }
 
@@ -117,23 +117,24 @@ export class Entries {
     throw laterFormatError(`the cache entry ${JSON.stringify(key)}`, version, ENTRY_VERSION, this.store.name);
   }
 
-  /** The bytes of the object that was read last. Only one with arrays costs a call. */
+  /** Returns the size of the object that was just read. Calls the core only if the object has out-of-band arrays. */
   sizeOfLastRead(ref: ObjectRef): ValueSize {
     const { segment } = this.store.internals.structures;
     const inband = this.objects.lastReadBytes;
     if (segment.counts[Exchange.buffers / 4] === 0) return { bytes: inband, hasArrays: false };
-    // An object that has ended meanwhile is not worth keeping.
+    // If the object is already gone, Infinity keeps it from being cached.
     return { bytes: objectInfoOf(segment, ref)?.bytes ?? Infinity, hasArrays: true };
   }
 
-  /** Is the entry within its ttl or its grace? This also sets its `isFresh`. */
-  isUseful(entry: Entry): boolean {
-    const { freshUntil, grace, madeAt } = entry;
-    // Reading the clock takes as long as the rest.
+  /** Whether the entry is within its ttl or grace period. Also updates `entry.isFresh`. */
+  isServable(entry: Entry): boolean {
+    const { freshUntil, grace, createdAt } = entry;
+    // Skip reading the clock, which costs as much as the rest of a hit.
     if (freshUntil === Infinity) return true;
     const time = this.clock();
-    // The clock starts again with the machine, and a store on a disk or from a backup does not. The entry's age is then unknown.
-    if (madeAt > time + CLOCK_ERROR_MS && madeAt > this.#clock.running() + CLOCK_ERROR_MS) return false;
+    // The clock restarts at boot, but a store on disk or from a backup survives. An entry from the future has an
+    // unknown age.
+    if (createdAt > time + CLOCK_SKEW_MS && createdAt > this.#clock.running() + CLOCK_SKEW_MS) return false;
     entry.isFresh = freshUntil > time;
     return freshUntil + grace > time;
   }
@@ -142,94 +143,105 @@ export class Entries {
     return this.invalidations.isAlive(since, slots) && this.invalidations.isAlive(since, levels);
   }
 
-  /** Ends all entries with this slot. @throws StoreClosedError, StoreDestroyedError. */
-  end(slot: number): void {
-    // The slots are still there after the close, and nobody reads them after the end of the store.
-    this.store.internals.structures.isThere(this.#ended);
-    this.invalidations.end(slot);
+  /** Invalidates all entries that depend on this slot. @throws StoreClosedError, StoreDestroyedError. */
+  invalidate(slot: number): void {
+    // Called for its errors: the slots stay mapped after a close or destroy, so the write would silently do nothing.
+    this.store.internals.structures.isThere(this.#invalidationTable);
+    this.invalidations.invalidate(slot);
   }
 
-  /** The present state of a key. A value that was computed from it is only stored if nobody has set or deleted the key since. */
+  /**
+   * Captures a key's state before a computation. The result is stored only if the key isn't set or deleted meanwhile.
+   */
   stateOf(name: string): PutCondition {
     const { invalidations, objects } = this;
-    // The number first: a deletion after it has a greater one.
-    const most = invalidations.number;
+    // Read the sequence number first, so that any later deletion has a greater one.
+    const most = invalidations.sequence;
     const owner = objects.find(name);
     return { owner, structure: invalidations.token, word: invalidations.slotOfKey(name), most };
   }
 
-  /** Stores a new value. Returns its `madeAt`, or undefined if there is no space: then the key has no value. `state`: see `stateOf`. */
+  /**
+   * Stores a value and returns its `createdAt`. If there is no space, removes the old value and returns undefined. `state`
+   * makes the write conditional: see `stateOf`.
+   */
   write(
     name: string,
     key: string,
     value: unknown,
-    times: Times,
+    times: Durations,
     slots: readonly number[],
     state?: PutCondition,
   ): number | undefined {
-    const ttl = lifeOf(times);
-    const madeAt = this.clock();
-    const since = state?.most ?? this.invalidations.number;
-    const packed = packEntry(value, madeAt, ttl, times.grace, since, slots, isHashed(name) ? key : undefined);
-    return this.put(name, packed, ttl + times.grace, state) ? madeAt : undefined;
+    const ttl = jitteredTtl(times);
+    const createdAt = this.clock();
+    const since = state?.most ?? this.invalidations.sequence;
+    const packed = packEntry(value, createdAt, ttl, times.grace, since, slots, isHashed(name) ? key : undefined);
+    return this.put(name, packed, ttl + times.grace, state) ? createdAt : undefined;
   }
 
-  /** Frees the object of a key. Returns false if the key had no value: the object of an expired or deleted one stays until its space is needed. */
+  /**
+   * Frees a key's object. Returns false if the key had no live value; an expired or invalidated object may still have
+   * existed.
+   */
   free(name: string, key: string, levels: readonly number[]): boolean {
     const ref = this.objects.find(name);
     if (ref === undefined) return false;
     if (this.#hasValue(name, key, levels, ref)) return this.store.free(name);
-    // By its ref, because the name may have a new value at any time.
+    // Free by ref, because the name may be rebound at any time.
     this.store.free(ref);
     return false;
   }
 
   #hasValue(name: string, key: string, levels: readonly number[], ref: ObjectRef): boolean {
     try {
-      // With a lease, because views of its large arrays would keep their space until a garbage collection.
+      // Use a lease: otherwise views of large arrays would hold their space until garbage collection.
       return this.store.lease(ref).use(stored => this.#validEntry(stored, name, key, levels) !== undefined);
     } catch {
-      // It was replaced a moment ago, or this program cannot decode it. The key is deleted all the same.
+      // The value was just replaced, or this process can't decode it. Delete the key anyway.
       return true;
     }
   }
 
-  /** Makes the entry of a key expire now. Returns false if there is none. */
+  /** Expires a key's entry now. Returns false if there is none. */
   expire(name: string, key: string, levels: readonly number[]): boolean {
-    // A value that is being computed is as old as the one that expires.
-    this.end(this.invalidations.slotOfKey(name));
-    // An entry that is deleted meanwhile does not come back.
+    // A computation in progress started before this call, so its result must be discarded too.
+    this.invalidate(this.invalidations.slotOfKey(name));
+    // Write conditionally, so that a concurrent delete is not undone.
     const state = { ...this.stateOf(name), isBound: true };
     const entry = state.owner && this.read(name, key, levels, state.owner);
     if (entry === undefined) return false;
-    const { value, madeAt, freshUntil, grace, since, slots } = entry;
+    const { value, createdAt, freshUntil, grace, since, slots } = entry;
     const time = this.clock();
-    // One that had expired before keeps its end.
+    // An entry that was already stale keeps its original grace deadline.
     const left = grace - Math.max(0, time - freshUntil);
-    this.put(name, packEntry(value, madeAt, Math.floor(time - madeAt), left, since, slots, entry.key), left, state);
+    this.put(name, packEntry(value, createdAt, Math.floor(time - createdAt), left, since, slots, entry.key), left, state);
     return true;
   }
 
-  /** Stores a packed entry, which is useful for so many milliseconds. */
+  /** Stores a packed entry for `life` milliseconds. */
   put(name: string, packed: unknown[], life: number, state?: PutCondition): boolean {
-    // An old value must not stay in the place of the new one.
-    const endFormer = () => {
+    // If the new value isn't stored, the old one must not remain.
+    const freeOldValue = () => {
       const former = state === undefined ? name : state.owner;
       if (former !== undefined) this.store.free(former);
     };
     try {
       if (life > 0) this.objects.put(packed, name, life, state);
-      else endFormer();
+      else freeOldValue();
       return true;
     } catch (error) {
       if (state !== undefined && error instanceof NameTakenError) return false;
-      if (!isFull(error)) throw ofValue(error);
-      endFormer();
+      if (!isFull(error)) throw withValuePath(error);
+      freeOldValue();
       return false;
     }
   }
 
-  /** Stores the error of a function, which the threads that wait for its value get. `since` is the `number` at its start. */
+  /**
+   * Stores a computation's error for the threads that wait for its value. `since` is `Invalidations.sequence` at its
+   * start.
+   */
   writeError(
     name: string,
     key: string,
@@ -241,27 +253,27 @@ export class Entries {
     const entryName = failedName(name);
     const grace = Math.max(0, ERROR_TTL_MS - errorTtl);
     const slots = [...tagSlots, this.invalidations.slotOfKey(name)];
-    const madeAt = this.clock();
+    const createdAt = this.clock();
     const entryKey = isHashed(entryName) ? key : undefined;
-    this.failures.rememberClass(name, madeAt, error);
+    this.failures.rememberClass(name, createdAt, error);
     try {
-      const packed = packEntry(encodableError(error), madeAt, errorTtl, grace, since, slots, entryKey);
+      const packed = packEntry(encodableError(error), createdAt, errorTtl, grace, since, slots, entryKey);
       this.put(entryName, packed, errorTtl + grace);
     } catch (failure) {
-      // The caller gets the function's own error, also if the cache has ended meanwhile.
+      // The caller should get the computation's error, even if the cache was closed or destroyed meanwhile.
       if (!(failure instanceof StoreError || failure instanceof EncodeError)) throw failure;
     }
   }
 
-  /** The error of a function that has failed since a time, or whose errors count for longer. */
+  /** Returns a stored error that occurred after time `since`, or that is still within its `errorTtl`. */
   readError(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
     const entry = this.#errorEntry(name, key, levels);
-    // Equal times come from fake timers. Then the error counts as older than the call, and than a value.
-    if (entry === undefined || entry.madeAt > since) return entry;
+    // Timestamps can be equal under fake timers. The error then counts as older than both the call and any value.
+    if (entry === undefined || entry.createdAt > since) return entry;
     if (!entry.isFresh) return undefined;
-    // A value that was set after the error ends it, even if that has expired since.
+    // A value set after the error supersedes it, even if that value has since expired.
     const value = unpackEntry(this.#peek(name));
-    return value !== undefined && value.madeAt >= entry.madeAt ? undefined : entry;
+    return value !== undefined && value.createdAt >= entry.createdAt ? undefined : entry;
   }
 
   #errorEntry(name: string, key: string, levels: readonly number[]): Entry | undefined {
@@ -270,19 +282,19 @@ export class Entries {
       if (entry !== undefined) this.failures.restoreClass(name, entry);
       return entry;
     } catch (error) {
-      // Only its writer has registered its class. This thread gets the real error from its own function.
+      // The error's class is registered only in the writer. This thread will run the function and get its own error.
       if (error instanceof DecodeError) return undefined;
       throw error;
     }
   }
 
-  /** The key of an entry whose name has only its hash. Undefined: it is from another namespace, or has ended. */
+  /** Returns the key of an entry with a hashed name, or undefined if the entry is gone or in another namespace. */
   hashedKey(name: string, names: EntryNames): string | undefined {
     const key = isHashed(name) ? unpackEntry(this.#peek(name))?.key : undefined;
     return key !== undefined && names.of(key) === name ? key : undefined;
   }
 
-  /** Frees the space of the entries that the end of a namespace has deleted, some at a time. `prefix`: the start of their names. */
+  /** Incrementally frees the entries of a cleared namespace, whose names start with `prefix`. */
   sweep(prefix: string, level: number): void {
     const names = this.objects.names();
     const step = () => {
@@ -297,14 +309,14 @@ export class Entries {
       try {
         if (!this.store.closed) step();
       } catch (error) {
-        // The cache was destroyed meanwhile, and its space is free. The next call of the program tells it.
+        // The cache was destroyed meanwhile, so there is nothing to free. The application's next call reports it.
         if (!(error instanceof StoreError)) throw error;
       }
     };
     attempt();
   }
 
-  // By its ref, because the name may have a new value at any time.
+  // Frees by ref, because the name may be rebound at any time.
   #freeIfDead(name: string, level: number): void {
     const ref = this.objects.find(name);
     const entry = ref && unpackEntry(this.#peek(ref));
@@ -313,7 +325,7 @@ export class Entries {
 
   close(): void {
     if (this.store.closed) return;
-    this.figures.close();
+    this.counters.close();
     this.store.close();
   }
 
@@ -322,7 +334,7 @@ export class Entries {
       return this.store.peek(target);
     } catch (error) {
       if (error instanceof FreedError || error instanceof ObjectLostError) return undefined;
-      throw ofValue(error);
+      throw withValuePath(error);
     }
   }
 
@@ -331,11 +343,14 @@ export class Entries {
   }
 }
 
-/** From the clock of this thread to another one. The fastest look counts, because the thread may lose its core in between. */
+/**
+ * Measures the offset from this thread's clock to another. Uses the fastest sample, because the thread may be
+ * preempted.
+ */
 function offsetOf(clock: () => number): number {
   let offset = 0;
   let fastest = Infinity;
-  for (let look = 0; look < 10; look++) {
+  for (let sample = 0; sample < 10; sample++) {
     const before = now();
     const time = clock();
     const took = now() - before;
@@ -346,8 +361,8 @@ function offsetOf(clock: () => number): number {
   return offset;
 }
 
-/** An error of the codec with the path in the value, which is the first part of its entry. */
-function ofValue(error: unknown): unknown {
+/** Rewrites a codec error's path to be relative to the value, which is element 0 of the packed entry. */
+function withValuePath(error: unknown): unknown {
   return withPath(error, "$[0]", "$");
 }
 
@@ -355,7 +370,7 @@ function isFull(error: unknown): boolean {
   return error instanceof StoreFullError || error instanceof TableFullError || error instanceof NoSpaceError;
 }
 
-/** The bytes of decoded values that a thread keeps. */
+/** Returns the per-thread size limit for decoded values. */
 export function decodedBytesOf({ decodedBytes = 32 * 2 ** 20 }: CacheOptions): number {
   return parseSize(decodedBytes);
 }

@@ -1,67 +1,72 @@
-/** A value with its times, as the cache knows it. Times are those of `CachedObjects.clock`. */
+/** An unpacked cache entry. Timestamps are on `CachedObjects.clock`. */
 export interface Entry {
   readonly value: unknown;
   /** When the value was stored. */
-  readonly madeAt: number;
+  readonly createdAt: number;
   readonly freshUntil: number;
-  /** As of the last look. */
+  /** Updated by each freshness check. */
   isFresh: boolean;
-  /** For so long after that it is stale, and then useless. */
+  /** Milliseconds after `freshUntil` during which the stale value may still be served. */
   readonly grace: number;
-  /** `Invalidations.number` when the value began to be computed. */
+  /** `Invalidations.sequence` when the value began to be computed. */
   readonly since: number;
-  /** Its slots among the invalidations: those of its tags. */
+  /** The invalidation slots of the entry's tags. */
   readonly slots: readonly number[];
-  /** The key, if the name has only its hash. */
+  /** The full key, if the object's name is a hash of it. */
   readonly key: string | undefined;
 }
 
 /** The format that `packEntry` writes. Version 1 has no tag, so that it costs no bytes: see `laterVersionOf`. */
 export const ENTRY_VERSION = 1;
 
-/** Whole numbers are decoded fastest. No ttl is -1. */
-const FOR_EVER = -1;
+/** Stands for an infinite duration. Durations are stored as integers, which decode fastest. */
+const FOREVER = -1;
 
 const NO_SLOTS: readonly number[] = [];
 
 /**
- * The entry as it is stored: a list, because its parts are the same in each entry. `ttl` and `grace` are milliseconds from `madeAt` on, and from the
- * end of `ttl` on.
+ * Packs an entry into an array, which avoids storing field names. `ttl` is in milliseconds from `createdAt`, and `grace`
+ * from the end of `ttl`.
  */
 export function packEntry(
   value: unknown,
-  madeAt: number,
+  createdAt: number,
   ttl: number,
   grace: number,
   since: number,
   slots: readonly number[],
   key: string | undefined,
 ): unknown[] {
-  const packed = [value, madeAt, wholeOf(ttl), wholeOf(grace), since];
+  const packed = [value, createdAt, packDuration(ttl), packDuration(grace), since];
   if (slots.length > 0 || key !== undefined) packed.push(slots, key);
   return packed;
 }
 
-function wholeOf(ms: number): number {
-  return ms === Infinity ? FOR_EVER : Math.ceil(ms);
+function packDuration(ms: number): number {
+  return ms === Infinity ? FOREVER : Math.ceil(ms);
 }
 
-/** Undefined if the object is no entry, because it was put in another way. */
+/** Returns undefined if the object is not a cache entry, for example because it was put into the store directly. */
 export function unpackEntry(stored: unknown): Entry | undefined {
   if (!Array.isArray(stored) || (stored.length !== 5 && stored.length !== 7)) return undefined;
-  const madeAt: unknown = stored[1];
+  const createdAt: unknown = stored[1];
   const ttl: unknown = stored[2];
   const grace: unknown = stored[3];
   const since: unknown = stored[4];
-  if (typeof madeAt !== "number" || typeof ttl !== "number" || typeof grace !== "number" || typeof since !== "number") {
+  if (
+    typeof createdAt !== "number" ||
+    typeof ttl !== "number" ||
+    typeof grace !== "number" ||
+    typeof since !== "number"
+  ) {
     return undefined;
   }
   return {
     value: stored[0],
-    madeAt,
-    freshUntil: ttl === FOR_EVER ? Infinity : madeAt + ttl,
+    createdAt,
+    freshUntil: ttl === FOREVER ? Infinity : createdAt + ttl,
     isFresh: true,
-    grace: grace === FOR_EVER ? Infinity : grace,
+    grace: grace === FOREVER ? Infinity : grace,
     since,
     slots: stored.length === 5 ? NO_SLOTS : stored[5],
     key: stored[6],

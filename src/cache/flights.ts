@@ -4,78 +4,84 @@ import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
 import { race } from "../base/race.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
-import { Dependencies, type Wanted } from "./dependencies.ts";
+import { Dependencies, type WaitNode } from "./dependencies.ts";
 import { WAITER_POLL_MS } from "./timeouts.ts";
 
-/** The end of a wait for another thread's computation. */
-export type Arrived = { readonly value: unknown } | { readonly error: unknown };
 
-/** One value to compute. */
-export interface Job {
+/** The outcome of another thread's computation. */
+export type Outcome = { readonly value: unknown } | { readonly error: unknown };
+
+/** A request to compute one value. */
+export interface ComputeRequest {
   /** Unique in this thread. */
   readonly id: number;
   /** The name of its entry. */
   readonly name: string;
   readonly hardTimeout: number;
-  /** Its first caller has an old value, and need not wait for it. */
+  /** True if the first caller has a stale value and doesn't have to wait. */
   readonly isRefresh: boolean;
-  /** Computes the value, and stores it for other threads. `hasOthers`: whether several callers of this thread wait for it. */
+  /** Computes and stores the value. `hasOthers` returns whether several callers in this thread are waiting for it. */
   run(signal: AbortSignal, hasOthers: () => boolean): Promise<unknown>;
-  /** Was the value deleted since its computation began, or since it has arrived? Then it is not for callers that come now. */
+  /**
+   * Whether the key was invalidated since the computation began or its result arrived. If so, new callers must not
+   * join.
+   */
   isOutdated(): boolean;
   /** Stores an error for other threads. */
   fail(error: unknown): void;
-  /** The value or error that another thread has stored. */
-  arrived(): Arrived | undefined;
-  /** Another thread computes the value, so this one waits. */
+  /** Returns the value or error that another thread has stored, if any. */
+  storedOutcome(): Outcome | undefined;
+  /** Called when this thread starts waiting for another one to compute the value. */
   onWait(): void;
-  /** The `madeAt` of the entry with the value, if it was stored. */
-  madeAt?: number | undefined;
-  /** A copy of a value that was not stored, for the callers that must not get the function's own object. */
+  /** The stored entry's `createdAt`; undefined if the value was not stored. */
+  createdAt?: number | undefined;
+  /** A copy of a value that was not stored, for callers that must not share the original. */
   copy?: unknown;
 }
 
-/** A computation, or the wait for that of another thread. */
+/** A computation in progress, either in this thread or awaited from another. */
 export interface Flight {
-  readonly job: Job;
+  readonly job: ComputeRequest;
   readonly result: Promise<unknown>;
   readonly abort: AbortController;
-  /** The right to compute the value. Undefined: it waits for another thread, or there was no row for a claim. */
+  /**
+   * The exclusive right to compute the value. Undefined while waiting for another thread, or if no claim row was free.
+   */
   claim: Claim | undefined;
-  /** The next check whether other threads still wait. */
-  look?: Timeout;
+  /** Timer for the next check of whether other threads are still waiting. */
+  pollTimer?: Timeout;
   callers: number;
-  isOver: boolean;
+  isFinished: boolean;
 }
 
-/** The wait of one caller for a flight. */
+/** One caller's wait for a flight. */
 export interface Wait {
   readonly result: Promise<unknown>;
-  /** The caller does not wait any more. */
+  /** Stops waiting. */
   end(): void;
 }
 
-/** A function that computes a value. All code that it starts knows it, also code that outlives it. */
-interface Computation extends Wanted {
-  /** The function that has asked for the value, and waits for it. */
+/** The async context of a compute function. Inherited by all code that it starts, even code that outlives it. */
+interface Computation extends WaitNode {
+  /** The computation that requested this value and is waiting for it. */
   readonly outer: Computation | undefined;
-  /** Each ends the record of a wait for another value. */
+  /** Cleanup functions for this computation's edges in the wait-for graph. */
   readonly waits: Set<() => void>;
-  isOver: boolean;
+  isFinished: boolean;
 }
 
 const computing = new AsyncLocalStorage<Computation | undefined>();
 
-const nothing = () => {};
+const noop = () => {};
 
-/** The innermost function that still runs. */
+/** Returns the innermost computation that is still running. */
 function running(computation: Computation | undefined): Computation | undefined {
   let found = computation;
-  while (found?.isOver) found = found.outer;
+  while (found?.isFinished) found = found.outer;
   return found;
 }
 
-/** Lets one thread compute each missing value, in all processes. The others wait for it. */
+/** Cross-process single-flight: one thread computes each missing value while the others wait. */
 export class Flights {
   readonly #claims: Claims;
   readonly #dependencies: Dependencies;
@@ -84,7 +90,7 @@ export class Flights {
   readonly #id: string;
   readonly #flights = new Map<string, Flight>();
 
-  /** `claims`: the structure with the rights to compute values. */
+  /** `claims` is the shared structure that records which thread computes which value. */
   constructor(structures: SharedStructures, claims: SharedStructure) {
     this.#claims = new Claims(structures, claims);
     this.#dependencies = new Dependencies(structures);
@@ -93,60 +99,61 @@ export class Flights {
   }
 
   /**
-   * Joins the computation of a value in this thread, or begins it. `join` calls it only in the second case. The caller must `leave`.
+   * Joins this thread's flight for a value, or starts one by calling `job`. The caller must call `leave` afterwards.
    *
-   * @throws DeadlockError if the caller computes this very value.
+   * @throws DeadlockError if the caller is itself computing this value.
    */
-  join(name: string, job: () => Job): Flight {
+  join(name: string, job: () => ComputeRequest): Flight {
     const id = this.#idOf(name);
     for (let own = running(computing.getStore()); own !== undefined; own = running(own.outer)) {
       if (own.id === id) throw this.#deadlock(name, "asks for the same value");
     }
     let flight = this.#flights.get(name);
-    // One that was aborted a moment ago ends with an error that is not for this caller.
+    // Don't join a flight that was just aborted: its error is not meant for this caller.
     if (flight === undefined || flight.abort.signal.aborted || flight.job.isOutdated()) flight = this.#begin(job());
     flight.callers++;
     return flight;
   }
 
   /**
-   * Begins the wait of a caller that has joined a flight. Its result is a DeadlockError if the flight waits for the caller's function.
-   * `canGoOn`: the caller continues with an old value after some time. `hardTimeout`: that of the caller, which may be shorter than the flight's.
+   * Starts a caller's wait for a flight that it has joined. Rejects with a DeadlockError if the flight is waiting for
+   * the caller's own computation. `hasFallback` is true if the caller will time out and use a stale value.
+   * `hardTimeout` is the caller's, and may be shorter than the flight's.
    */
-  wait(flight: Flight, canGoOn: boolean, hardTimeout: number): Wait {
-    const own = canGoOn ? undefined : running(computing.getStore());
-    const isImpatient = hardTimeout < flight.job.hardTimeout && hardTimeout <= MAX_TIMER_MS;
-    if (own === undefined && !isImpatient) return { result: flight.result, end: nothing };
+  wait(flight: Flight, hasFallback: boolean, hardTimeout: number): Wait {
+    const own = hasFallback ? undefined : running(computing.getStore());
+    const hasShorterTimeout = hardTimeout < flight.job.hardTimeout && hardTimeout <= MAX_TIMER_MS;
+    if (own === undefined && !hasShorterTimeout) return { result: flight.result, end: noop };
     const { name } = flight.job;
     const { promise: result, resolve, reject } = Promise.withResolvers<unknown>();
     flight.result.then(resolve, reject);
-    const timer = isImpatient ? startUserTimeout(() => reject(this.#late()), hardTimeout) : undefined;
+    const timer = hasShorterTimeout ? startUserTimeout(() => reject(this.#timeoutError()), hardTimeout) : undefined;
     const onCycle = () => reject(this.#deadlock(name, "waits for another value, whose function waits for the first"));
     const wanted = { id: this.#idOf(name), dependencies: this.#dependencies };
-    const forget = own === undefined ? nothing : Dependencies.watch(own, wanted, onCycle);
-    own?.waits.add(forget);
+    const unwatch = own === undefined ? noop : Dependencies.watch(own, wanted, onCycle);
+    own?.waits.add(unwatch);
     const end = () => {
       timer?.cancel();
-      own?.waits.delete(forget);
-      forget();
+      own?.waits.delete(unwatch);
+      unwatch();
     };
     return { result, end };
   }
 
-  /** The caller does not need the value any more. `isNeeded`: the computation continues even if nobody waits for it. */
+  /** Removes a caller from a flight. With `isNeeded`, the computation continues even if no callers remain. */
   leave(flight: Flight, isNeeded: boolean): void {
-    flight.look?.cancel();
+    flight.pollTimer?.cancel();
     if (--flight.callers === 0 && !isNeeded) this.#abortUnlessAwaited(flight);
   }
 
   #abortUnlessAwaited(flight: Flight): void {
-    if (flight.callers > 0 || flight.isOver) return;
+    if (flight.callers > 0 || flight.isFinished) return;
     if (flight.claim !== undefined && this.#claims.isAwaited(flight.claim)) {
-      // Other threads do not tell when they give up or die.
-      flight.look = startTimeout(() => this.#abortUnlessAwaited(flight), WAITER_POLL_MS);
-      flight.look.unref();
+      // Poll, because other threads send no notification when they give up or die.
+      flight.pollTimer = startTimeout(() => this.#abortUnlessAwaited(flight), WAITER_POLL_MS);
+      flight.pollTimer.unref();
     } else {
-      flight.abort.abort(new AbortedError("nobody waits for the value any more", { store: this.#store }));
+      flight.abort.abort(new AbortedError("no caller is waiting for the value", { store: this.#store }));
     }
   }
 
@@ -162,40 +169,41 @@ export class Flights {
     return `${this.#id}\0${name}`;
   }
 
-  #begin(job: Job): Flight {
+  #begin(job: ComputeRequest): Flight {
     const { name } = job;
     const abort = new AbortController();
     const { promise: result, resolve } = Promise.withResolvers<unknown>();
-    const flight: Flight = { job, result, abort, claim: undefined, callers: 0, isOver: false };
+    const flight: Flight = { job, result, abort, claim: undefined, callers: 0, isFinished: false };
     this.#flights.set(name, flight);
     const run = this.#run(flight).finally(() => {
-      flight.isOver = true;
+      flight.isFinished = true;
       if (this.#flights.get(name) === flight) this.#flights.delete(name);
     });
     resolve(run);
-    // A caller may have left before it fails.
+    // Avoid an unhandled rejection if all callers have left.
     result.catch(() => {});
     return flight;
   }
 
   async #run(flight: Flight): Promise<unknown> {
     const { job, abort } = flight;
-    // A value that has ended the wait counts, even if it is deleted a moment later: without a claim, this thread must not compute another one.
-    let arrived: Arrived | undefined;
-    const look = () => {
-      arrived = job.arrived();
+    // Remember the result that ended the wait, even if it is deleted right after: without a claim, this thread must not
+    // compute.
+    let arrived: Outcome | undefined;
+    const poll = () => {
+      arrived = job.storedOutcome();
       return arrived !== undefined;
     };
     // Started before the first `await`, because a test may advance fake timers right after the call.
     let timer: Timeout | undefined;
-    const claiming = this.#claim(job, abort.signal, look);
+    const claiming = this.#claim(job, abort.signal, poll);
     if (!(claiming instanceof Promise)) timer = this.#startHardTimeout(flight);
     const claim = await claiming;
     flight.claim = claim;
     try {
       timer ??= this.#startHardTimeout(flight);
-      // The last owner may have stored its value since this thread has looked.
-      if (claim !== undefined) look();
+      // The claim's previous owner may have stored the value since the last check.
+      if (claim !== undefined) poll();
       if (arrived === undefined) return await this.#compute(flight);
       if ("error" in arrived) throw arrived.error;
       return arrived.value;
@@ -207,17 +215,19 @@ export class Flights {
 
   #startHardTimeout({ job, abort }: Flight): Timeout | undefined {
     if (job.hardTimeout > MAX_TIMER_MS) return undefined;
-    return startUserTimeout(() => abort.abort(this.#late()), job.hardTimeout);
+    return startUserTimeout(() => abort.abort(this.#timeoutError()), job.hardTimeout);
   }
 
-  /** The right to compute the value. Undefined: `hasArrived` has returned true, or there is no row for a claim. */
-  #claim(job: Job, signal: AbortSignal, hasArrived: () => boolean): Claim | undefined | Promise<Claim | undefined> {
+  /**
+   * Acquires the right to compute the value. Yields undefined if `hasArrived` returned true, or no claim row is free.
+   */
+  #claim(job: ComputeRequest, signal: AbortSignal, hasArrived: () => boolean): Claim | undefined | Promise<Claim | undefined> {
     const request = requestFor(job.name);
     const claim = this.#claims.tryTake(request);
-    // Without a free row, this thread computes its value without a claim. Another one may do the same.
+    // If no row is free, compute without a claim. Another thread may then duplicate the work.
     if (claim !== undefined || hasArrived() || this.#claims.isFull) return claim;
     job.onWait();
-    return this.#claims.take(request, { signal, timeoutMs: job.hardTimeout }, () => this.#late(), hasArrived);
+    return this.#claims.take(request, { signal, timeoutMs: job.hardTimeout }, () => this.#timeoutError(), hasArrived);
   }
 
   async #compute(flight: Flight): Promise<unknown> {
@@ -227,7 +237,7 @@ export class Flights {
       dependencies: this.#dependencies,
       outer: job.isRefresh ? undefined : running(computing.getStore()),
       waits: new Set(),
-      isOver: false,
+      isFinished: false,
     };
     const { signal } = abort;
     try {
@@ -236,22 +246,22 @@ export class Flights {
       // The function may ignore its signal, and the next computation must not wait for it.
       return await race(result, { signal });
     } catch (error) {
-      // If nobody waits any more, another caller may compute the value.
+      // Don't store the error of an abandoned computation, so that a later caller can retry.
       if (!signal.aborted || signal.reason instanceof TimedOutError) job.fail(error);
       throw error;
     } finally {
-      own.isOver = true;
-      for (const forget of own.waits) forget();
+      own.isFinished = true;
+      for (const unwatch of own.waits) unwatch();
     }
   }
 
-  #late(): TimedOutError {
-    const advice = "Use a longer hardTimeout, or check why the function does not end.";
-    return new TimedOutError("computing the value takes longer than hardTimeout", { store: this.#store }, advice);
+  #timeoutError(): TimedOutError {
+    const advice = "Use a longer hardTimeout, or check why the function does not finish.";
+    return new TimedOutError("computing the value took longer than hardTimeout", { store: this.#store }, advice);
   }
 }
 
-// Two keys with one hash only wait for each other.
+// A hash collision is harmless: the two keys are just computed one after the other.
 function requestFor(name: string): ClaimRequest {
   return { low: Bun.hash.xxHash32(name, 1) | 0, high: Bun.hash.xxHash32(name, 2) | 0, permits: 1, limit: 1 };
 }

@@ -1,11 +1,11 @@
-/** Ends with an error instead of a change that others would see. */
-function refuse(): never {
+/** Replaces the mutating methods of a shared value. */
+function throwReadOnly(): never {
   throw new TypeError(
-    'a value of the cache is shared, and cannot change: make a copy, or open the cache with decoded: "fresh"',
+    'this cached value is shared and cannot be modified: make a copy, or open the cache with decoded: "fresh"',
   );
 }
 
-const CHANGING: ReadonlyMap<object, readonly string[]> = new Map<object, readonly string[]>([
+const MUTATORS: ReadonlyMap<object, readonly string[]> = new Map<object, readonly string[]>([
   [Map.prototype, ["set", "delete", "clear"]],
   [Set.prototype, ["add", "delete", "clear"]],
   [URLSearchParams.prototype, ["append", "delete", "set", "sort"]],
@@ -13,35 +13,37 @@ const CHANGING: ReadonlyMap<object, readonly string[]> = new Map<object, readonl
   [Date.prototype, Object.getOwnPropertyNames(Date.prototype).filter(name => name.startsWith("set"))],
 ]);
 
-/** Gives an object own methods that refuse to change it. */
+/** Shadows an object's mutating methods and setters with ones that throw. */
 function forbidChanges(value: object): void {
-  for (const [prototype, names] of CHANGING) {
+  for (const [prototype, names] of MUTATORS) {
     if (!Object.prototype.isPrototypeOf.call(prototype, value)) continue;
-    for (const name of names) Object.defineProperty(value, name, { value: refuse });
+    for (const name of names) Object.defineProperty(value, name, { value: throwReadOnly });
   }
   if (!(value instanceof URL)) return;
   for (const [name, { get, set }] of Object.entries(Object.getOwnPropertyDescriptors(URL.prototype))) {
-    if (set !== undefined) Object.defineProperty(value, name, { get: get!, set: refuse });
+    if (set !== undefined) Object.defineProperty(value, name, { get: get!, set: throwReadOnly });
   }
 }
 
-/** Bytes cannot be frozen. A frozen RegExp with the flag g or y throws at each search. Functions and classes are the program's own. */
+/**
+ * Binary data can't be frozen, a frozen global or sticky RegExp throws on use, and functions belong to the application.
+ */
 function staysWritable(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return true;
   if (value instanceof RegExp) return value.global || value.sticky;
   return ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
 }
 
-/** Freezes a value and all that it contains, in place. Elements of typed arrays stay writable, because the engine cannot freeze them. */
+/** Freezes a value and everything in it, in place. Typed arrays stay writable, because JavaScript can't freeze them. */
 export function deepFreeze<T>(value: T): T {
-  const left: object[] = [];
+  const pending: object[] = [];
   const add = (part: unknown) => {
-    if (!staysWritable(part)) left.push(part as object);
+    if (!staysWritable(part)) pending.push(part as object);
   };
-  /** Objects that were frozen when they were found. Their parts may not be. */
+  /** Objects that were already non-extensible when reached. Their children may not be frozen. */
   let seen: Set<object> | undefined;
   add(value);
-  for (let next = left.pop(); next !== undefined; next = left.pop()) {
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (Object.isExtensible(next)) {
       forbidChanges(next);
     } else {

@@ -3,20 +3,20 @@ import { shown } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
 
-/** No character of UTF-16 takes more bytes of UTF-8. */
-const MOST_BYTES_PER_UNIT = 3;
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
+const MAX_BYTES_PER_UNIT = 3;
 
 const HASHED = "#";
 
-/** The start of the names of errors, which are entries beside the values. */
+/** Name prefix of cached errors, which are stored as separate entries. */
 const FAILED = "!";
 
 /**
- * Names of a cache's objects. A name is the namespaces, each with its length, then `=` and the key, so no two keys share a name. A long key is
- * hashed, and its entry has the whole key.
+ * Maps keys to object names. A name consists of the length-prefixed namespaces, `=` and the key, so it is unambiguous.
+ * A long name is hashed, and its entry stores the full key.
  */
 export class EntryNames {
-  /** The namespaces, as the names have them. */
+  /** The encoded namespaces that each name starts with. */
   readonly prefix: string;
   readonly #begin: string;
 
@@ -27,29 +27,29 @@ export class EntryNames {
 
   within(namespace: string): EntryNames {
     if (typeof namespace === "string") return new EntryNames(`${this.prefix}${namespace.length}:${namespace}`);
-    throw new InvalidArgumentError(`the namespace is ${shown(namespace)}`, {}, "give a text");
+    throw new InvalidArgumentError(`the namespace is ${shown(namespace)}`, {}, "pass a string");
   }
 
-  /** The name for a key. @throws InvalidArgumentError if it is no text. */
+  /** Returns the object name for a key. @throws InvalidArgumentError if the key is not a string. */
   of(key: string): string {
-    if (typeof key !== "string") throw new InvalidArgumentError(`the key is ${shown(key)}`, {}, "give a text");
+    if (typeof key !== "string") throw new InvalidArgumentError(`the key is ${shown(key)}`, {}, "pass a string");
     const name = this.#begin + key;
-    const isShort = name.length * MOST_BYTES_PER_UNIT < NAME_BYTES || Buffer.byteLength(name) < NAME_BYTES;
+    const isShort = name.length * MAX_BYTES_PER_UNIT < NAME_BYTES || Buffer.byteLength(name) < NAME_BYTES;
     return isShort && key.isWellFormed() ? name : hashed(name);
   }
 
-  /** The key in a name, or undefined if it is hashed or from another namespace. */
+  /** Extracts the key from a name. Returns undefined if the name is hashed or belongs to another namespace. */
   keyIn(name: string): string | undefined {
     return name.startsWith(this.#begin) ? name.slice(this.#begin.length) : undefined;
   }
 }
 
-/** Does the entry have to say which key it is for? */
+/** Whether a name is a hash, in which case the entry stores the full key. */
 export function isHashed(name: string): boolean {
   return name.startsWith(HASHED);
 }
 
-/** The name of the error that belongs to an entry. */
+/** Returns the name under which an entry's error is stored. */
 export function failedName(name: string): string {
   return `${FAILED}${isHashed(name) || Buffer.byteLength(name) < NAME_BYTES ? name : hashed(name)}`;
 }

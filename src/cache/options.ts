@@ -5,25 +5,31 @@ import { OptionNames } from "../base/option-names.ts";
 import type { Size } from "../store/size.ts";
 
 /**
- * By how much a value may expire earlier: a share of its ttl from 0 to 1, or a duration as text.
+ * The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string.
  *
  * @example `const jitter: Jitter = 0.1; // with a ttl of 60 s, a value lives for 54 to 60 s`
  */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
 /**
- * How long a value lives, and what else ends it.
+ * A value's lifetime and tags.
  *
  * @example `const options: SetOptions = { ttl: "30s", grace: "10m", tags: ["users"] };`
  */
 export interface SetOptions {
-  /** For so long the value is fresh. Default: that of the cache. */
+  /** How long the value is fresh. Default: the cache's setting. */
   ttl?: Duration;
-  /** For so long after that, `getOrSet` may give the old value while a new one is computed, or if that fails. Default: that of the cache. */
+  /**
+   * How long after `ttl` `getOrSet` may return the stale value while a refresh runs or after one fails. Default: the
+   * cache's setting.
+   */
   grace?: Duration;
-  /** By how much the value may expire earlier, so that many values do not expire at once. Default: that of the cache. */
+  /**
+   * Randomly shortens the ttl by up to this much, so that values don't all expire at once. Default: the cache's
+   * setting.
+   */
   jitter?: Jitter;
-  /** `deleteByTag` deletes all values with a tag. Default: none. */
+  /** Tags for `deleteByTag`. Default: none. */
   tags?: readonly string[];
 }
 
@@ -33,34 +39,48 @@ export interface SetOptions {
  * @example `const options: GetOrSetOptions = { ttl: "1m", timeout: "200ms", hardTimeout: "5s" };`
  */
 export interface GetOrSetOptions extends SetOptions {
-  /** For so long the caller waits for a new value if there is an old one within its `grace`. The work continues. Default: 0. */
+  /**
+   * How long to wait for a refresh before returning a stale value. The refresh continues in the background. Default: 0.
+   */
   timeout?: Duration;
-  /** After so long the function's `signal` is aborted, and all who wait get a TimedOutError. Default: no limit. */
+  /**
+   * Time limit for the computation. Aborts its `signal` and rejects all waiters with a TimedOutError. Default: no
+   * limit.
+   */
   hardTimeout?: Duration;
-  /** For so long after the function has thrown an error, it does not run again, and callers get the same error. Default: 0. */
+  /** How long an error is cached. Until then, callers get the same error and the function is not rerun. Default: 0. */
   errorTtl?: Duration;
-  /** Ends the wait of this caller with an AbortedError. Default: none. */
+  /** Aborts this caller's wait with an AbortedError. Default: none. */
   signal?: AbortSignal;
 }
 
 /**
- * The settings of a cache. Those of `getOrSet` and `set` are the defaults for these calls.
+ * The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults.
  *
  * @example `const options: CacheOptions = { capacity: "256MiB", ttl: "1m", grace: "10m" };`
  */
 export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
-  /** The space for values, in bytes or as text like `"256MiB"`. Default: that of the existing cache, or as for a new store. */
+  /**
+   * The space for values, in bytes or as a string like `"256MiB"`. Default: that of the existing cache, or as for a new
+   * store.
+   */
   capacity?: Size;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
-  /** `"explicit"` (default): until `Cache.destroy`. `"last-close"`: until its last process ends. Fixed when the cache is made. */
+  /**
+   * `"explicit"` (default): until `Cache.destroy`. `"last-close"`: until the last process closes it or exits. Fixed
+   * when the cache is created.
+   */
   lifetime?: "explicit" | "last-close";
   /**
-   * `"fresh"` (default): each call gives a new value. `"shared"`: calls of a thread give the same value until it changes, deeply frozen, which
-   * costs no decoding.
+   * `"fresh"` (default): each call returns its own copy of the value. `"shared"`: calls in a thread return the same
+   * deeply frozen value until it changes, which avoids decoding.
    */
   decoded?: "fresh" | "shared";
-  /** The most encoded values that a thread keeps decoded, in bytes or as text like `"32MiB"`. Default: 32 MiB. */
+  /**
+   * Size limit of each thread's cache of decoded values, measured by encoded size: bytes, or a string like `"32MiB"`.
+   * Default: 32 MiB.
+   */
   decodedBytes?: Size;
 }
 
@@ -76,9 +96,9 @@ export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
  */
 export interface ComputeContext<T> {
   readonly key: string;
-  /** It is aborted when nobody waits for the value any more, and at the `hardTimeout`. */
+  /** Aborted when no caller is waiting for the value, or after `hardTimeout`. */
   readonly signal: AbortSignal;
-  /** The old value, if there is one within its `grace`. */
+  /** The stale value, if there is one within its `grace` period. */
   readonly stale: T | undefined;
 }
 
@@ -107,7 +127,7 @@ export const OPEN_OPTION_NAMES = new OptionNames<CacheOptions & GetOrSetOptions>
 });
 
 /** The settings in milliseconds. */
-export interface Times {
+export interface Durations {
   ttl: number;
   grace: number;
   jitter: Jitter;
@@ -116,10 +136,10 @@ export interface Times {
   errorTtl: number;
 }
 
-const DEFAULTS: Times = { ttl: Infinity, grace: 0, jitter: 0, timeout: 0, hardTimeout: Infinity, errorTtl: 0 };
+const DEFAULTS: Durations = { ttl: Infinity, grace: 0, jitter: 0, timeout: 0, hardTimeout: Infinity, errorTtl: 0 };
 
-/** The times of options. `defaults`: those of the cache. @throws InvalidArgumentError. */
-export function timesOf(options: GetOrSetOptions | undefined, defaults: Times = DEFAULTS): Times {
+/** Parses the durations in `options`, falling back to the cache's `defaults`. @throws InvalidArgumentError. */
+export function durationsOf(options: GetOrSetOptions | undefined, defaults: Durations = DEFAULTS): Durations {
   if (options === undefined || options === null) return defaults;
   const time = (name: "ttl" | "grace" | "timeout" | "hardTimeout" | "errorTtl") =>
     options[name] === undefined ? defaults[name] : parseDuration(options[name], name);
@@ -136,21 +156,25 @@ export function timesOf(options: GetOrSetOptions | undefined, defaults: Times = 
 function checkJitter(jitter: Jitter): Jitter {
   if (typeof jitter === "string") parseDuration(jitter, "jitter");
   else if (!(typeof jitter === "number" && jitter >= 0 && jitter <= 1)) {
-    throw new InvalidArgumentError(`jitter is ${shown(jitter)}`, {}, 'give a share from 0 to 1, or text like "5s"');
+    throw new InvalidArgumentError(
+      `jitter is ${shown(jitter)}`,
+      {},
+      'pass a fraction from 0 to 1, or a duration like "5s"',
+    );
   }
   return jitter;
 }
 
-/** The milliseconds for which a new value is fresh. */
-export function lifeOf({ ttl, jitter }: Times): number {
+/** Returns the ttl of a new value, with jitter applied. */
+export function jitteredTtl({ ttl, jitter }: Durations): number {
   if (jitter === 0 || ttl === Infinity) return ttl;
-  const most = typeof jitter === "number" ? ttl * jitter : parseDuration(jitter, "jitter");
-  return Math.max(0, ttl - Math.random() * most);
+  const maxJitter = typeof jitter === "number" ? ttl * jitter : parseDuration(jitter, "jitter");
+  return Math.max(0, ttl - Math.random() * maxJitter);
 }
 
-/** The tags of options. @throws InvalidArgumentError if they are no list of texts. */
+/** Returns the tags in `options`. @throws InvalidArgumentError if they are not an array of strings. */
 export function tagsOf(options: SetOptions | undefined): readonly string[] {
   const tags: unknown = options?.tags ?? [];
   if (Array.isArray(tags) && tags.every(tag => typeof tag === "string")) return tags;
-  throw new InvalidArgumentError(`tags is ${shown(tags)}`, {}, 'give a list of texts, such as ["users"]');
+  throw new InvalidArgumentError(`tags is ${shown(tags)}`, {}, 'pass an array of strings, such as ["users"]');
 }

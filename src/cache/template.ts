@@ -1,22 +1,22 @@
-/** A larger value is decoded as fast as it is copied. */
-const MOST_PARTS = 256;
+/** Beyond this many properties and elements, copying is no faster than decoding. */
+const MAX_PARTS = 256;
 
-/** The memory of one part of a template, roughly. */
+/** Approximate memory per property or element of a template. */
 const PART_BYTES = 100;
 
 type Container = Record<string, unknown>;
 
-/** An object or array, and those in it by their keys. */
+/** An object or array, with its nested objects and arrays by key. */
 interface Node {
   readonly source: Container;
   readonly inner: readonly { readonly key: string | number; readonly node: Node }[];
 }
 
-/** A small tree of plain objects, arrays and primitives. A copy takes a fraction of the time of its decoding. */
+/** A small tree of plain objects, arrays and primitives, which is much faster to copy than to decode. */
 export class Template {
   readonly #value: unknown;
   readonly #root: Node | undefined;
-  /** The memory that it takes beside its texts. */
+  /** Estimated memory use, not counting strings. */
   readonly bytes: number;
 
   private constructor(value: unknown, root: Node | undefined, parts: number) {
@@ -25,7 +25,7 @@ export class Template {
     this.bytes = parts * PART_BYTES;
   }
 
-  /** Takes over a value that was just decoded. Undefined if it is no such tree. */
+  /** Takes ownership of a newly decoded value. Returns undefined if it is not a small, plain tree. */
   static of(value: unknown): Template | undefined {
     if (!isObject(value)) return new Template(value, undefined, 1);
     const walk = new Walk();
@@ -45,12 +45,11 @@ class Walk {
   nodeOf(value: object): Node | undefined {
     const isArray = Array.isArray(value);
     if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return undefined;
-    if (this.#seen.has(value) || !Object.isExtensible(value) || (isArray && value.length > MOST_PARTS))
-      return undefined;
+    if (this.#seen.has(value) || !Object.isExtensible(value) || (isArray && value.length > MAX_PARTS)) return undefined;
     this.#seen.add(value);
     const members = Object.entries(Object.getOwnPropertyDescriptors(value));
     this.parts += members.length;
-    if (this.parts > MOST_PARTS || Object.getOwnPropertySymbols(value).length > 0) return undefined;
+    if (this.parts > MAX_PARTS || Object.getOwnPropertySymbols(value).length > 0) return undefined;
     // The length is the last key of an array that has neither holes nor named properties.
     if (isArray && (members.length !== value.length + 1 || !isLength(members.pop()!))) return undefined;
     const inner: Node["inner"][number][] = [];

@@ -1,6 +1,6 @@
 import { appendFileSync, lstatSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cacheFolders, isPrivate, map } from "./start.ts";
+import { cacheDirectories, isPrivate, mapFile } from "./start.ts";
 
 /** When the cache exceeds this size, the oldest files are removed until it is half as large. */
 const MAX_BYTES = 512 * 1024 * 1024;
@@ -13,47 +13,47 @@ const PRUNE_EVERY = 1000;
  * could modify is never used. I/O errors are ignored: they only make startup slower.
  */
 export class Cache {
-  readonly #folder: string | undefined;
+  readonly #directory: string | undefined;
   #writes = 0;
   #isWritable = true;
 
-  constructor(folders: readonly string[] = cacheFolders()) {
-    this.#folder = folders.find(isPrivate);
+  constructor(directories: readonly string[] = cacheDirectories()) {
+    this.#directory = directories.find(isPrivate);
   }
 
   read(name: string): Buffer | undefined {
-    return this.#folder === undefined ? undefined : map(this.#folder, name);
+    return this.#directory === undefined ? undefined : mapFile(this.#directory, name);
   }
 
   /** Replaces the file atomically. */
   write(name: string, bytes: Uint8Array): void {
-    this.#tryWrite(folder => {
-      if (this.#writes++ % PRUNE_EVERY === 0) prune(folder);
-      const temporary = join(folder, `.${process.pid}-${this.#writes}-${name}`);
+    this.#tryWrite(directory => {
+      if (this.#writes++ % PRUNE_EVERY === 0) prune(directory);
+      const temporary = join(directory, `.${process.pid}-${this.#writes}-${name}`);
       writeFileSync(temporary, bytes, { mode: 0o600, flag: "wx" });
-      renameSync(temporary, join(folder, name));
+      renameSync(temporary, join(directory, name));
     });
   }
 
   append(name: string, bytes: Uint8Array): void {
-    this.#tryWrite(folder => appendFileSync(join(folder, name), bytes, { mode: 0o600 }));
+    this.#tryWrite(directory => appendFileSync(join(directory, name), bytes, { mode: 0o600 }));
   }
 
   // Stops writing after the first failure, such as a full or read-only file system.
-  #tryWrite(work: (folder: string) => void): void {
-    if (this.#folder === undefined || !this.#isWritable) return;
+  #tryWrite(work: (directory: string) => void): void {
+    if (this.#directory === undefined || !this.#isWritable) return;
     try {
-      work(this.#folder);
+      work(this.#directory);
     } catch {
       this.#isWritable = false;
     }
   }
 }
 
-function prune(folder: string): void {
-  const files = readdirSync(folder).map(name => {
-    const { size, mtimeMs } = lstatSync(join(folder, name));
-    return { path: join(folder, name), size, mtimeMs };
+function prune(directory: string): void {
+  const files = readdirSync(directory).map(name => {
+    const { size, mtimeMs } = lstatSync(join(directory, name));
+    return { path: join(directory, name), size, mtimeMs };
   });
   let bytes = files.reduce((sum, { size }) => sum + size, 0);
   if (bytes <= MAX_BYTES) return;

@@ -4,14 +4,14 @@ import type { Closure } from "./closure.ts";
 import type { Module } from "./module.ts";
 
 /**
- * The reassigned variables of item scope, which closures must share rather than copy. A declaration inserted at the
+ * The reassigned variables of one scope, which closures must share rather than copy. A declaration inserted at the
  * start of the scope registers them with the codec, and the closures refer to that declaration.
  */
 export interface Cell {
   readonly name: string;
   readonly scope: Scope;
   readonly variables: readonly Variable[];
-  /** The cell of the nearest outer scope that a function uses together with this item. */
+  /** The cell of the nearest outer scope that a function uses together with this one. */
   readonly outer: Cell | null;
   /** The offset of the declaration. */
   readonly at: number;

@@ -1,49 +1,58 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Cache } from "./cache.ts";
-import { CLOCK_STEP_MS, Program } from "./program.ts";
-import { type Closed, changedAt, closedName, type Known, modulesIn, readLog, resolve, sumOf } from "./start.ts";
+import { CLOCK_STEP_MS, FileLog } from "./file-log.ts";
+import {
+  type Closed,
+  changedAt,
+  checksumOf,
+  closedName,
+  hashModuleNames,
+  type LoggedFile,
+  readLog,
+  resolve,
+} from "./start.ts";
 
 /**
  * Determines whether the log is closed: every relative import of a logged file resolves to a logged file or to one that
  * is never rewritten. Caches the result and compacts the log. If a new file may shadow an imported one, the decision is
  * left to the next run, because Bun resolves imports against cached directory listings.
  */
-export function noteClosed(folder: string, name: string, filter: RegExp): boolean {
-  const cache = new Cache([folder]);
-  new Program(cache, name).files();
-  const log = readLog(folder, name);
+export function noteClosed(directory: string, name: string, filter: RegExp): boolean {
+  const cache = new Cache([directory]);
+  new FileLog(cache, name).files();
+  const log = readLog(directory, name);
   if (log === undefined) return false;
-  const folders = shadowableDirectories(log.files, filter);
-  const described = folders && [...folders].map(describeDirectory);
-  if (folders && [...folders].some(path => hasChanged(path) && hasAmbiguousNames(path))) return false;
+  const directories = shadowableDirectories(log.files, filter);
+  const described = directories && [...directories].map(describeDirectory);
+  if (directories && [...directories].some(path => hasChanged(path) && hasAmbiguousNames(path))) return false;
   const record: Closed = [log.state, described];
   const bytes = Buffer.from(JSON.stringify(record));
-  cache.write(closedName(name), Buffer.concat([Buffer.from(`${sumOf(bytes)}\n`), bytes]));
-  return folders !== null;
+  cache.write(closedName(name), Buffer.concat([Buffer.from(`${checksumOf(bytes)}\n`), bytes]));
+  return directories !== null;
 }
 
 function describeDirectory(path: string): [path: string, changed: number, modules: string] {
   const changed = changedAt(path) ?? 0;
   // Another change within the same clock tick would keep this timestamp, so rely on the file names alone.
-  return [path, changed > Date.now() - CLOCK_STEP_MS ? 0 : changed, modulesIn(path)];
+  return [path, changed > Date.now() - CLOCK_STEP_MS ? 0 : changed, hashModuleNames(path)];
 }
 
 /** Whether the directory has changed since this process started. */
-function hasChanged(folder: string): boolean {
-  return (changedAt(folder) ?? 0) > performance.timeOrigin - CLOCK_STEP_MS;
+function hasChanged(directory: string): boolean {
+  return (changedAt(directory) ?? 0) > performance.timeOrigin - CLOCK_STEP_MS;
 }
 
 /** Whether an import without an extension could match two entries of the directory. */
-function hasAmbiguousNames(folder: string): boolean {
-  const names = readdirSync(folder).filter(name => /\.[cm]?[jt]sx?$|^[^.]+$/.test(name));
+function hasAmbiguousNames(directory: string): boolean {
+  const names = readdirSync(directory).filter(name => /\.[cm]?[jt]sx?$|^[^.]+$/.test(name));
   return new Set(names.map(name => name.replace(/\.\w+$/, ""))).size < names.length;
 }
 
 /** Returns the directories in which a new module could shadow an imported one, or null if the log is not closed. */
-function shadowableDirectories(files: readonly Known[], filter: RegExp): Set<string> | null {
+function shadowableDirectories(files: readonly LoggedFile[], filter: RegExp): Set<string> | null {
   const paths = new Set(files.map(({ path }) => path));
-  const folders = new Set<string>();
+  const directories = new Set<string>();
   for (const { path, relative, attributed, unhooked = [] } of files) {
     if (!relative) return null;
     const from = dirname(path);
@@ -64,8 +73,8 @@ function shadowableDirectories(files: readonly Known[], filter: RegExp): Set<str
       const stem = named.replace(/\.[cm]?jsx?$/, "");
       const isDirectMatch = found.startsWith(stem) && /^(?:\/index)?\.\w+$/.test(found.slice(stem.length));
       if (!isDirectMatch || existsSync(join(named, "package.json"))) return null;
-      folders.add(dirname(named)).add(dirname(found));
+      directories.add(dirname(named)).add(dirname(found));
     }
   }
-  return folders;
+  return directories;
 }

@@ -1,10 +1,8 @@
+import { TRANSPILED_PRAGMA } from "../engine/module-loader.ts";
 import { basename } from "node:path";
 import type { Comment, Position, Program, Token } from "acorn";
 import { applyEdits, blank } from "../codec/functions/edits.ts";
 import { sourceMap } from "./source-map.ts";
-
-/** Bun skips transpiling source that starts with this line. */
-const PRAGMA = "// @bun";
 
 /**
  * Globals that Bun's transpiler never touches. Flags and bunfig.toml can define or drop others, and `require` is
@@ -30,7 +28,7 @@ const PLAIN_SPECIFIER = /^(?:[./]|node:)/;
  *
  * @returns null if the compiler may be needed
  */
-export function compiled(text: string, path: string): string | null {
+export function markAsTranspiled(text: string, path: string): string | null {
   // Bun reads marked source as Latin-1. A carriage return would count as an extra line.
   if (!/\.m?js$/.test(path) || /[^\t\n -~]/.test(text) || COMPILED.test(text)) return null;
   const comments: Comment[] = [];
@@ -54,7 +52,7 @@ export function compiled(text: string, path: string): string | null {
     text,
     comments.map(({ start, end }) => ({ start, end, text: spaceFor(text, start, end) })),
   );
-  return `${PRAGMA}\n${code}\n${sourceMap(basename(path), positionsOf(text, tokens))}`;
+  return `${TRANSPILED_PRAGMA}\n${code}\n${sourceMap(basename(path), positionsOf(text, tokens))}`;
 }
 
 /** Whether a statement exports an anonymous function, which the transpiler names after the file. */

@@ -1,3 +1,4 @@
+import { HOOKED_SPECIFIER } from "../engine/module-loader.ts";
 import { loaderOf } from "./start.ts";
 
 /**
@@ -7,9 +8,6 @@ const COMPUTED = /\bimport\s*\((?!\s*"[^"\\]*"\s*[,)])|(?<!\btypeof )\b\w*[rR]eq
 
 /** Also matches `require` calls that the transpiler's import scan misses, such as `module.require("./a")`. */
 const REQUIRED = /[rR]equire\s*\(\s*"([^"\\]*)"/g;
-
-/** Bun calls `onResolve` hooks only for specifiers that have an extension. */
-const HOOKED = /\.[a-z\u0080-\uffff][^.]*$/i;
 
 export interface Imports {
   /** Relative specifiers that go through `onResolve` hooks; null if they can't all be determined statically. */
@@ -27,10 +25,10 @@ export function importsOf(text: string, path: string): Imports {
     const imported = new Bun.Transpiler({ loader: "js" }).scanImports(code).map(found => found.path);
     const required = [...code.matchAll(REQUIRED)].map(([, specifier]) => specifier!);
     const all = [...new Set([...imported, ...required])].filter(specifier => !/^(?:node|bun):/.test(specifier));
-    const hooked = all.filter(specifier => specifier.startsWith(".") && HOOKED.test(specifier));
+    const hooked = all.filter(specifier => specifier.startsWith(".") && HOOKED_SPECIFIER.test(specifier));
     // Macros run when a module is transpiled.
     const isOpen = COMPUTED.test(code) || /\bmacro\b/.test(text);
-    return { relative: isOpen ? null : hooked, unhooked: all.filter(specifier => !HOOKED.test(specifier)) };
+    return { relative: isOpen ? null : hooked, unhooked: all.filter(specifier => !HOOKED_SPECIFIER.test(specifier)) };
   } catch {
     return { relative: null, unhooked: [] };
   }

@@ -2,9 +2,9 @@ import type { Node, Parser, Program } from "acorn";
 import type { Scope, ScopeManager } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
 import { childrenOf } from "../codec/functions/parser.ts";
-import { correctAssertedArrows } from "./asserted-arrow.ts";
 import { type JsxRuntime, jsxRuntimeOf, usesJsx } from "./jsx.ts";
 import { stripTypes } from "./strip-types.ts";
+import { correctAssertedArrows } from "./syntax.ts";
 
 /** A parsed module with its types stripped. Node offsets refer to the original source. */
 export interface Module {

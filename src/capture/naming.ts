@@ -7,7 +7,7 @@ type Loose = Node & Record<string, unknown>;
  * function in an object with that key preserves the name. Returns "" if no name is inferred, and null if the name is
  * known only at run time.
  */
-export function naming(node: Node, parents: ReadonlyMap<Node, Node>): string | null {
+export function inferredName(node: Node, parents: ReadonlyMap<Node, Node>): string | null {
   const parent = parents.get(node) as Loose;
   switch (parent.type) {
     case "VariableDeclarator":

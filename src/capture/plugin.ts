@@ -2,7 +2,7 @@ import type { PluginBuilder } from "bun";
 import { AfterLoading } from "./after-loading.ts";
 import { Cache } from "./cache.ts";
 import { Sources } from "./sources.ts";
-import { type Hooks, type LoadedFile, literal, onlyPaths, runtime, sourceOf } from "./start.ts";
+import { escapeRegExp, type Hooks, type LoadedFile, pathFilter, runtime, sourceOf } from "./start.ts";
 
 /**
  * Installs the hooks that find and rewrite files that are not in the cache.
@@ -43,7 +43,7 @@ export function addHooks(
     const before = sources.added;
     const found = sources.find(specifier, importer);
     if (sources.added > before) scheduleNote();
-    if (found?.kind === "rewritten") build.onLoad({ filter: onlyPaths([found.path]) }, ({ path }) => load(path));
+    if (found?.kind === "rewritten") build.onLoad({ filter: pathFilter([found.path]) }, ({ path }) => load(path));
     return found;
   };
   const inspectUnhooked = () => {
@@ -65,7 +65,7 @@ export function addHooks(
   };
   inspectUnhooked();
   // Every rewritten module imports the runtime. Excluding it in the filter is several times cheaper than a hook call.
-  const imports = new RegExp(`^(?!node:|bun:|${literal(runtime)}$)`);
+  const imports = new RegExp(`^(?!node:|bun:|${escapeRegExp(runtime)}$)`);
   build.onResolve({ filter: imports }, ({ path, importer }) => resolve(path, importer));
   return { resolve, load };
 }

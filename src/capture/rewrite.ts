@@ -4,9 +4,9 @@ import { applyEdits, type Edit } from "../codec/functions/edits.ts";
 import { type Cell, cellsOf, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass } from "./closure.ts";
 import { isModule, type Module, parseModule } from "./module.ts";
-import { naming } from "./naming.ts";
-import { shorten } from "./shorten.ts";
-import { skipTrivia } from "./trivia.ts";
+import { inferredName } from "./naming.ts";
+import { stripDocComments } from "./shorten.ts";
+import { skipTrivia } from "./syntax.ts";
 
 const CAPTURE = "$plasmidCapture";
 const SCOPE = "$plasmidScope";
@@ -64,7 +64,7 @@ export function rewrite(text: string, path: string, runtime: string): string | n
   const header = `import { ${imports} } from ${JSON.stringify(runtime)};`;
   const rewritten = applyEdits(text, [insert(startOf(module.program), header), ...edits]);
   const transpiler = new Bun.Transpiler({ loader: path.replace(/^.*\.m?([jt]sx?)$/, "$1") as "ts" });
-  return isValid(rewritten, transpiler) ? shorten(rewritten, transpiler) : null;
+  return isValid(rewritten, transpiler) ? stripDocComments(rewritten, transpiler) : null;
 }
 
 /** Whether Bun's own parser accepts the source. */
@@ -157,7 +157,7 @@ class Rewriter {
     const { node } = closure;
     const isCalled = parent.type === "CallExpression" && (parent as Node & { callee: Node }).callee === node;
     if (isCalled) return;
-    const name = (node as FunctionNode).id ? "" : naming(node, this.module.parents);
+    const name = (node as FunctionNode).id ? "" : inferredName(node, this.module.parents);
     if (name === null) {
       if (this.isKeyed(node, parent)) this.addKeyed(closure, parent as Property);
       return;

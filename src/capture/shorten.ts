@@ -7,7 +7,7 @@ const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?(?:\*\/|(?![\s\S]))/gm;
 const HAS_EFFECT = /@jsx|@bun|@license|@preserve|PURE__|NO_SIDE_EFFECTS__/;
 
 /** Strips doc comments so that Bun parses less at each startup. Line numbers are preserved. */
-export function shorten(text: string, transpiler: Bun.Transpiler): string {
+export function stripDocComments(text: string, transpiler: Bun.Transpiler): string {
   // Macros run when a module is transpiled.
   if (/\bmacro\b/.test(text)) return text;
   const shorter = text.replace(DOCUMENTATION, comment => (HAS_EFFECT.test(comment) ? comment : blank(comment)));

@@ -1,8 +1,17 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { Cache } from "./cache.ts";
-import { Program } from "./program.ts";
-import { bytesOf, type LoadedFile, NOTHING, programName, type Rewritten, resolve, sumOf, versionOf } from "./start.ts";
+import { FileLog } from "./file-log.ts";
+import {
+  bytesOf,
+  CONSUMED,
+  checksumOf,
+  type LoadedFile,
+  logName,
+  type Rewritten,
+  resolve,
+  versionOf,
+} from "./start.ts";
 
 /** An import that the loader must handle. */
 export type Found = { readonly kind: "rewritten" | "attributed"; readonly path: string };
@@ -15,7 +24,7 @@ export class Sources {
   readonly #runtime: string;
   readonly #cache: Cache;
   readonly #version: string;
-  readonly #program: Program;
+  readonly #program: FileLog;
   /** Specifiers that were already inspected, by the importer's directory. */
   readonly #known = new Map<string, Set<string>>();
   /** The most recent importer, cached because a module's imports are usually resolved consecutively. */
@@ -34,7 +43,7 @@ export class Sources {
     this.#runtime = runtime;
     this.#cache = cache;
     this.#version = versionOf(runtime);
-    this.#program = new Program(cache, programName(this.#version, filter));
+    this.#program = new FileLog(cache, logName(this.#version, filter));
   }
 
   /** Registers files from the log, which need no inspection. */
@@ -66,9 +75,9 @@ export class Sources {
     // Packages can import application files only by absolute path.
     if (specifier.startsWith(".") && importer.includes("/node_modules/")) return undefined;
     const isAttributed = this.#attributed.has(`${importer}\0${specifier}`);
-    const folder = dirname(importer);
-    if (!isAttributed && specifier.startsWith("../") && this.#isRecorded(join(folder, specifier))) return undefined;
-    const path = resolve(specifier, folder);
+    const directory = dirname(importer);
+    if (!isAttributed && specifier.startsWith("../") && this.#isRecorded(join(directory, specifier))) return undefined;
+    const path = resolve(specifier, directory);
     if (path === undefined || !this.#filter.test(path)) return undefined;
     if (isAttributed) return { kind: "attributed", path };
     if (this.#isRecorded(path)) return undefined;
@@ -82,17 +91,17 @@ export class Sources {
   /** Returns a file's rewritten source. A repeated load rereads the file, which may have changed. */
   text(path: string): Uint8Array {
     const ready = this.#texts.get(path);
-    this.#texts.set(path, NOTHING);
-    if (ready !== undefined && ready !== NOTHING) return ready;
+    this.#texts.set(path, CONSUMED);
+    if (ready !== undefined && ready !== CONSUMED) return ready;
     const source = readFileSync(path);
     return this.#rewritten(source, path).text ?? bytesOf(textOf(source));
   }
 
-  #knownIn(folder: string): Set<string> {
-    let known = this.#known.get(folder);
+  #knownIn(directory: string): Set<string> {
+    let known = this.#known.get(directory);
     if (known === undefined) {
       known = new Set();
-      this.#known.set(folder, known);
+      this.#known.set(directory, known);
     }
     return known;
   }
@@ -122,17 +131,19 @@ export class Sources {
     if (cached !== undefined && end >= 0) {
       const [isRewritten, attributed, relative, unhooked, sum] = JSON.parse(cached.toString("utf8", 0, end));
       const text = cached.subarray(end + 1);
-      if (sumOf(text) === sum) return { text: isRewritten ? text : null, attributed, relative, unhooked };
+      if (checksumOf(text) === sum) return { text: isRewritten ? text : null, attributed, relative, unhooked };
     }
     const { importsOf } = require("./imports.ts") as typeof import("./imports.ts");
-    const { compiled } = require("./compiled.ts") as typeof import("./compiled.ts");
+    const { markAsTranspiled } = require("./compiled.ts") as typeof import("./compiled.ts");
     const { attributedImports, rewrite } = require("./rewrite.ts") as typeof import("./rewrite.ts");
     const before = textOf(source);
     const after = rewrite(before, path, this.#runtime);
     const attributed = attributedImports(before);
     const { relative, unhooked } = importsOf(after ?? before, path);
-    const text = bytesOf(after === null ? "" : (compiled(after, path) ?? after));
-    const header = Buffer.from(`${JSON.stringify([after !== null, attributed, relative, unhooked, sumOf(text)])}\n`);
+    const text = bytesOf(after === null ? "" : (markAsTranspiled(after, path) ?? after));
+    const header = Buffer.from(
+      `${JSON.stringify([after !== null, attributed, relative, unhooked, checksumOf(text)])}\n`,
+    );
     this.#cache.write(key, Buffer.concat([header, text]));
     return { text: after === null ? null : text, attributed, relative, unhooked };
   }

@@ -23,7 +23,7 @@ export interface LoadedFile extends Rewritten {
 /** Identifies a version of a file: mtime, ctime, size and inode. */
 export type Stamp = readonly [modified: number, changed: number, bytes: number, inode: number];
 
-export interface Known extends LoadedFile {
+export interface LoggedFile extends LoadedFile {
   readonly stamp: Stamp;
 }
 
@@ -44,7 +44,7 @@ export interface Hooks {
 }
 
 /** The remainder of the preload, which is loaded on first use. */
-export interface Rest {
+export interface LazyPreload {
   /** `note` records for the next run whether the log is closed. `isNoted` is true if that record is up to date. */
   addHooks(
     build: PluginBuilder,
@@ -53,7 +53,7 @@ export interface Rest {
     note: () => void,
     isNoted: boolean,
   ): Hooks;
-  noteClosed(folder: string, name: string, filter: RegExp): boolean;
+  noteClosed(directory: string, name: string, filter: RegExp): boolean;
 }
 
 /** The log is compacted when it exceeds this many blocks, or this many stale records. */
@@ -66,7 +66,7 @@ const source = import.meta.dir.slice(0, import.meta.dir.lastIndexOf("/"));
 export const runtime = `${source}/codec/functions/runtime.ts`;
 
 /** Placeholder for source that has already been handed to the loader. */
-export const NOTHING = new Uint8Array();
+export const CONSUMED = new Uint8Array();
 
 /**
  * A Bun plugin that wraps functions and classes in `capture` calls. It handles .ts, .tsx, .mts, .mjs and .jsx files,
@@ -75,18 +75,18 @@ export const NOTHING = new Uint8Array();
  *
  * Files from earlier runs are served from the cache. The first cache miss loads the rest of the preload.
  */
-export function capturePlugin(rest: Rest): BunPlugin {
+export function capturePlugin(rest: LazyPreload): BunPlugin {
   return { name: "plasmid-store/capture", setup: build => setup(build, rest) };
 }
 
-function setup(build: PluginBuilder, rest: Rest): void {
-  const filter = new RegExp(`^(?!.*/node_modules/|${literal(source)}/).*\\.(?:${extensions().join("|")})$`);
-  const folder = cacheFolders().find(isPrivate);
-  const name = programName(versionOf(runtime), filter);
-  const log = folder === undefined ? undefined : readLog(folder, name);
+function setup(build: PluginBuilder, rest: LazyPreload): void {
+  const filter = new RegExp(`^(?!.*/node_modules/|${escapeRegExp(source)}/).*\\.(?:${extensions().join("|")})$`);
+  const directory = cacheDirectories().find(isPrivate);
+  const name = logName(versionOf(runtime), filter);
+  const log = directory === undefined ? undefined : readLog(directory, name);
   const files = new Map((log?.files ?? []).map(file => [file.path, file as LoadedFile]));
   let hooks: Hooks | undefined;
-  const note = () => folder !== undefined && rest.noteClosed(folder, name, filter);
+  const note = () => directory !== undefined && rest.noteClosed(directory, name, filter);
   const allHooks = (): Hooks => {
     hooks ??= rest.addHooks(build, filter, [...files.values()], note, closed !== undefined);
     return hooks;
@@ -94,15 +94,15 @@ function setup(build: PluginBuilder, rest: Rest): void {
 
   const rewritten = [...files.values()].filter(({ text }) => text !== null).map(({ path }) => path);
   if (rewritten.length > 0) {
-    build.onLoad({ filter: onlyPaths(rewritten) }, ({ path }) => {
+    build.onLoad({ filter: pathFilter(rewritten) }, ({ path }) => {
       const file = files.get(path)!;
       // A module that is loaded again may have changed.
-      if (hooks !== undefined || file.text === NOTHING) return allHooks().load(path);
-      files.set(path, { ...file, text: NOTHING });
+      if (hooks !== undefined || file.text === CONSUMED) return allHooks().load(path);
+      files.set(path, { ...file, text: CONSUMED });
       return sourceOf(file.text!, path);
     });
   }
-  const closed = folder === undefined || log === undefined ? undefined : isClosed(folder, name, log, note);
+  const closed = directory === undefined || log === undefined ? undefined : isClosed(directory, name, log, note);
   if (closed !== true) {
     allHooks();
     return;
@@ -112,7 +112,7 @@ function setup(build: PluginBuilder, rest: Rest): void {
   const seen = new Set<string>();
   let isResolving = false;
   build.onResolve(
-    { filter: new RegExp(`^(?!\\.|node:|bun:|${literal(runtime)}$)`) },
+    { filter: new RegExp(`^(?!\\.|node:|bun:|${escapeRegExp(runtime)}$)`) },
     ({ path: specifier, importer }) => {
       // Resolving the specifier below re-enters this hook.
       if (hooks !== undefined || isResolving || files.has(specifier)) return undefined;
@@ -133,27 +133,28 @@ function setup(build: PluginBuilder, rest: Rest): void {
  * The cached result of `isClosed` for one state of the log. Lists the directories in which a new module could shadow an
  * imported one, each with its ctime and a hash of its module names. The list is null if the log is not closed.
  */
-export type Closed = [state: string, folders: [path: string, changed: number, modules: string][] | null];
+export type Closed = [state: string, directories: [path: string, changed: number, modules: string][] | null];
 
 /**
  * Whether every relative import of a logged file resolves to a logged file or to one that is never rewritten. The run
  * that filled the log normally cached the answer; if it was killed first, this run computes it. Returns undefined if a
  * file has changed, so that this run has to update the log.
  */
-function isClosed(folder: string, name: string, log: Log, note: () => boolean): boolean | undefined {
+function isClosed(directory: string, name: string, log: Log, note: () => boolean): boolean | undefined {
   if (log.files.length === 0 && log.isCompact) return undefined;
-  const record = log.isCompact ? readClosed(folder, name) : undefined;
+  const record = log.isCompact ? readClosed(directory, name) : undefined;
   if (record !== undefined && record[0] === log.state) {
     if (record[1] === null) return false;
-    if (record[1].every(([path, at, modules]) => changedAt(path) === at || modulesIn(path) === modules)) return true;
+    if (record[1].every(([path, at, modules]) => changedAt(path) === at || hashModuleNames(path) === modules))
+      return true;
   }
   return log.isCurrent ? note() : undefined;
 }
 
-function readClosed(folder: string, name: string): Closed | undefined {
-  const bytes = map(folder, closedName(name));
+function readClosed(directory: string, name: string): Closed | undefined {
+  const bytes = mapFile(directory, closedName(name));
   const end = bytes?.indexOf(10) ?? -1;
-  if (bytes === undefined || bytes.toString("latin1", 0, end) !== sumOf(bytes.subarray(end + 1))) return undefined;
+  if (bytes === undefined || bytes.toString("latin1", 0, end) !== checksumOf(bytes.subarray(end + 1))) return undefined;
   return JSON.parse(bytes.toString("utf8", end + 1));
 }
 
@@ -161,15 +162,15 @@ export function closedName(name: string): string {
   return `closed-${name}`;
 }
 
-export function changedAt(folder: string): number | undefined {
-  return tryLstat(folder)?.ctimeMs;
+export function changedAt(directory: string): number | undefined {
+  return tryLstat(directory)?.ctimeMs;
 }
 
 /** Returns a hash of the module names in a directory. */
-export function modulesIn(folder: string): string {
+export function hashModuleNames(directory: string): string {
   try {
-    const names = readdirSync(folder).filter(name => /\.[cm]?[jt]sx?$|^package\.json$/.test(name));
-    return sumOf(Buffer.from(names.sort().join("/")));
+    const names = readdirSync(directory).filter(name => /\.[cm]?[jt]sx?$|^package\.json$/.test(name));
+    return checksumOf(Buffer.from(names.sort().join("/")));
   } catch {
     return "";
   }
@@ -177,7 +178,7 @@ export function modulesIn(folder: string): string {
 
 export interface Log {
   /** The logged files that are unchanged on disk. */
-  readonly files: Known[];
+  readonly files: LoggedFile[];
   /** Whether all logged files are unchanged on disk. */
   readonly isCurrent: boolean;
   /** False if the log should be compacted. */
@@ -186,14 +187,14 @@ export interface Log {
   readonly state: string;
 }
 
-export function readLog(folder: string, name: string): Log | undefined {
-  const bytes = map(folder, name);
+export function readLog(directory: string, name: string): Log | undefined {
+  const bytes = mapFile(directory, name);
   return bytes && logOf(bytes);
 }
 
-/** Reads a log as `Program` writes it. */
+/** Reads a log as `FileLog` writes it. */
 export function logOf(log: Buffer): Log {
-  const found = new Map<string, Known>();
+  const found = new Map<string, LoggedFile>();
   let at = 0;
   const sums: string[] = [];
   let records = 0;
@@ -212,11 +213,11 @@ export function logOf(log: Buffer): Log {
 }
 
 /** Parses one block of the log. Returns undefined if it is truncated or corrupt. */
-function blockAt(log: Buffer, start: number): { sum: string; files: Known[]; end: number } | undefined {
+function blockAt(log: Buffer, start: number): { sum: string; files: LoggedFile[]; end: number } | undefined {
   const headersAt = log.indexOf(10, start) + 1;
   const [sum = "", length] = log.toString("latin1", start, headersAt).split(" ");
   const end = headersAt + Number(length);
-  if (sumOf(log.subarray(headersAt, end)) !== sum) return undefined;
+  if (checksumOf(log.subarray(headersAt, end)) !== sum) return undefined;
   let at = log.indexOf(10, headersAt) + 1;
   const headers: Header[] = JSON.parse(log.toString("utf8", headersAt, at));
   const files = headers.map(([path, stamp, attributed, relative, unhooked, bytes]) => {
@@ -228,7 +229,7 @@ function blockAt(log: Buffer, start: number): { sum: string; files: Known[]; end
 }
 
 /** A checksum that detects partial writes. */
-export function sumOf(bytes: Uint8Array): string {
+export function checksumOf(bytes: Uint8Array): string {
   return String(Bun.hash(bytes));
 }
 
@@ -258,9 +259,9 @@ function isSame(a: Stamp, b: Stamp | undefined): boolean {
  * Uses mmap because the caller may need only part of the file. Cache files are replaced or appended to, never
  * truncated.
  */
-export function map(folder: string, name: string): Buffer | undefined {
+export function mapFile(directory: string, name: string): Buffer | undefined {
   try {
-    const { buffer, byteOffset, length } = Bun.mmap(`${folder}/${name}`, { shared: false });
+    const { buffer, byteOffset, length } = Bun.mmap(`${directory}/${name}`, { shared: false });
     return Buffer.from(buffer, byteOffset, length);
   } catch {
     return undefined;
@@ -271,22 +272,22 @@ export function map(folder: string, name: string): Buffer | undefined {
  * Candidate cache directories: `PLASMID_CAPTURE_CACHE` (empty disables the cache), or else the user's cache directory
  * and then one in the temporary directory.
  */
-export function cacheFolders(): string[] {
+export function cacheDirectories(): string[] {
   const { PLASMID_CAPTURE_CACHE: configured, XDG_CACHE_HOME: caches, HOME: home, TMPDIR: temporary } = process.env;
   if (configured !== undefined) return configured.startsWith("/") ? [configured] : [];
   const base = caches || (home && `${home}/.cache`);
-  const folders = base ? [`${base}/plasmid/capture`] : [];
-  return [...folders, `${temporary || "/tmp"}/plasmid-capture-${process.getuid!()}`].filter(path =>
+  const directories = base ? [`${base}/plasmid/capture`] : [];
+  return [...directories, `${temporary || "/tmp"}/plasmid-capture-${process.getuid!()}`].filter(path =>
     path.startsWith("/"),
   );
 }
 
 /** Creates the directory if it is missing. Returns true if no other user except root can modify or replace it. */
-export function isPrivate(folder: string): boolean {
+export function isPrivate(directory: string): boolean {
   try {
-    if (lstatSync(folder, MAYBE_MISSING) === undefined) mkdirSync(folder, { recursive: true, mode: 0o700 });
+    if (lstatSync(directory, MAYBE_MISSING) === undefined) mkdirSync(directory, { recursive: true, mode: 0o700 });
     const own = process.getuid!();
-    const real = realpathSync(folder);
+    const real = realpathSync(directory);
     const { uid, mode } = lstatSync(real);
     if (uid !== own || (mode & 0o077) !== 0) return false;
     for (let parent = real; parent !== "/"; ) {
@@ -302,7 +303,7 @@ export function isPrivate(folder: string): boolean {
 }
 
 /** Returns the file name of the application's log. */
-export function programName(version: string, filter: RegExp): string {
+export function logName(version: string, filter: RegExp): string {
   return `program-${Bun.hash([version, filter.source, process.cwd(), Bun.main].join("\n")).toString(36)}`;
 }
 
@@ -315,27 +316,27 @@ export function versionOf(runtime: string): string {
   return [Bun.version, manifest, ...own, runtime, process.env.NODE_ENV].join("\n");
 }
 
-export function resolve(specifier: string, folder: string): string | undefined {
+export function resolve(specifier: string, directory: string): string | undefined {
   try {
-    return Bun.resolveSync(specifier, folder);
+    return Bun.resolveSync(specifier, directory);
   } catch {
     return undefined; // Bun's loader reports the error
   }
 }
 
 /** Returns a regular expression for exactly these paths, grouped by directory so that most other paths fail early. */
-export function onlyPaths(paths: readonly string[]): RegExp {
-  const folders = new Map<string, string[]>();
+export function pathFilter(paths: readonly string[]): RegExp {
+  const directories = new Map<string, string[]>();
   for (const path of paths) {
     const end = path.lastIndexOf("/") + 1;
-    const folder = path.slice(0, end);
-    const names = folders.get(folder);
-    if (names === undefined) folders.set(folder, [path.slice(end)]);
+    const directory = path.slice(0, end);
+    const names = directories.get(directory);
+    if (names === undefined) directories.set(directory, [path.slice(end)]);
     else names.push(path.slice(end));
   }
   // Escapes all names of a directory in one call. Names never contain a slash.
-  const groups = [...folders].map(
-    ([folder, names]) => `${literal(folder)}(?:${literal(names.join("/")).replaceAll("/", "|")})`,
+  const groups = [...directories].map(
+    ([directory, names]) => `${escapeRegExp(directory)}(?:${escapeRegExp(names.join("/")).replaceAll("/", "|")})`,
   );
   // JavaScriptCore compiles a long alternation three times as fast inside a lookahead.
   return new RegExp(`^(?=(?:${groups.join("|")})$)`);
@@ -351,7 +352,7 @@ function extensions(): string[] {
   }
 }
 
-export function literal(path: string): string {
+export function escapeRegExp(path: string): string {
   return path.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 

@@ -8,18 +8,18 @@ import { ChannelEndedError, ChannelFullError } from "./errors.ts";
 export const ENDED = 0x7fffffff;
 
 /** `PLASMID_CHANNEL_PARTIES`. */
-const MOST_RECEIVERS = 64;
+const MAX_RECEIVERS = 64;
 
-/** `SMALL` in csrc/object/channel.c. Larger channels wake their senders when a quarter of their messages is left. */
+/** `SMALL` in the core's channel.c. Larger channels wake blocked senders only once they are three quarters empty. */
 const SMALL_CAPACITY = 64;
 
-/** The calls of one channel: see plasmid.h. */
+/** Wraps the core's functions for one channel: see plasmid.h. */
 export class ChannelCalls {
   readonly name: string;
   readonly structures: SharedStructures;
   readonly segment: Segment;
   readonly token: number;
-  /** The whole structure. A receiver changes the state of its messages there. */
+  /** The channel's shared memory. Receivers update the state of their messages in it directly. */
   readonly words: Int32Array;
   readonly #structure: SharedStructure;
   readonly #core: Segment["core"];
@@ -36,26 +36,26 @@ export class ChannelCalls {
     this.#at = this.segment.at;
   }
 
-  /** Releases the structure, which stays in the store. */
+  /** Releases this handle. The channel stays in the store. */
   close(): void {
     this.segment.detachAndRelease(this.words.buffer as ArrayBuffer);
   }
 
-  /** Returns the row of a new receiver, or of a sender that waits. A sender without a row gets 0. */
+  /** Registers a receiver or a waiting sender, and returns its row. Returns 0 for a sender if no row is free. */
   join(sends: boolean): number {
     const row = this.#core.plasmid_channel_join(this.#at, this.token, sends ? 1 : 0);
     if (row !== Code.TABLE_FULL) return this.check(row);
     if (sends) return 0;
-    const what = `the channel ${JSON.stringify(this.name)} has ${MOST_RECEIVERS} receivers`;
+    const what = `the channel ${JSON.stringify(this.name)} has ${MAX_RECEIVERS} receivers`;
     throw new ChannelFullError(what, { store: this.segment.name }, "End some of the loops over it first.");
   }
 
-  /** Also for a store that is closed or destroyed: then there is nothing to leave. */
+  /** No-op if the store is already closed or destroyed. */
   leave(row: number, sends: boolean): void {
     this.#core.plasmid_channel_leave(this.#at, this.token, row, sends ? 1 : 0);
   }
 
-  /** Sends `count` messages, which begin at `from` in the exchange's data. */
+  /** Sends `count` messages that start at offset `from` of the exchange area. */
   send(sender: number, from: number, count: number): number {
     return this.#core.plasmid_channel_send(this.#at, this.token, sender, from, count);
   }
@@ -72,7 +72,7 @@ export class ChannelCalls {
     this.check(this.#core.plasmid_channel_end(this.#at, this.token));
   }
 
-  look(): { dropped: number; length: number; receivers: number } {
+  state(): { dropped: number; length: number; receivers: number } {
     this.check(this.#core.plasmid_channel_look(this.#at, this.token));
     const { dataWords } = this.segment;
     return {
@@ -82,12 +82,12 @@ export class ChannelCalls {
     };
   }
 
-  /** True if the channel has a message that no receiver has. */
+  /** True if the channel has a message that no receiver has fetched. */
   get hasReadyMessage(): boolean {
     return Atomics.load(this.words, ChannelHeader.ready / 4) !== 0;
   }
 
-  /** True if a sender waits for place, and a free one would wake it. */
+  /** True if a sender is waiting for room, and freeing one row would wake it. */
   get hasWaitingSender(): boolean {
     const { words } = this;
     if (Atomics.load(words, ChannelHeader.waitingSenders / 4) === 0) return false;
@@ -95,13 +95,13 @@ export class ChannelCalls {
     return capacity < SMALL_CAPACITY || Atomics.load(words, ChannelHeader.ready / 4) <= capacity >> 2;
   }
 
-  /** @throws ChannelEndedError if the channel was destroyed. Only one that has ended costs a call. */
+  /** @throws ChannelEndedError if the channel was destroyed. Calls the core only if the channel has ended. */
   checkExists(): void {
     if (this.words[ChannelHeader.ended / 4] !== 1 || this.structures.isThere(this.#structure)) return;
     throw this.ended("was destroyed");
   }
 
-  /** @throws the error of a negative code. */
+  /** Returns `code`, or throws the matching error if it is negative. */
   check(code: number): number {
     if (code >= 0) return code;
     if (code === Code.FREED || code === Code.LOST) throw this.ended("was destroyed");

@@ -14,34 +14,38 @@ import { ChannelCalls } from "./calls.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { Inbox, type Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
-import { type ChannelOptions, channelBytes, checkSendOptions, optionsOf, wordsOf } from "./options.ts";
+import { type ChannelOptions, channelBytes, checkSendOptions, MESSAGES_PER_CLOCK_READ, optionsOf, TIME_SLICE_MS, wordsOf } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
+
 /**
- * How `each` works.
+ * Options for `each`.
  *
  * @example `await jobs.each(work, { concurrency: 4, signal: AbortSignal.timeout(60_000) });`
  */
 export interface EachOptions {
-  /** The most messages at a time. `Infinity`: all that are there. Default: 1. */
+  /** Maximum number of messages processed at once; may be `Infinity`. Default: 1. */
   concurrency?: number;
-  /** Ends it when aborted: running work is finished first. Default: none. */
+  /** Stops `each` when aborted, after the running work has finished. Default: none. */
   signal?: AbortSignal;
-  /** Gets what `work` throws. If it throws itself, `each` ends with that error. Default: a process warning. */
+  /**
+   * Called with errors that `work` throws. If it throws too, `each` rejects with that error. Default: a process
+   * warning.
+   */
   onError?: (error: unknown, job: Job) => unknown;
 }
 
-/** Ends the receivers whose iterator the program has dropped, such as after `await jobs[Symbol.asyncIterator]().next()`. */
+/** Closes receivers whose iterator was garbage collected, as after `await jobs[Symbol.asyncIterator]().next()`. */
 const abandoned = new FinalizationRegistry<Inbox>(inbox => inbox.close());
 
 const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", { concurrency: 1, signal: 1, onError: 1 });
 
 /**
- * A queue between processes, in a store. Any process that opens the store can send and receive. A message is any value that the store takes, and
- * large arrays in it are read in place.
+ * A cross-process queue in a store. Any process that opens the store can send and receive. A message can be any value
+ * that the store accepts, and large arrays in it are read without copying.
  *
- * A process may be killed at any time. Then a message that it had taken is lost, and one that it had leased is delivered again.
+ * If a receiver is killed, messages that it took by plain iteration are lost, and those that it leased are redelivered.
  *
  * @example
  * ```ts
@@ -52,9 +56,9 @@ const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", { concurrency: 1,
  * ```
  */
 export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
-  /** The name. */
+  /** The name passed to `open`. */
   readonly name: string;
-  /** The options with which the channel was made. */
+  /** The options that the channel was created with. */
   readonly options: Readonly<Required<ChannelOptions>>;
   readonly #store: Store;
   readonly #calls: ChannelCalls;
@@ -72,9 +76,10 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Opens the channel of this name, or makes it. It stays in the store until `destroy`.
+   * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`.
    *
-   * @throws ChannelOptionsError if it exists with others; InvalidArgumentError, BadNameError, StoreFullError.
+   * @throws ChannelOptionsError if it exists with different options; InvalidArgumentError, BadNameError,
+   * StoreFullError.
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
@@ -84,18 +89,18 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     const layout = { bytes: channelBytes(capacity), references: capacity, first, stays: true };
     const structure = structures.open(StructureKind.channel, name, layout)!;
     const calls = new ChannelCalls(structures, structure, name);
-    const has = optionsOf(calls.words);
+    const actual = optionsOf(calls.words);
     for (const key of ["capacity", "mode", "overflow"] as const) {
-      if (options?.[key] === undefined || options[key] === has[key]) continue;
+      if (options?.[key] === undefined || options[key] === actual[key]) continue;
       structures.segment.detachAndRelease(structure.buffer);
-      const what = `the channel ${JSON.stringify(name)} has the ${key} ${has[key]}, not ${options[key]}`;
+      const what = `the channel ${JSON.stringify(name)} has the ${key} ${actual[key]}, not ${options[key]}`;
       throw new ChannelOptionsError(what, { store: store.name });
     }
     return new Channel<T>(store, name, calls);
   }
 
   /**
-   * Ends a channel for every process, with the messages in it. Returns false if there is none.
+   * Destroys a channel and its messages for all processes. Returns false if it does not exist.
    *
    * @throws BadNameError
    * @example `Channel.destroy(store, "jobs");`
@@ -105,62 +110,64 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return structures.destroy(StructureKind.channel, name, last => new ChannelCalls(structures, last, name).end());
   }
 
-  /** The number of messages that are sent, but not taken or not done. */
+  /** The number of messages in the channel, including leased ones that are not done yet. */
   get length(): number {
-    return this.#open().look().length;
+    return this.#open().state().length;
   }
 
-  /** The number of receivers: loops over the channel, in all processes. */
+  /** The number of active receivers (loops over the channel) in all processes. */
   get receivers(): number {
-    return this.#open().look().receivers;
+    return this.#open().state().receivers;
   }
 
-  /** The number of messages that ended because the channel was full. */
+  /** The number of messages dropped because the channel was full. */
   get dropped(): number {
-    return this.#open().look().dropped;
+    return this.#open().state().dropped;
   }
 
-  /** True once the channel was closed here. */
+  /** True once `close` has been called on this object. */
   get closed(): boolean {
     return this.#closed;
   }
 
   /**
-   * Sends a message. In a full channel, it waits for place, after all that have waited longer. Messages of one sender arrive in order. You may
-   * change the value afterwards.
+   * Sends a message. If the channel is full, waits for room in first-come, first-served order. Messages from one sender
+   * arrive in order. The value may be modified once the call returns.
    *
-   * @throws (rejects) ChannelEndedError; ChannelFullError at the timeout, or with `overflow: "error"`; EncodeError, StoreFullError, AbortedError.
+   * @throws (rejects) ChannelEndedError; ChannelFullError on timeout, or with `overflow: "error"`; EncodeError,
+   * StoreFullError, AbortedError.
    * @example `await jobs.send({ id: 1 }, { timeoutMs: 1000 });`
    */
   send(value: T, options?: WaitOptions): Promise<void> {
     try {
       this.#open();
       checkSendOptions(options);
-      return this.#outbox.send(value, options, () => this.#full());
+      return this.#outbox.send(value, options, () => this.#fullError());
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   /**
-   * Sends several messages in order, with few calls of the core. You may change the list and its values afterwards.
+   * Sends several messages in order, in batches. The array and its values may be modified once the call returns.
    *
-   * @throws (rejects) as `send`: the messages before that one are sent.
+   * @throws (rejects) as `send`. The messages before the one that failed have been sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`
    */
   sendMany(values: readonly T[], options?: WaitOptions): Promise<void> {
     try {
       this.#open();
       checkSendOptions(options);
-      if (!Array.isArray(values)) throw this.#invalid(`the messages are ${shown(values)}`, "give an array");
-      return this.#outbox.sendMany(values, options, () => this.#full());
+      if (!Array.isArray(values)) throw this.#invalid(`the messages are ${shown(values)}`, "pass an array");
+      return this.#outbox.sendMany(values, options, () => this.#fullError());
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   /**
-   * Sends a message if there is place for it now. Returns false if not, or if earlier messages of this thread still wait.
+   * Sends a message without waiting. Returns false if the channel is full, or earlier sends from this thread are
+   * waiting.
    *
    * @throws ChannelEndedError, EncodeError, StoreFullError.
    * @example `if (!jobs.trySend({ id: 1 })) console.log("the receivers are busy");`
@@ -171,8 +178,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Ends the channel for all senders, after the messages of this one that still wait for place. Receivers get the messages in it, and then their
-   * loops end. You need not wait for the promise.
+   * Ends the channel for all senders, once this sender's waiting messages are sent. Receivers drain the remaining
+   * messages, and then their loops finish. Awaiting the promise is optional.
    *
    * @example `jobs.end();`
    */
@@ -181,7 +188,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return this.#outbox.end();
   }
 
-  /** Receives messages. Each is taken when the loop gets it. The others stay in the channel when the loop ends. */
+  /** Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits. */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable {
     return this.#iterate(false, (message): T => {
       if (message.error !== undefined) throw message.error;
@@ -190,8 +197,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Receives messages that are delivered again unless `done` is called: when this loop or its process ends, or with `retry`. So a message may
-   * arrive more than once.
+   * Receives messages with at-least-once delivery. A message is redelivered if `retry` is called, or if the loop or its
+   * process exits before `done` is called.
    *
    * @example `for await (const job of jobs.leased()) { await work(job.value); job.done(); }`
    */
@@ -200,8 +207,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Calls `work` with each message until the channel ends. A message is done when `work` returns, or its promise is fulfilled. If it fails, the
-   * message is delivered again after a pause.
+   * Calls `work` with each message until the channel ends. A message is done when `work` returns or its promise is
+   * fulfilled. If `work` fails, the message is redelivered after a delay.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError.
    * @example `await jobs.each(async job => work(job), { concurrency: 4 });`
@@ -209,15 +216,15 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   async each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void> {
     checkOnlyOptions(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
     const { concurrency = 1, signal, onError = warn } = options ?? {};
-    if (typeof work !== "function") throw this.#invalid(`the work is ${shown(work)}`, "give a function");
+    if (typeof work !== "function") throw this.#invalid(`the work is ${shown(work)}`, "pass a function");
     if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
-    if (typeof onError !== "function") throw this.#invalid(`onError is ${shown(onError)}`, "give a function");
+    if (typeof onError !== "function") throw this.#invalid(`onError is ${shown(onError)}`, "pass a function");
     checkSignal(options, this.#store.name);
     const inbox = this.#receive(true);
     const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
-    const pauses = new Pauses();
-    inbox.onStop = () => pauses.end();
-    /** Messages whose work runs, and all that are neither done nor given back. */
+    const sleeps = new Sleeps();
+    inbox.onStop = () => sleeps.end();
+    /** `running` counts calls of `work` in progress. `open` also counts messages that are waiting to be retried. */
     let running = 0;
     let open = 0;
     let failure: { error: unknown } | undefined;
@@ -226,7 +233,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       new Promise<void>(resolve => {
         wake = resolve;
       });
-    /** Returns the pause before the message is delivered again; 0: it is done, or `each` ends. */
+    /** Returns the delay before redelivery, or 0 if the message is done. */
     const attempt = async (job: Job<T>): Promise<number> => {
       try {
         await work(job.value, job);
@@ -248,34 +255,34 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       });
       running--;
       wake?.();
-      // Other messages need not wait for this one.
-      if (pauseMs > 0) await pauses.take(pauseMs);
+      // The delay doesn't count against `concurrency`, so other messages can proceed.
+      if (pauseMs > 0) await sleeps.sleep(pauseMs);
       job.retry();
       open--;
       wake?.();
     };
-    const forget = signal && whenAborted(signal, () => inbox.stop());
+    const removeAbortListener = signal && whenAborted(signal, () => inbox.stop());
     try {
       for (;;) {
         if (slice.isOver()) await slice.yield();
         const message = await inbox.next();
         if (message !== undefined) void run(new Job<T>({ inbox }, message));
         else if (open === 0) break;
-        // A message that fails at the end comes again.
+        // The channel is drained, but an open message may still fail and be redelivered.
         else await change();
         while (running >= concurrency) await change();
       }
       if (failure !== undefined) throw failure.error;
       checkSignal(options, this.#store.name);
     } finally {
-      forget?.();
+      removeAbortListener?.();
       inbox.close();
     }
   }
 
   /**
-   * Ends the loops over the channel that this object began, and its sends that wait. An `end` behind these takes effect. The channel stays in the
-   * store.
+   * Stops this object's receive loops and rejects its waiting sends. An `end` queued after those sends still takes
+   * effect. The channel stays in the store.
    *
    * @example `jobs.close();`
    */
@@ -301,17 +308,17 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   #iterate<R>(
     leases: boolean,
-    give: (message: Received, loop: Loop) => R,
+    convert: (message: Received, loop: Loop) => R,
   ): AsyncIterableIterator<R, undefined> & AsyncDisposable {
     const inbox = this.#receive(leases);
-    // A call that waits keeps these variables, and so the iterator.
+    // A pending `next` call holds `loop`, which keeps the iterator from being garbage collected.
     const loop: Loop = { inbox };
     const resultOf = (message: Received | undefined): IteratorResult<R, undefined> => {
-      if (message !== undefined) return { done: false, value: give(message, loop) };
+      if (message !== undefined) return { done: false, value: convert(message, loop) };
       inbox.stop();
       return { done: true, value: undefined };
     };
-    // Calls of `next` that do not wait for each other get their messages in order.
+    // Concurrent calls of `next` are chained, so that they get their messages in order.
     let last: Promise<unknown> | undefined;
     const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
     const wait = async (first?: Promise<Received | undefined>): Promise<IteratorResult<R, undefined>> => {
@@ -331,11 +338,11 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     const iterator: AsyncIterableIterator<R, undefined> & AsyncDisposable = {
       async next() {
         try {
-          const nothing = slice.isOver() ? slice.yield() : undefined;
-          const message = nothing ?? (last === undefined ? inbox.take() : undefined);
+          const yielded = slice.isOver() ? slice.yield() : undefined;
+          const message = yielded ?? (last === undefined ? inbox.take() : undefined);
           return message === undefined || message instanceof Promise ? await wait(message) : resultOf(message);
         } catch (error) {
-          // A loop ends with an error, and does not call `return` then.
+          // `for await` doesn't call `return` when `next` throws.
           inbox.close();
           throw error;
         }
@@ -365,7 +372,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return new StoreClosedError(`the channel ${JSON.stringify(this.name)} was closed`, { store: this.#store.name });
   }
 
-  #full(): ChannelFullError {
+  #fullError(): ChannelFullError {
     const what = `the channel ${JSON.stringify(this.name)} has ${this.options.capacity} messages`;
     return new ChannelFullError(what, { store: this.#store.name });
   }
@@ -375,31 +382,31 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 }
 
-/** Pauses that can all be ended early. */
-class Pauses {
-  readonly #ends = new Set<() => void>();
-  #isOver = false;
+/** A set of sleeps that can all be cut short. */
+class Sleeps {
+  readonly #resolvers = new Set<() => void>();
+  #isCancelled = false;
 
-  async take(ms: number): Promise<void> {
-    if (this.#isOver) return;
+  async sleep(ms: number): Promise<void> {
+    if (this.#isCancelled) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = startUserTimeout(resolve, ms);
-    this.#ends.add(resolve);
+    this.#resolvers.add(resolve);
     await promise;
-    this.#ends.delete(resolve);
+    this.#resolvers.delete(resolve);
     timer.cancel();
   }
 
   end(): void {
-    this.#isOver = true;
-    for (const end of this.#ends) end();
+    this.#isCancelled = true;
+    for (const end of this.#resolvers) end();
   }
 }
 
 function warn(error: unknown, job: Job): void {
   const text = error instanceof Error ? inspect(error) : shown(error);
   process.emitWarning(
-    `attempt ${job.attempts} of a message failed, which is delivered again: ${text}`,
+    `attempt ${job.attempts} of a message failed; it will be redelivered: ${text}`,
     "PlasmidWarning",
   );
 }

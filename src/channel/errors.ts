@@ -4,7 +4,7 @@ import { type FailureContext, StoreError } from "../base/errors.ts";
 const FULL_ADVICE = 'Send again later, or open the channel with overflow: "wait".';
 
 /**
- * The channel is full, and `send` does not wait longer; or it has the most receivers.
+ * The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers.
  *
  * @example `if (error instanceof ChannelFullError) console.error("the receivers are too slow:", error.message);`
  */
@@ -17,9 +17,9 @@ export class ChannelFullError extends StoreError {
 }
 
 /**
- * The channel takes no messages any more: a process called `end`, or destroyed it.
+ * The channel no longer accepts messages, because a process called `end` or destroyed it.
  *
- * @example `if (error instanceof ChannelEndedError) console.error("nobody receives this:", error.message);`
+ * @example `if (error instanceof ChannelEndedError) console.error("the message was not sent:", error.message);`
  */
 export class ChannelEndedError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_ENDED";
@@ -30,7 +30,7 @@ export class ChannelEndedError extends StoreError {
 }
 
 /**
- * The channel exists with other options.
+ * The channel already exists with different options.
  *
  * @example `Channel.open(store, "jobs", { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
  */
@@ -38,7 +38,7 @@ export class ChannelOptionsError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";
 
   constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_CHANNEL_OPTIONS", what, context, "Open it without options to accept those that it has.");
+    super("ERR_PLASMID_CHANNEL_OPTIONS", what, context, "Open it without options to use the existing ones.");
   }
 }
 

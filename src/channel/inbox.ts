@@ -8,25 +8,30 @@ import type { Store } from "../store/store.ts";
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
 
-/** `PLASMID_MESSAGE_TAKEN` and `PLASMID_MESSAGE_LEASED`, less the state before. */
+/** Added to a message's state word to reach `PLASMID_MESSAGE_TAKEN` or `PLASMID_MESSAGE_LEASED`. */
 const TAKEN = 1;
 const LEASED = 2;
 
-const MOST_FETCHED = 60;
+const MAX_BATCH = 60;
 
-/** A program that takes longer for a batch does not let senders wait for its end. */
-const FAST_MS = 0.2;
+/**
+ * If a batch takes longer than this to consume, rows are freed one by one, so that senders don't wait for all of it.
+ */
+const SLOW_BATCH_MS = 0.2;
 
-/** A wait for a message is short if it takes less than this. A wake-up alone takes some 0.05 ms. */
+/** A wait shorter than this enables spinning before the next one. A wake-up alone takes about 0.05 ms. */
 const SHORT_WAIT_MS = 0.2;
 
-/** So long a receiver looks for the next message before it sleeps. */
+/** How long a receiver spins for the next message before it sleeps. */
 const SPIN_MS = 0.03;
 
-/** The least time between two batches of a stream, unless the first one was full. Each call takes the lock from the sender. */
-const GATHER_MS = 0.015;
+/**
+ * Minimum interval between fetches from a steady stream, unless the last batch was full. Each fetch contends with the
+ * sender for the lock.
+ */
+const MIN_FETCH_INTERVAL_MS = 0.015;
 
-/** The object of several messages is an array of bytes. Their offsets count its head, too. */
+/** Bundled messages are stored as one byte array. Their offsets include this array header. */
 const BUNDLE_HEAD_BYTES = 3;
 
 interface Part {
@@ -37,28 +42,32 @@ interface Part {
 /** A message that was received. */
 export interface Received {
   value: unknown;
-  /** Why the value could not be decoded; undefined: it was. */
+  /** The decoding error, if any. */
   error: unknown;
   readonly row: number;
   readonly attempts: number;
   readonly stateAt: number;
   readonly state: number;
-  /** The object of a large message, which is still to be read. */
+  /** The object that holds a large message, which has not been read yet. */
   readonly ref: ObjectRef | undefined;
   readonly isSpilled: boolean;
-  /** The place of a small message in that object, if it shares it with others. */
+  /** A small message's position in `ref`, if it is bundled with others. */
   readonly part: Part | undefined;
   /** Only for a leased message of a fanout channel. */
   original: Original | undefined;
 }
 
-/** Returns the error of a message that this program cannot decode. Throws others: the message may be read later. */
+/**
+ * Returns a DecodeError, which is delivered with the message. Rethrows other errors, since a later read may succeed.
+ */
 function decodeError(error: unknown): unknown {
   if (error instanceof DecodeError) return error;
   throw error;
 }
 
-/** One receiver of a channel. Messages come in batches, and stay in the channel until the program takes them. */
+/**
+ * One receiver of a channel. Messages are fetched in batches, but stay in the channel until the application takes them.
+ */
 export class Inbox {
   readonly #store: Store;
   readonly #calls: ChannelCalls;
@@ -68,22 +77,26 @@ export class Inbox {
   #batch: Received[] = [];
   #next = 0;
   #fetchedAt = 0;
-  /** The last wait was short. */
+  /** Whether to spin before sleeping, because the last wait was short. */
   #spins = false;
-  /** Messages that the program gave back, in a channel that fans out: nobody else gets them. */
-  readonly #again: Received[] = [];
-  /** The originals that keep an object in the store. */
+  /** Messages to retry in a fanout channel, where only this receiver gets them again. */
+  readonly #retries: Received[] = [];
+  /** Originals that hold a pin on their object. */
   readonly #pinned = new Set<Original>();
-  /** So many of them come before the next batch. In a channel that is never empty, they would otherwise wait for ever. */
-  #due = 0;
-  /** The channel had ended at the last call, and nobody else had messages that may come back. */
+  /**
+   * Number of retries to deliver before the next fetch. Otherwise they would starve in a channel that is never empty.
+   */
+  #retriesDue = 0;
+  /**
+   * True if, at the last fetch, the channel had ended and no other receiver held messages that could be redelivered.
+   */
   #isEnded = false;
   #isStopped = false;
   #isClosed = false;
-  /** The number of leased messages that are neither done nor given back. */
+  /** The number of leased messages that are not settled yet. */
   #open = 0;
   readonly #onClose: (inbox: Inbox) => void;
-  /** Called once, when it receives no more messages. */
+  /** Called once, when the inbox stops receiving. */
   onStop: (() => void) | undefined;
 
   constructor(store: Store, calls: ChannelCalls, fansOut: boolean, leases: boolean, onClose: (inbox: Inbox) => void) {
@@ -95,16 +108,16 @@ export class Inbox {
     this.#row = calls.join(false);
   }
 
-  /** The next message if it is there; undefined: there is none; a promise: it is on disk. */
+  /** Returns the next message, or undefined if none is ready. Returns a promise if the message was spilled to disk. */
   take(): Received | Promise<Received | undefined> | undefined {
     const { codec } = this.#calls.structures;
     if (codec.busy) return codec.reentrant(() => this.take());
     if (!this.#isStopped) this.#calls.checkExists();
     for (;;) {
-      // Messages of a closed store are for other receivers. The call throws then.
+      // Once the store is closed, the fetched messages belong to other receivers. Fetching again throws the error.
       const isEmpty = this.#next === this.#batch.length || this.#store.closed;
-      if (isEmpty && this.#due > 0 && !this.#store.closed) return this.#takeAgain();
-      if (isEmpty && !this.#fetch(false)) return this.#takeAgain();
+      if (isEmpty && this.#retriesDue > 0 && !this.#store.closed) return this.#takeRetry();
+      if (isEmpty && !this.#fetch(false)) return this.#takeRetry();
       const message = this.#batch[this.#next++]!;
       if (message.isSpilled) return this.#restore(message);
       if (message.ref !== undefined && !this.#read(message, () => this.#store.peek(message.ref!))) continue;
@@ -112,58 +125,58 @@ export class Inbox {
     }
   }
 
-  /** As `take`, but waits for a message. Undefined: there will be none. */
+  /** Like `take`, but waits for a message. Returns undefined if the channel has ended or the inbox was stopped. */
   async next(): Promise<Received | undefined> {
     for (;;) {
-      const message = (await this.take()) ?? (this.#comesSoon() ? await this.take() : undefined);
+      const message = (await this.take()) ?? (this.#spinForMessage() ? await this.take() : undefined);
       if (message !== undefined || this.#isEnded || this.#isStopped) return message;
       const start = now();
-      const look = () => this.#isStopped || this.#again.length > 0 || this.#fetch(true) || this.#isEnded;
-      await this.#calls.structures.until(look, undefined, () => undefined);
+      const poll = () => this.#isStopped || this.#retries.length > 0 || this.#fetch(true) || this.#isEnded;
+      await this.#calls.structures.until(poll, undefined, () => undefined);
       this.#spins = now() - start < SHORT_WAIT_MS;
     }
   }
 
-  // A wake-up costs the sender more than the message. So after a short wait, this thread looks for a moment before it sleeps.
-  #comesSoon(): boolean {
+  // Waking a receiver costs the sender more than sending does, so after a short wait, spin briefly before sleeping.
+  #spinForMessage(): boolean {
     if (!this.#spins || this.#fansOut || this.#isEnded || this.#isStopped) return false;
     for (const end = now() + SPIN_MS; now() < end; ) if (this.#calls.hasReadyMessage) return true;
     this.#spins = false;
     return false;
   }
 
-  /** Ends a leased message. With `again` it is delivered again. Returns false if this receiver does not have it any more. */
+  /** Settles a leased message. With `again`, it is redelivered. Returns false if this receiver no longer holds it. */
   settle(message: Received, again: boolean): boolean {
     if (this.#isClosed) return false;
     this.#open--;
-    let had = true;
+    let wasHeld = true;
     if (!this.#fansOut) {
-      had = this.#calls.settle(this.#row, message.row, again);
+      wasHeld = this.#calls.settle(this.#row, message.row, again);
     } else if (again && !this.#isStopped) {
-      this.#again.push({ ...message, attempts: message.attempts + 1 });
+      this.#retries.push({ ...message, attempts: message.attempts + 1 });
       this.#calls.structures.look();
     } else {
       this.#release(message.original);
     }
-    this.#closeAtEnd();
-    return had;
+    this.#closeIfDrained();
+    return wasHeld;
   }
 
-  /** Receives no more messages. It closes when the program has settled those that it leased. */
+  /** Stops receiving. The inbox closes once all of its leased messages are settled. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    this.#forget();
+    this.#dropBatch();
     this.onStop?.();
-    this.#closeAtEnd();
+    this.#closeIfDrained();
     if (!this.#isClosed) this.#calls.structures.look();
   }
 
-  /** Leaves all messages that are not done to the other receivers. */
+  /** Closes the inbox, returning all unsettled messages to the other receivers. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#forget();
+    this.#dropBatch();
     if (!this.#isStopped) this.onStop?.();
     this.#isStopped = true;
     this.#onClose(this);
@@ -173,20 +186,20 @@ export class Inbox {
     this.#calls.structures.look();
   }
 
-  #forget(): void {
+  #dropBatch(): void {
     this.#batch = [];
     this.#next = 0;
-    this.#again.length = 0;
-    this.#due = 0;
+    this.#retries.length = 0;
+    this.#retriesDue = 0;
   }
 
-  #closeAtEnd(): void {
+  #closeIfDrained(): void {
     if (this.#isStopped && this.#open === 0) this.close();
   }
 
-  #takeAgain(): Received | undefined {
-    const message = this.#again.shift();
-    if (this.#due > 0) this.#due--;
+  #takeRetry(): Received | undefined {
+    const message = this.#retries.shift();
+    if (this.#retriesDue > 0) this.#retriesDue--;
     if (message === undefined) return undefined;
     this.#open++;
     try {
@@ -201,14 +214,14 @@ export class Inbox {
     if (original !== undefined && this.#pinned.delete(original) && !this.#store.closed) original.release!();
   }
 
-  // Makes a message the program's. Returns false if another receiver has it.
+  // Claims a fetched message for the application. Returns false if another receiver got it first.
   #claim({ row, stateAt, state, ref }: Received): boolean {
     const { words } = this.#calls;
     const isLast = this.#next === this.#batch.length;
     if (stateAt !== 0) {
       const own = state + (this.#leases ? LEASED : TAKEN);
       if (Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
-      // Its place and its space are free with the next call, but that may be late.
+      // The next fetch frees the message's row and memory, but that may be too late.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
       if (!this.#leases && isUrgent) this.#calls.settle(this.#row, row, false);
     }
@@ -217,10 +230,10 @@ export class Inbox {
   }
 
   #isLate(isLast: boolean): boolean {
-    return isLast || now() - this.#fetchedAt > FAST_MS;
+    return isLast || now() - this.#fetchedAt > SLOW_BATCH_MS;
   }
 
-  // Reads a large message in place. Returns false if it is gone: the channel dropped it, or another receiver took it.
+  // Reads a large message in place. Returns false if the channel dropped it or another receiver took it.
   #read(message: Received, read: () => unknown): boolean {
     try {
       message.value = this.#valueIn(read(), message);
@@ -228,7 +241,7 @@ export class Inbox {
       if (error instanceof ObjectLostError || error instanceof FreedError) return false;
       message.error = decodeError(error);
     }
-    return this.#keepLarge(message);
+    return this.#settleLarge(message);
   }
 
   async #restore(message: Received): Promise<Received | undefined> {
@@ -238,9 +251,9 @@ export class Inbox {
       if (error instanceof ObjectLostError || error instanceof FreedError) return this.take();
       message.error = decodeError(error);
     }
-    // Its row may belong to another receiver by now.
+    // If the inbox closed during the read, its row may belong to another receiver by now.
     if (this.#isClosed) return undefined;
-    return this.#keepLarge(message) && this.#claim(message) ? message : this.take();
+    return this.#settleLarge(message) && this.#claim(message) ? message : this.take();
   }
 
   #valueIn(object: unknown, message: Received): unknown {
@@ -251,7 +264,7 @@ export class Inbox {
     return this.#decodeSmall(message, 0, part.bytes, part.bytes, 0);
   }
 
-  // Decodes a message in the exchange.
+  // Decodes a message from the exchange area.
   #decodeSmall(message: Received, start: number, bytes: number, inband: number, buffers: number): unknown {
     const { segment, structures } = this.#calls;
     if (this.#fansOut && this.#leases)
@@ -259,8 +272,8 @@ export class Inbox {
     return structures.codec.copied(start, inband, buffers);
   }
 
-  // The views keep the bytes now.
-  #keepLarge(message: Received): boolean {
+  // In a fanout channel, settles a large message once it is read: the decoded views now keep its bytes alive.
+  #settleLarge(message: Received): boolean {
     if (!this.#fansOut) return true;
     if (this.#leases && message.original === undefined && message.error === undefined) {
       message.original = largeOriginal(this.#store, message.ref!, message.value);
@@ -273,20 +286,20 @@ export class Inbox {
 
   #fetch(waits: boolean): boolean {
     if (this.#isStopped) return false;
-    // A single message may be a request, whose sender waits for the answer.
-    const isStream = this.#batch.length > 1 && this.#batch.length < MOST_FETCHED;
-    while (isStream && now() < this.#fetchedAt + GATHER_MS);
+    // Don't delay after a single message: it may be a request whose sender is waiting for the reply.
+    const isStream = this.#batch.length > 1 && this.#batch.length < MAX_BATCH;
+    while (isStream && now() < this.#fetchedAt + MIN_FETCH_INTERVAL_MS);
     this.#next = 0;
     this.#batch = [];
-    const count = this.#calls.receive(this.#row, MOST_FETCHED, waits);
+    const count = this.#calls.receive(this.#row, MAX_BATCH, waits);
     this.#isEnded = count === ENDED;
     if (!this.#isEnded) this.#batch = this.#decode(count);
     this.#fetchedAt = now();
-    this.#due = this.#again.length;
+    this.#retriesDue = this.#retries.length;
     return this.#batch.length > 0;
   }
 
-  // All at once, because the next call overwrites them.
+  // Decodes the whole batch at once, because the next call to the core overwrites the exchange area.
   #decode(count: number): Received[] {
     const { dataWords } = this.#calls.segment;
     const batch: Received[] = [];

@@ -1,14 +1,14 @@
 import type { Inbox, Received } from "./inbox.ts";
 
-/** A receiver of messages. */
+/** The state of one receive loop. */
 export interface Loop {
   readonly inbox: Inbox;
-  /** The collection of this object ends the receiver, so its jobs keep it. */
+  /** Garbage collecting the iterator closes the receiver, so jobs keep it alive through this field. */
   iterator?: object;
 }
 
 /**
- * A message that is delivered again unless `done` is called.
+ * A leased message, which is redelivered unless `done` is called.
  *
  * @example
  * ```ts
@@ -23,52 +23,52 @@ export class Job<T = unknown> implements Disposable {
   readonly #message: Received;
   #isOpen = true;
 
-  /** @internal Made by `Channel.leased`. */
+  /** @internal Created by `Channel.leased`. */
   constructor(loop: Loop, message: Received) {
     this.#loop = loop;
     this.#message = message;
   }
 
   /**
-   * The message.
+   * The message's value.
    *
-   * @throws DecodeError if this program can't read it.
+   * @throws DecodeError if this process can't decode it.
    */
   get value(): T {
     if (this.#message.error !== undefined) throw this.#message.error;
     return this.#message.value as T;
   }
 
-  /** How often the message was delivered, this time included. */
+  /** The number of times the message has been delivered, including this one. */
   get attempts(): number {
     return this.#message.attempts;
   }
 
   /**
-   * Ends the message: the work is done. Returns false if this receiver does not have it any more, because its loop or its channel ended
-   * before. Then another one gets it.
+   * Acknowledges the message. Returns false if this receiver no longer holds it, because its loop or channel was closed
+   * first. Another receiver then gets the message.
    *
    * @example `for await (const job of jobs.leased()) job.done();`
    */
   done(): boolean {
-    return this.#end(false);
+    return this.#settle(false);
   }
 
   /**
-   * Gives the message back, so that it is delivered again. Returns false as `done` does.
+   * Returns the message to the channel for redelivery. Returns false in the same cases as `done`.
    *
    * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry() : job.done();`
    */
   retry(): boolean {
-    return this.#end(true);
+    return this.#settle(true);
   }
 
-  /** Gives the message back unless it is done. */
+  /** Calls `retry` unless the message is already settled. */
   [Symbol.dispose](): void {
     this.retry();
   }
 
-  #end(again: boolean): boolean {
+  #settle(again: boolean): boolean {
     if (!this.#isOpen) return false;
     this.#isOpen = false;
     return this.#loop.inbox.settle(this.#message, again);

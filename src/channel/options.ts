@@ -7,7 +7,7 @@ import type { WaitOptions } from "../store/wait/wait-options.ts";
 const FIXED_BYTES = 20224;
 const ROW_BYTES = 40;
 
-const MOST = 65536;
+const MAX_CAPACITY = 65536;
 const DEFAULT_CAPACITY = 1024;
 
 /** `plasmid_channel_mode` and `plasmid_channel_overflow`. */
@@ -15,18 +15,18 @@ const MODES = ["queue", "fanout"] as const;
 const OVERFLOWS = ["wait", "drop-oldest", "error"] as const;
 
 /**
- * How a channel works. All processes that open it share the options of the first one.
+ * The settings of a channel. They are fixed by the process that creates it.
  *
  * @example `const frames = Channel.open(store, "frames", { capacity: 16, mode: "fanout", overflow: "drop-oldest" });`
  */
 export interface ChannelOptions {
-  /** The most messages that are sent, but not taken or not done; 1 to 65,536. Default: 1,024. */
+  /** Maximum number of messages, including leased ones that are not done; 1 to 65,536. Default: 1,024. */
   capacity?: number;
-  /** `"queue"`: each message is for one receiver. `"fanout"`: it is for every receiver that is present. Default: `"queue"`. */
+  /** `"queue"`: each message goes to one receiver. `"fanout"`: it goes to all current receivers. Default: `"queue"`. */
   mode?: "queue" | "fanout";
   /**
-   * What `send` does when the channel is full. `"wait"`: it waits for place. `"drop-oldest"`: the oldest message ends, and `dropped` counts it.
-   * `"error"`: it throws a ChannelFullError. Default: `"wait"`.
+   * What `send` does when the channel is full. `"wait"`: waits for room. `"drop-oldest"`: drops the oldest message and
+   * counts it in `dropped`. `"error"`: throws a ChannelFullError. Default: `"wait"`.
    */
   overflow?: "wait" | "drop-oldest" | "error";
 }
@@ -34,25 +34,25 @@ export interface ChannelOptions {
 const OPEN_OPTION_NAMES = new OptionNames<ChannelOptions>("Channel.open", { capacity: 1, mode: 1, overflow: 1 });
 const SEND_OPTION_NAMES = new OptionNames<WaitOptions>("send", { timeoutMs: 1, signal: 1 });
 
-/** Checks the options of `send`. @throws InvalidArgumentError if they are no object. */
+/** Checks the options of `send`. @throws InvalidArgumentError if they are not an object. */
 export function checkSendOptions(options: WaitOptions | undefined): void {
   checkOnlyOptions(options, "{ timeoutMs: 5000 }", SEND_OPTION_NAMES);
 }
 
-/** The options as the first words of the structure. */
+/** Validates the options and encodes them as the first words of the shared structure. */
 export function wordsOf(options: ChannelOptions | undefined): [capacity: number, mode: number, overflow: number] {
   checkOnlyOptions(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
   const { capacity = DEFAULT_CAPACITY, mode = "queue", overflow = "wait" } = options ?? {};
-  checkInteger(capacity, "capacity", 1, MOST);
+  checkInteger(capacity, "capacity", 1, MAX_CAPACITY);
   return [capacity, indexOf(MODES, mode, "mode"), indexOf(OVERFLOWS, overflow, "overflow")];
 }
 
-/** The options with these words. */
+/** Decodes the options from the shared structure. */
 export function optionsOf(words: Int32Array): Required<ChannelOptions> {
   return { capacity: words[0]!, mode: MODES[words[1]!]!, overflow: OVERFLOWS[words[2]!]! };
 }
 
-/** The size of the structure. */
+/** Returns the size of the shared structure. */
 export function channelBytes(capacity: number): number {
   return FIXED_BYTES + capacity * ROW_BYTES;
 }
@@ -60,5 +60,5 @@ export function channelBytes(capacity: number): number {
 function indexOf(names: readonly string[], name: unknown, option: string): number {
   const index = names.indexOf(name as string);
   if (index >= 0) return index;
-  throw new InvalidArgumentError(`${option} is ${shown(name)}`, {}, `give one of ${names.join(", ")}`);
+  throw new InvalidArgumentError(`${option} is ${shown(name)}`, {}, `use one of ${names.join(", ")}`);
 }

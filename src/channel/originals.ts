@@ -25,14 +25,17 @@ export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, b
   };
 }
 
-/** Keeps the object of a large message without copying it. Call it while the channel still has the message. `value`: its decoded value. */
+/**
+ * Pins a large message's object instead of copying it. Call it while the channel still holds the message. `value` is
+ * the decoded value.
+ */
 export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Original {
   const { segment, codec } = store.internals;
   const { core, at, words } = segment;
   const { slot, a, b, c, d } = ref;
-  // A ref would not do: the channel ends a message that is not pinned. This pin ends with the process.
+  // A ref is not enough: the channel frees a message unless it is pinned. This pin is released if the process dies.
   if (core.plasmid_export(at, slot, a, b, c, d, ExportFlag.OWNED, 0) < 0) {
-    // A pin needs an entry in the table of objects. Waiting for one could block the receiver that has to free it.
+    // No table entry is free for the pin. Copy instead: waiting could block the very receiver that has to free one.
     const snapshot = codec.snapshot(value);
     return { decode: () => codec.decodeSnapshot(snapshot) };
   }
@@ -41,7 +44,7 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
     decode: () => store.peek(ref),
     release() {
       const token = core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second);
-      // The object or the store has ended.
+      // The object was freed, or the store is gone.
       if (token < 0) return;
       core.plasmid_forget(at, token);
       // The last receiver frees the message, as the channel would have.

@@ -10,39 +10,46 @@ import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-opt
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { MESSAGES_PER_CLOCK_READ, SPACE_TIMEOUT_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
-/** Larger messages become objects before they are sent, so that the store's lock is free while they are copied. */
+
+/** Larger messages are put as objects first, so that they are not copied while the store's lock is held. */
 const SMALL_BYTES = 16384;
 
-/** Each message is encoded at the end of the exchange's data, and several are then moved to its start. An encoder is slower if its target changes. */
+/**
+ * Each message is encoded at the end of the exchange area, then moved to the start to form a batch. The offset is fixed
+ * because the encoder is slower when its target changes.
+ */
 const TARGET_AT = DATA_BYTES - SMALL_BYTES;
 
-/** The result of `plasmid_channel_send_object` if nobody will receive the message. */
-const UNHEARD = 2;
+/** The result of `plasmid_channel_send_object` if the message has no receivers. */
+const NO_RECEIVERS = 2;
 
 const SENT = Promise.resolve(undefined);
 
-/** Work that waits for its turn. */
+/** A queued send or `end`. */
 interface Pending {
-  /** It waits for space in the store. */
+  /** True while waiting for space in the store. */
   isBusy: boolean;
-  /** It has values that are not encoded or stored yet. */
+  /** True if some values are not encoded or stored yet. */
   readonly needsSpace: boolean;
-  /** Why it ends early. */
+  /** The error to reject with, if the operation has failed or was cancelled. */
   error: unknown;
-  /** Sends as much as possible: see `Parcel.send`. */
+  /** Sends as much as possible: see `SendBatch.send`. */
   send(row: number): number | Promise<void>;
-  /** Gives up the messages that are not sent. */
+  /** Discards the unsent messages. */
   drop(): void;
 }
 
-/** Values that are sent one after the other, as far as there is place for them. */
-class Parcel implements Pending {
+/** The values of one send call, which are sent in order as room becomes available. */
+class SendBatch implements Pending {
   readonly #outbox: Outbox;
   #values: readonly unknown[];
   #next = 0;
-  /** Why the value after the last one could not be captured. */
+  /** The error from capturing the value that follows `#values`. Thrown once the earlier values are sent. */
   #unencodable: { readonly error: unknown } | undefined;
-  /** The messages that are encoded, but not sent. They are in the exchange unless `#copy` has them. */
+  /**
+   * Number of messages that are encoded but not sent. They are in `#copy` if that is set, and otherwise in the exchange
+   * area.
+   */
   #count = 0;
   #copy: Uint8Array | undefined;
   /** The next message, if it is large. */
@@ -60,9 +67,12 @@ class Parcel implements Pending {
     return this.isBusy || this.#next < this.#values.length;
   }
 
-  /** Sends as much as possible. Returns 1 when all is sent, 0 if there is no place, ENDED or an error's code. A promise: it waits for a large message. */
+  /**
+   * Sends as much as possible. Returns 1 when everything is sent, 0 if the channel is full, ENDED, or an error code.
+   * Returns a promise if a large message is waiting for space in the store.
+   */
   send(row: number): number | Promise<void> {
-    // A wait for space outlasts the timeout of its sender.
+    // A wait for space can outlast the sender's timeout.
     if (this.#isDropped) return 0;
     for (;;) {
       if (this.#object !== undefined) {
@@ -76,13 +86,16 @@ class Parcel implements Pending {
         if (this.#unencodable !== undefined) throw this.#unencodable.error;
         return 1;
       } else {
-        const making = this.encode();
-        if (making !== undefined) return making;
+        const putting = this.encode();
+        if (putting !== undefined) return putting;
       }
     }
   }
 
-  /** Encodes some values into the exchange, or makes the object of a large one. The promise waits for space. */
+  /**
+   * Encodes a run of small values into the exchange area, or puts one large value. Returns a promise if that needs
+   * space.
+   */
   encode(): Promise<void> | undefined {
     const { data, dataWords } = this.#outbox.segment;
     let at = 0;
@@ -92,9 +105,9 @@ class Parcel implements Pending {
       if (typeof encoded !== "number") {
         if (this.#count > 0) return undefined;
         this.#next++;
-        return this.#makeObject(encoded);
+        return this.#putObject(encoded);
       }
-      // It is encoded again for the next call.
+      // No room left in this batch. The value is encoded again for the next one.
       if (at + Message.size + encoded > TARGET_AT) return undefined;
       dataWords[(at + Message.bytes) >> 2] = encoded;
       data.copyWithin(at + Message.size, TARGET_AT, TARGET_AT + encoded);
@@ -105,38 +118,38 @@ class Parcel implements Pending {
     return undefined;
   }
 
-  // Undefined: the value cannot be encoded. The messages before it are sent first, and then it fails again.
+  // If encoding fails while earlier messages are unsent, returns undefined. They are sent first, and the retry throws.
   #encodeNext(): number | EncodedValue | undefined {
     try {
       return this.#outbox.encode(this.#values[this.#next]);
     } catch (error) {
       if (this.#count > 0) return undefined;
-      throw this.#located(error, this.#next);
+      throw this.#withIndex(error, this.#next);
     }
   }
 
-  #located(error: unknown, index: number): unknown {
+  #withIndex(error: unknown, index: number): unknown {
     return this.#values.length > 1 ? withPath(error, "$", `$[${index}]`) : error;
   }
 
-  /** Preserves all that is not sent yet, because the parcel has to wait. The program may then change the list and its values. */
+  /** Snapshots all unsent values before waiting, so that the caller may modify the array and its values. */
   capture(): void {
-    this.#keep();
+    this.#saveEncoded();
     const snapshots: unknown[] = [];
     try {
       for (const value of this.#values.slice(this.#next)) snapshots.push(this.#outbox.codec.snapshot(value));
     } catch (error) {
       const index = this.#next + snapshots.length;
-      if (index === 0) throw this.#located(error, index);
-      this.#unencodable = { error: this.#located(error, index) };
+      if (index === 0) throw this.#withIndex(error, index);
+      this.#unencodable = { error: this.#withIndex(error, index) };
     }
     this.#values = snapshots;
     this.#next = 0;
   }
 
-  // Copies the messages that are still in the exchange, because other calls need it.
-  #keep(): void {
-    if (this.#count > 0 && this.#copy === undefined) this.#keepFrom(0);
+  // Copies the encoded messages out of the exchange area, which other calls will overwrite.
+  #saveEncoded(): void {
+    if (this.#count > 0 && this.#copy === undefined) this.#saveFrom(0);
   }
 
   drop(): void {
@@ -145,13 +158,13 @@ class Parcel implements Pending {
     this.#object = undefined;
   }
 
-  #makeObject(encoded: EncodedValue): Promise<void> | undefined {
-    const made = this.#outbox.makeObject(encoded);
-    if (!(made instanceof Promise)) {
-      this.#object = made;
+  #putObject(encoded: EncodedValue): Promise<void> | undefined {
+    const stored = this.#outbox.putObject(encoded);
+    if (!(stored instanceof Promise)) {
+      this.#object = stored;
       return undefined;
     }
-    return made.then(ref => {
+    return stored.then(ref => {
       this.#object = ref;
       if (this.#isDropped) this.drop();
     });
@@ -166,12 +179,12 @@ class Parcel implements Pending {
       this.#copy = undefined;
       return 1;
     }
-    if (sent > 0 && sent !== ENDED) this.#keepFrom(sent);
-    else this.#keep();
+    if (sent > 0 && sent !== ENDED) this.#saveFrom(sent);
+    else this.#saveEncoded();
     return sent === ENDED || sent < 0 ? sent : 0;
   }
 
-  #keepFrom(sent: number): void {
+  #saveFrom(sent: number): void {
     const { data, dataWords } = this.#outbox.segment;
     let from = 0;
     let to = 0;
@@ -184,31 +197,31 @@ class Parcel implements Pending {
   }
 }
 
-/** The messages that this thread sends to a channel. Those that find no place wait here, in order. */
+/** This thread's sending side of a channel. Sends that find the channel full are queued here in order. */
 export class Outbox {
   readonly calls: ChannelCalls;
   readonly segment: ChannelCalls["segment"];
   readonly codec: ChannelCalls["structures"]["codec"];
   readonly #store: Store;
   readonly #waiting: Pending[] = [];
-  /** The end of the channel, if it has had to wait for messages. */
+  /** The promise of an `end` that was queued after waiting messages. */
   #ending: Promise<void> | undefined;
-  /** The row in which this thread waits; 0: it does not, or there was none left. */
+  /** This thread's row as a waiting sender; 0 if it is not waiting, or no row was free. */
   #row = 0;
   readonly #target: Uint8Array;
-  readonly #refusesWhenFull: boolean;
+  readonly #throwsWhenFull: boolean;
   readonly #slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
 
-  constructor(store: Store, calls: ChannelCalls, refusesWhenFull: boolean) {
+  constructor(store: Store, calls: ChannelCalls, throwsWhenFull: boolean) {
     this.calls = calls;
     this.segment = calls.segment;
     this.codec = calls.structures.codec;
     this.#store = store;
     this.#target = this.segment.data.subarray(TARGET_AT);
-    this.#refusesWhenFull = refusesWhenFull;
+    this.#throwsWhenFull = throwsWhenFull;
   }
 
-  /** Sends a value if there is place for it. Blocks for a moment if the store is full. */
+  /** Sends a value if the channel has room. May block briefly if the store is full. */
   trySend(value: unknown): boolean {
     if (this.codec.busy) return this.codec.reentrant(() => this.trySend(value));
     this.#checkEnding();
@@ -217,51 +230,51 @@ export class Outbox {
     if (code === 1) return true;
     if (code === 0) return false;
     if (typeof code === "number" && !SpaceReclaimer.isOutOfSpace(code)) throw this.#failure(code);
-    // Putting the object takes the steps for a full store.
+    // `put` reclaims space if the store is full.
     const ref = this.#store.put(value);
     const sent = this.sendObject(0, ref);
     if (sent !== 1) this.#store.free(ref);
     return this.#check(sent) === 1;
   }
 
-  /** See `Channel.send`. `refuse` makes the error for a full channel. */
-  send(value: unknown, options: WaitOptions | undefined, refuse: () => Error): Promise<void> {
-    if (this.codec.busy) return this.codec.reentrant(() => this.send(value, options, refuse));
+  /** See `Channel.send`. `fullError` creates the error for a full channel. */
+  send(value: unknown, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
+    if (this.codec.busy) return this.codec.reentrant(() => this.send(value, options, fullError));
     this.#checkEnding();
     if (this.#waiting.length === 0 && options === undefined) {
       const code = this.#sendSmall(value);
       if (code === 1) return this.#sent(1);
-      if (code === 0 && this.#refusesWhenFull) throw refuse();
+      if (code === 0 && this.#throwsWhenFull) throw fullError();
     }
-    return this.sendMany([value], options, refuse);
+    return this.sendMany([value], options, fullError);
   }
 
   /** See `Channel.sendMany`. */
-  sendMany(values: readonly unknown[], options: WaitOptions | undefined, refuse: () => Error): Promise<void> {
-    if (this.codec.busy) return this.codec.reentrant(() => this.sendMany(values, options, refuse));
+  sendMany(values: readonly unknown[], options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
+    if (this.codec.busy) return this.codec.reentrant(() => this.sendMany(values, options, fullError));
     this.#checkEnding();
     timeoutOf(options);
     checkSignal(options, this.segment.name);
-    const parcel = new Parcel(this, values);
+    const batch = new SendBatch(this, values);
     if (this.#waiting.length > 0) {
       // Storing a large message now saves a copy, but it must not take the space that an earlier one needs.
-      if (!this.#waiting.at(-1)!.needsSpace) this.#await(parcel, parcel.encode());
+      if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode());
     } else {
-      const code = parcel.send(0);
+      const code = batch.send(0);
       if (code === 1) return this.#sent(values.length);
       if (typeof code !== "number") {
-        this.#await(parcel, code);
-      } else if (code === 0 ? this.#refusesWhenFull : !SpaceReclaimer.isOutOfSpace(code)) {
-        const error = code === 0 ? refuse() : this.#failure(code);
-        parcel.drop();
+        this.#await(batch, code);
+      } else if (code === 0 ? this.#throwsWhenFull : !SpaceReclaimer.isOutOfSpace(code)) {
+        const error = code === 0 ? fullError() : this.#failure(code);
+        batch.drop();
         throw error;
       }
     }
-    parcel.capture();
-    return this.#wait(parcel, options, refuse);
+    batch.capture();
+    return this.#wait(batch, options, fullError);
   }
 
-  /** Ends the channel after the messages that wait here. */
+  /** Ends the channel once the queued messages are sent. */
   end(): Promise<void> {
     const end = () => {
       this.calls.end();
@@ -270,9 +283,9 @@ export class Outbox {
     if (this.#waiting.length === 0) end();
     if (this.#waiting.length === 0) return SENT;
     if (this.#ending !== undefined) return this.#ending;
-    const parcel: Pending = { isBusy: false, needsSpace: false, error: undefined, send: end, drop() {} };
-    const ended = this.#wait(parcel, undefined, () => this.calls.ended("has ended"));
-    // The caller need not wait for it.
+    const batch: Pending = { isBusy: false, needsSpace: false, error: undefined, send: end, drop() {} };
+    const ended = this.#wait(batch, undefined, () => this.calls.ended("has ended"));
+    // Awaiting is optional, so avoid an unhandled rejection.
     ended.catch(() => {});
     this.#ending = ended;
     return ended;
@@ -282,38 +295,38 @@ export class Outbox {
     if (this.#ending !== undefined) throw this.calls.ended("has ended");
   }
 
-  /** Ends the sends that wait, with that error. */
+  /** Rejects all queued sends with `error`. */
   close(error: unknown): void {
-    for (const parcel of this.#waiting) parcel.error = error;
+    for (const batch of this.#waiting) batch.error = error;
     this.#leave();
-    // Receivers would wait for ever for an end that has waited behind those messages.
+    // Apply a queued `end` now, or the receivers would wait forever.
     if (this.#ending !== undefined) this.segment.core.plasmid_channel_end(this.segment.at, this.calls.token);
     if (this.#waiting.length > 0) this.calls.structures.look();
   }
 
-  /** Sends an object, which the channel then keeps. */
+  /** Sends an object, and hands its ownership to the channel. */
   sendObject(row: number, ref: ObjectRef): number {
     const { core, at } = this.segment;
     const { slot, a, b, c, d } = ref;
     const code = core.plasmid_channel_send_object(at, this.calls.token, row, slot, a, b, c, d);
-    if (code === UNHEARD) this.#store.free(ref);
-    if (code === 1 || code === UNHEARD) this.segment.detachAndRelease(ref.handle!);
-    return code === UNHEARD ? 1 : code;
+    if (code === NO_RECEIVERS) this.#store.free(ref);
+    if (code === 1 || code === NO_RECEIVERS) this.segment.detachAndRelease(ref.handle!);
+    return code === NO_RECEIVERS ? 1 : code;
   }
 
-  makeObject(encoded: EncodedValue): ObjectRef | Promise<ObjectRef> {
+  putObject(encoded: EncodedValue): ObjectRef | Promise<ObjectRef> {
     return this.#store.internals.writer.putEncoded(encoded, { timeoutMs: SPACE_TIMEOUT_MS });
   }
 
-  /** Frees the object of a message that is not sent. */
+  /** Frees the object of a message that will not be sent. */
   freeObject({ slot, a, b, c, d, handle }: ObjectRef): void {
     const { core, at } = this.segment;
-    // It fails only if the store has ended, and the object with it.
+    // This fails only if the store is gone, and the object with it.
     core.plasmid_free(at, slot, a, b, c, d);
     this.segment.detachAndRelease(handle!);
   }
 
-  /** Encodes a value at TARGET_AT. Returns its length, or a value that is too large for that. */
+  /** Encodes a value at TARGET_AT and returns its length. Returns an `EncodedValue` if it doesn't fit there. */
   encode(value: unknown): number | EncodedValue {
     return this.codec.encodeSmall(value, this.#target);
   }
@@ -322,7 +335,7 @@ export class Outbox {
     return this.#slice.isOver(messages) ? this.#slice.yield() : SENT;
   }
 
-  // Returns the code, or a value that is too large for this way.
+  // Fast path for one small message. Returns the core's result, or the `EncodedValue` if it is too large.
   #sendSmall(value: unknown): number | EncodedValue {
     const encoded = this.encode(value);
     if (typeof encoded !== "number") return encoded;
@@ -330,18 +343,18 @@ export class Outbox {
     return this.calls.send(0, TARGET_AT - Message.size, 1);
   }
 
-  async #wait(parcel: Pending, options: WaitOptions | undefined, refuse: () => Error): Promise<void> {
+  async #wait(batch: Pending, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
     const { structures } = this.calls;
-    this.#waiting.push(parcel);
+    this.#waiting.push(batch);
     try {
       await structures.until(
-        () => this.#look(parcel, refuse),
+        () => this.#poll(batch, fullError),
         options,
-        () => this.#late(parcel, refuse),
+        () => this.#timeoutError(batch, fullError),
       );
     } finally {
-      parcel.drop();
-      const index = this.#waiting.indexOf(parcel);
+      batch.drop();
+      const index = this.#waiting.indexOf(batch);
       if (index >= 0) this.#waiting.splice(index, 1);
       if (this.#waiting.length === 0) this.#leave();
       else if (index === 0) structures.look();
@@ -353,48 +366,48 @@ export class Outbox {
     this.#row = 0;
   }
 
-  #late(parcel: Pending, refuse: () => Error): Error {
-    if (!parcel.isBusy) return refuse();
+  #timeoutError(batch: Pending, fullError: () => Error): Error {
+    if (!batch.isBusy) return fullError();
     const advice = "Use a longer timeoutMs or a larger store, or free objects.";
     return new TimedOutError("the store had no space for the message", { store: this.segment.name }, advice);
   }
 
-  #look(parcel: Pending, refuse: () => Error): boolean {
-    if (parcel.error !== undefined) throw parcel.error;
-    if (this.#waiting[0] !== parcel || parcel.isBusy) return false;
-    // Without a row, this thread looks now and then.
+  #poll(batch: Pending, fullError: () => Error): boolean {
+    if (batch.error !== undefined) throw batch.error;
+    if (this.#waiting[0] !== batch || batch.isBusy) return false;
+    // If no row is free, this thread falls back to polling.
     if (this.#row === 0) this.#row = this.calls.join(true);
-    const code = parcel.send(this.#row);
-    if (typeof code !== "number") this.#await(parcel, code);
-    else if (SpaceReclaimer.isOutOfSpace(code)) this.#await(parcel, this.#makeSpace(parcel));
-    else if (code === 0 && this.#refusesWhenFull) throw refuse();
+    const code = batch.send(this.#row);
+    if (typeof code !== "number") this.#await(batch, code);
+    else if (SpaceReclaimer.isOutOfSpace(code)) this.#await(batch, this.#reclaimSpace(batch));
+    else if (code === 0 && this.#throwsWhenFull) throw fullError();
     else if (this.#check(code) === 1) this.#waiting.shift();
     return code === 1;
   }
 
-  async #makeSpace(parcel: Pending): Promise<void> {
+  async #reclaimSpace(batch: Pending): Promise<void> {
     let large: Promise<void> | undefined;
-    // The parcel continues in the next look.
+    // The batch resumes at the next poll.
     const attempt = () => {
-      const code = parcel.send(this.#row);
+      const code = batch.send(this.#row);
       if (typeof code === "number") return code;
       large = code;
       return 0;
     };
     await this.calls.structures.reclaimAsync(attempt, SMALL_BYTES, { timeoutMs: SPACE_TIMEOUT_MS });
-    // The next message of the parcel waits for space, too.
+    // The batch's next message may be waiting for space too.
     await large;
   }
 
-  // The parcel continues after the work, or fails with it.
-  #await(parcel: Pending, work: Promise<void> | undefined): void {
+  // Suspends the batch until `work` finishes, and fails it if `work` fails.
+  #await(batch: Pending, work: Promise<void> | undefined): void {
     if (work === undefined) return;
-    parcel.isBusy = true;
-    // Other threads need not wait for it meanwhile.
-    if (this.#waiting[0] === parcel) this.#leave();
+    batch.isBusy = true;
+    // Give up this thread's position in the sender queue, so that other threads aren't blocked meanwhile.
+    if (this.#waiting[0] === batch) this.#leave();
     const end = (error?: unknown) => {
-      parcel.isBusy = false;
-      parcel.error ??= error;
+      batch.isBusy = false;
+      batch.error ??= error;
       this.calls.structures.look();
     };
     work.then(() => end(), end);

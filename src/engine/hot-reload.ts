@@ -1,10 +1,13 @@
 /**
- * `bun --hot` loads all modules again, but a program keeps its stores and refs in `globalThis`. Their classes are then not those of the new load,
- * although they have the same code. A mark on the prototypes tells.
+ * `bun --hot` re-evaluates all modules but keeps `globalThis`, where an application may hold stores and refs. Those
+ * objects then fail `instanceof` against the reloaded classes, so classes are identified by a mark on their prototype
+ * instead. Canary: spec/engine/hot-reload.spec.ts.
  */
 interface Mark {
   readonly name: string;
-  /** Each load has the same path. A second copy of the package has another one, and may have other code. */
+  /**
+   * The same across reloads. A second installed copy of the package has a different path, and may have different code.
+   */
   readonly path: string;
 }
 
@@ -14,19 +17,22 @@ function markOf(value: unknown): Mark | undefined {
   return (value as { [MARK]?: Mark } | null | undefined)?.[MARK];
 }
 
-/** Lets the next load know the objects of a class. `name`: a minifier renames the class itself. */
+/**
+ * Marks a class so that its instances are recognized after a reload. `name` is explicit because minifiers rename
+ * classes.
+ */
 export function markClass(prototype: object, name: string): void {
   const mark: Mark = { name, path: import.meta.path };
   Object.defineProperty(prototype, MARK, { value: mark });
 }
 
-/** As `instanceof` for a marked class, but objects of earlier loads count, too. */
+/** Like `instanceof` for a marked class, but also accepts instances from before a reload. */
 export function isOfClass<T extends object>(value: unknown, prototype: T): value is T {
   const [mark, own] = [markOf(value), markOf(prototype)!];
   return mark === own || (mark?.name === own.name && mark.path === own.path);
 }
 
-/** Whether another copy of this package has made the object of a marked class. */
+/** Whether `value` is an instance of the marked class from another installed copy of this package. */
 export function isOfOtherCopy(value: unknown, prototype: object): boolean {
   const [mark, own] = [markOf(value), markOf(prototype)!];
   return mark?.name === own.name && mark.path !== own.path;

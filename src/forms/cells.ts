@@ -3,7 +3,7 @@
  * integers, strip a leading byte-order mark, and merge fields that have the same name.
  */
 import type { Table } from "@uwdata/flechette";
-import { Type, type TypeFacts } from "../arrow/format.ts";
+import { Type, type TypeInfo } from "../arrow/format.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
 
@@ -22,7 +22,7 @@ type Integers = ArrayLike<number | bigint>;
 
 /** The parts of flechette's `Batch` that are used here. Which of them exist depends on the type. */
 interface Batch {
-  readonly type: TypeFacts & { readonly children: readonly { readonly name: string }[] };
+  readonly type: TypeInfo & { readonly children: readonly { readonly name: string }[] };
   readonly length: number;
   readonly nullCount: number;
   readonly validity?: Uint8Array | null;

@@ -5,7 +5,7 @@ export function bytesIn(pieces: Pieces): number {
   return pieces.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Returns non-empty views that cover bytes `[from, to)`, each at maxBytes `maxBytes` long. */
+/** Returns non-empty views that cover bytes `[from, to)`, each at most `maxBytes` long. */
 export function cutPieces(pieces: Pieces, from: number, to: number, maxBytes = Number.POSITIVE_INFINITY): Uint8Array[] {
   const views: Uint8Array[] = [];
   let start = 0;

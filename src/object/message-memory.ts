@@ -1,5 +1,5 @@
 /** Size of the arena that is kept between calls. Messages that don't fit are allocated separately. */
-const KEPT_BYTES = 1 << 24;
+const ARENA_BYTES = 1 << 24;
 
 /**
  * An arena for copies of one call's encoded messages, which the encoder would otherwise overwrite. It is reused across
@@ -16,14 +16,14 @@ export class MessageMemory {
       return work();
     } finally {
       // Allocate the full size at once: pages use no memory until they are written.
-      if (start === 0 && this.#used > this.#bytes.length && this.#bytes.length < KEPT_BYTES) {
-        this.#bytes = new Uint8Array(KEPT_BYTES);
+      if (start === 0 && this.#used > this.#bytes.length && this.#bytes.length < ARENA_BYTES) {
+        this.#bytes = new Uint8Array(ARENA_BYTES);
       }
       this.#used = start;
     }
   }
 
-  /** Copies a message for the current `use`. */
+  /** Copies a message. The copy is valid until the current `use` returns. */
   copy(message: Uint8Array): Uint8Array {
     const start = this.#used;
     const end = start + message.length;

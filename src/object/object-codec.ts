@@ -12,21 +12,23 @@ import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { isRef, ObjectRef, type RefHome } from "./ref.ts";
 import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
 
-/** A typed array of at least so many bytes is stored behind the encoded value and read in place. The core's PM_LARGE_BYTES. */
+/**
+ * Typed arrays of at least this many bytes are stored out of band and read in place. Matches the core's PM_LARGE_BYTES.
+ */
 export const BUFFER_THRESHOLD = 32768;
 
-/** Smaller messages get memory of their own, which the engine has at hand. */
+/** Smaller messages are simply copied, because small allocations are cheap. */
 const KEEP_FROM_BYTES = 1 << 14;
 
 const NONE: never[] = [];
 
-/** Returns a message that stays valid as long as the caller needs it. */
+/** Given a message in scratch memory, returns one that stays valid for as long as the caller needs it. */
 export type Keep = (message: Uint8Array) => Uint8Array;
 
-/** The values of a store are any values, also functions and classes by value, or messages: each value is an `EncodedValue`. */
+/** What a store accepts: plain values; values that include functions and classes; or only `EncodedValue`s. */
 export type CodecMode = "values" | "code" | "messages";
 
-/** A decoded value and its buffers, each with a lease of its own. */
+/** A decoded value and its buffers, each of which holds a lease. */
 export interface ValueWithBuffers {
   value: unknown;
   buffers: ArrayBuffer[];
@@ -37,15 +39,15 @@ export interface ValueWithBuffers {
 }
 
 /**
- * Encodes values into the exchange, and decodes objects that the core left there.
+ * Encodes values into the exchange area, and decodes objects that the core copied there.
  *
- * User code (getters, reducers) may run while a value is encoded or decoded, and may call the store again. `busy` says that the
- * exchange is in use. A call that finds it set must go through `reentrant`.
+ * User code (getters, reducers) may run during encoding or decoding, and may call the store again. `busy` is true while
+ * the exchange area is in use; a call that finds it set must go through `reentrant`.
  */
 export class ObjectCodec {
   /** A value is being read from, or written to, the exchange. */
   busy = false;
-  /** A lease of a long text gives a `LongText`. */
+  /** If true, leasing a long string returns a `LongText` instead of decoding it. */
   keepsTexts = false;
   #runsNoCode = false;
   readonly #segment: Segment;
@@ -68,8 +70,8 @@ export class ObjectCodec {
   }
 
   /**
-   * Says that this process runs no code of a program. So nobody has views of a value that could not be decoded, and instances of classes
-   * are kept as they are written.
+   * Declares that this process runs no application code. The buffers of a value that fails to decode can then be
+   * released at once, and instances of unknown classes are left opaque.
    */
   runNoCode(): void {
     this.#runsNoCode = true;
@@ -81,7 +83,7 @@ export class ObjectCodec {
     return this.busy || this.#depth > 0;
   }
 
-  /** Runs `work`, which uses the exchange, during another call's use of it, and restores the exchange afterwards. */
+  /** Runs `work` while an outer call is using the exchange area, and restores the area afterwards. */
   reentrant<T>(work: () => T): T {
     const { data, counts } = this.#segment;
     const savedData = data.slice();
@@ -105,8 +107,8 @@ export class ObjectCodec {
   }
 
   /**
-   * Encodes a value once. Without buffers and refs, a message that fits into the exchange stays there, for `plasmid_put_small`; the result is
-   * then its length in bytes. `target`: the part of the exchange's data that it may use.
+   * Encodes a value. If it has no buffers or refs and fits into `target`, a part of the exchange area, it is left there
+   * for `plasmid_put_small` and the result is its length in bytes.
    */
   encodeSmall(value: unknown, target = this.#segment.data): number | EncodedValue {
     if (value instanceof Snapshot) return smallOrWhole(value, target);
@@ -122,7 +124,7 @@ export class ObjectCodec {
     }
   }
 
-  /** Encodes a value now, for a put that comes later. @throws EncodeError */
+  /** Encodes a value now for a deferred put. @throws EncodeError */
   snapshot(value: unknown): Snapshot {
     if (value instanceof Snapshot) return value;
     if (this.busy) return this.reentrant(() => this.snapshot(value));
@@ -142,7 +144,7 @@ export class ObjectCodec {
     return this.#decoder.decode(inband, copies, references);
   }
 
-  /** Preserves a value that will be a part of another one. */
+  /** Captures the current state of a value that will later be encoded as part of another. */
   preserve(value: unknown): Preserved {
     try {
       if (isImmutable(value)) return { bytes: 0, restore: () => value };
@@ -151,7 +153,7 @@ export class ObjectCodec {
       const snapshot = this.snapshot(value);
       return { bytes: payloadBytes(snapshot), restore: () => this.#restore(value, snapshot) };
     } catch {
-      // Encoding the whole value fails again, and that error has the right path.
+      // Encoding the enclosing value will fail too, and that error has the right path.
       return { bytes: 0, restore: () => value };
     }
   }
@@ -161,7 +163,7 @@ export class ObjectCodec {
     try {
       if (snapshot.equals(this.#encodeToScratch(value))) return value;
     } catch {
-      // It has changed, for example because its buffer was detached.
+      // The value has changed, for example because its buffer was detached.
     }
     this.#cloneDecoder ??= new CloneDecoder(this.cloneOptions);
     return this.#cloneDecoder.decode(snapshot.inband, snapshot.buffers, snapshot.references);
@@ -172,8 +174,8 @@ export class ObjectCodec {
   }
 
   /**
-   * Encodes into new memory. The buffers are the value's own, not copies. With `blobs` the value may contain Blobs. With `keep` a large
-   * message is in memory of the next call, and `keep` gives what becomes of it.
+   * Encodes into new memory. Out-of-band buffers are the value's own, not copies. With `blobs`, the value may contain
+   * Blobs. With `keep`, a large message is encoded into scratch memory and passed to `keep` to be retained.
    */
   encode(
     value: unknown,
@@ -243,7 +245,7 @@ export class ObjectCodec {
     }
   }
 
-  /** As `peeked`, and gives the value's buffers too. They are copies, so their contexts are 0. */
+  /** Like `peeked`, but also returns the value's buffers. They are copies, so their contexts are 0. */
   peekedWithBuffers(): ValueWithBuffers {
     const { counts, data } = this.#segment;
     const inband = counts[Exchange.inband >> 2]!;
@@ -258,7 +260,10 @@ export class ObjectCodec {
     }
   }
 
-  /** Decodes over the buffers of an earlier get. Undefined if they were collected, moved away, or may have been written to. */
+  /**
+   * Decodes over the buffers of an earlier get. Returns undefined if they were collected, detached or possibly
+   * modified.
+   */
   cached(views: CachedViews): unknown {
     if (views.privatized !== this.#privatized[0]) return undefined;
     const view = views.view();
@@ -274,14 +279,14 @@ export class ObjectCodec {
   }
 
   /**
-   * Decodes the object that `plasmid_lease` just leased. With `remember` other gets may share its buffers, and `remember` gets their
-   * views if they are worth caching.
+   * Decodes the object that `plasmid_lease` just leased. If `remember` is given, later gets may share the buffers, and
+   * it is called with the views if they are worth caching.
    */
   leased(remember?: (views: CachedViews) => void): ValueWithBuffers {
     return this.#leased(leasedBuffers, remember);
   }
 
-  /** Decodes that object over copies of its buffers, and ends their leases. */
+  /** Decodes the object that was just leased over copies of its buffers, and releases the leases. */
   leasedCopy(): unknown {
     return this.#leased(copiedLeases).value;
   }
@@ -294,7 +299,7 @@ export class ObjectCodec {
     const at = u64(counts, Exchange.inbandAt);
     const privatized = counts[Exchange.turned >> 2]!;
     const self = new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
-    // Nobody detaches shared buffers, so nobody needs their contexts.
+    // Shared buffers are never detached, so their contexts aren't needed.
     const contexts: number[] = remember === undefined ? [] : NONE;
     const buffers = buffersOf(segment, remember === undefined ? contexts : undefined);
     const references = leasedReferences(segment, this.#home);
@@ -327,13 +332,13 @@ export class ObjectCodec {
     }
   }
 
-  // Whether the value is a view on its long message, which then needs a lease like a buffer.
+  // Whether the value is returned as a view of its in-band bytes, which then need a lease like a buffer.
   #staysInPlace(message: Uint8Array): boolean {
     return this.#mode === "messages" || (this.keepsTexts && LongText.isWholeOf(message));
   }
 }
 
-/** The result of `encodeSmall` for a value that is encoded already. */
+/** Implements `encodeSmall` for a snapshot. */
 function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedValue {
   const { inband, buffers, references } = snapshot;
   if (buffers.length > 0 || references.length > 0 || inband.length > target.length) return snapshot;
@@ -341,7 +346,7 @@ function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedV
   return inband.length;
 }
 
-/** Without the limits against hostile messages, because only processes of this user can put objects into the store. */
+/** Disables the limits against malicious input, because only this user's processes can write to the store. */
 function newDecoder(mode: CodecMode, keepsUnknown: boolean): Decoder {
   if (mode === "messages") return new MessageDecoder();
   return new Decoder({
@@ -359,7 +364,7 @@ function newEncoder(mode: CodecMode): Encoder {
   return encoder;
 }
 
-// An encoder keeps its last buffers and refs until the next call. They must not live that long.
+// The encoder would otherwise keep its last buffers and refs alive until the next call.
 function clearOutput(encoder: Encoder): void {
   encoder.buffers.length = 0;
   encoder.references.length = 0;

@@ -7,7 +7,7 @@ import type { Store } from "../store/store.ts";
 const LAYOUT = { bytes: 8, stays: true };
 
 /**
- * A 64-bit number that all processes of the store share. It begins at 0, and stays when no process has it open.
+ * A 64-bit integer shared by all processes of the store. It starts at 0, and persists when no process has it open.
  *
  * @example
  * ```ts
@@ -16,7 +16,7 @@ const LAYOUT = { bytes: 8, stays: true };
  * ```
  */
 export class Counter {
-  /** As given. */
+  /** The name passed to the constructor. */
   readonly name: string;
   readonly #store: Store;
   #structure!: SharedStructure;
@@ -30,43 +30,43 @@ export class Counter {
   }
 
   /**
-   * The number now.
+   * The current value.
    *
    * @example `console.log(hits.value); // 1n`
    */
   get value(): bigint {
-    return Atomics.load(this.#present(), 0);
+    return Atomics.load(this.#cell(), 0);
   }
 
   /**
-   * Adds to the number in one step, and returns the new one. A negative number counts down. Behind 2^63 - 1 follows -2^63.
+   * Atomically adds `delta`, which may be negative, and returns the new value. Wraps on overflow.
    *
    * @param delta Default: 1.
-   * @throws InvalidArgumentError if it is not a whole number of 64 bits.
+   * @throws InvalidArgumentError if `delta` is not a signed 64-bit integer.
    * @example `hits.add(-1n);`
    */
   add(delta: bigint | number = 1n): bigint {
     const added = this.#check(delta);
-    return BigInt.asIntN(64, Atomics.add(this.#present(), 0, added) + added);
+    return BigInt.asIntN(64, Atomics.add(this.#cell(), 0, added) + added);
   }
 
   /**
-   * Sets the number if it is still the expected one. Otherwise it changes nothing, and returns false.
+   * Atomically sets the value if it equals `expected`. Returns whether it did.
    *
-   * @throws InvalidArgumentError if one of the numbers is not a whole number of 64 bits.
+   * @throws InvalidArgumentError if an argument is not a signed 64-bit integer.
    * @example
    * ```ts
-   * let most = hits.value;
-   * while (most < 100n && !hits.compareAndSet(most, 100n)) most = hits.value; // at least 100 from now on
+   * let current = hits.value;
+   * while (current < 100n && !hits.compareAndSet(current, 100n)) current = hits.value; // at least 100 from now on
    * ```
    */
   compareAndSet(expected: bigint | number, value: bigint | number): boolean {
-    const former = this.#check(expected);
-    return Atomics.compareExchange(this.#present(), 0, former, this.#check(value)) === former;
+    const old = this.#check(expected);
+    return Atomics.compareExchange(this.#cell(), 0, old, this.#check(value)) === old;
   }
 
-  #present(): BigInt64Array {
-    // After `free`, the counter begins again.
+  #cell(): BigInt64Array {
+    // If the counter was freed, it is recreated at 0.
     if (!this.#store.internals.structures.isThere(this.#structure)) this.#open();
     return this.#number;
   }
@@ -77,13 +77,13 @@ export class Counter {
   }
 
   #check(value: bigint | number): bigint {
-    const whole = typeof value === "number" && Number.isSafeInteger(value) ? BigInt(value) : value;
-    if (typeof whole === "bigint" && BigInt.asIntN(64, whole) === whole) return whole;
-    const place = { store: this.#store.name };
+    const integer = typeof value === "number" && Number.isSafeInteger(value) ? BigInt(value) : value;
+    if (typeof integer === "bigint" && BigInt.asIntN(64, integer) === integer) return integer;
+    const context = { store: this.#store.name };
     throw new InvalidArgumentError(
       `the number for the counter ${JSON.stringify(this.name)} is ${shown(value)}`,
-      place,
-      "give a whole number of 64 bits, such as 1n",
+      context,
+      "pass a signed 64-bit integer, such as 1n",
     );
   }
 }

@@ -4,16 +4,16 @@ import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
 /**
- * A process that has permits of a lock or semaphore, or waits for some.
+ * A process that holds or is waiting for permits of a lock or semaphore.
  *
  * @example `const oldest = Math.max(...listLocks(store).flatMap(({ owners }) => owners.map(({ ms }) => ms)));`
  */
 export interface LockUser {
-  /** The process. */
+  /** The process id. */
   pid: number;
-  /** How many permits it has, or wants. */
+  /** The number of permits held or requested. */
   permits: number;
-  /** For how many milliseconds it has them, or waits. */
+  /** How long the permits have been held or awaited, in milliseconds. */
   ms: number;
 }
 
@@ -23,18 +23,18 @@ export interface LockUser {
  * @example `const free = listLocks(store).every(({ name }) => name !== "migrate");`
  */
 export interface LockInfo {
-  /** A semaphore has several permits. */
+  /** Whether this is a Lock or a Semaphore. */
   kind: "lock" | "semaphore";
-  /** As the programs gave it. */
+  /** The name of the lock or semaphore. */
   name: string;
-  /** One row for each thread. */
+  /** The current holders, one entry per thread. */
   owners: LockUser[];
-  /** The next owner comes first. There is one row for each thread, however many of its callers wait. */
+  /** The waiters in queue order: one entry per thread, however many of its callers are waiting. */
   waiters: LockUser[];
 }
 
 /**
- * The locks and semaphores of a store that somebody has, or waits for. It reads the whole list of objects.
+ * Lists a store's locks and semaphores that have a holder or a waiter. Scans all objects in the store.
  *
  * @example `for (const { name, owners, waiters } of listLocks(store)) console.log(name, owners, waiters);`
  */

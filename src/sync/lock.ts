@@ -9,20 +9,21 @@ import { PermitQueue } from "./permit-queue.ts";
 const ONE = { low: 0, high: 0, permits: 1, limit: 1 };
 
 /**
- * A lock that one owner has at a time, among all processes that use the store. It is free again when its owner releases it, or ends in any
- * way, also by `kill -9`.
+ * A mutex shared by all processes that use the store. It is freed when its owner releases it or exits for any reason,
+ * including `kill -9`.
  *
  * @example
  * ```ts
  * using lock = await Lock.acquire(store, "migrate", { timeoutMs: 30_000 });
- * console.log(lock.token); // grows with each owner
+ * console.log(lock.token); // increases with each owner
  * ```
  */
 export class Lock extends Permit {
   /**
-   * Waits for the lock. All processes and callers get it in the order in which they came.
+   * Waits for the lock. Callers in all processes acquire it in first-come, first-served order.
    *
-   * @throws (rejects) DeadlockError: this code has the lock already, and keeps it while it waits; TimedOutError, AbortedError, BadNameError, StoreFullError.
+   * @throws (rejects) DeadlockError if the caller already holds the lock and doesn't release it while waiting;
+   * TimedOutError, AbortedError, BadNameError, StoreFullError.
    * @example `using lock = await Lock.acquire(store, "migrate", { signal: AbortSignal.timeout(5000) });`
    */
   static acquire(store: Store, name: string, options?: WaitOptions): Promise<Lock> {
@@ -35,7 +36,7 @@ export class Lock extends Permit {
   }
 
   /**
-   * The lock if it is free now, and nobody waits for it.
+   * Acquires the lock if it is free and has no waiters. Otherwise returns undefined.
    *
    * @throws BadNameError, StoreFullError.
    * @example

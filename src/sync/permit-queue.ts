@@ -6,55 +6,58 @@ import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { timeoutOf, type WaitOptions, within } from "../store/wait/wait-options.ts";
 
-const WORDS = { [StructureKind.lock]: "lock", [StructureKind.semaphore]: "semaphore" } as const;
+const KIND_NAMES = { [StructureKind.lock]: "lock", [StructureKind.semaphore]: "semaphore" } as const;
 
-type PermitKind = keyof typeof WORDS;
+type PermitKind = keyof typeof KIND_NAMES;
 
-/** A thread keeps this many locks and semaphores of a store open, even if it does not use them. */
-const KEPT = 256;
+/** Number of locks and semaphores per store that a thread keeps open even when they are idle. */
+const MIN_OPEN_QUEUES = 256;
 
 interface OpenQueues {
   readonly byName: Map<string, PermitQueue>;
-  /** With so many, the idle ones are closed. */
-  most: number;
+  /** Idle queues are closed when `byName` reaches this size. */
+  limit: number;
 }
 
 const open = new WeakMap<Store, OpenQueues>();
 
-/** Queues with permits in use. They keep their stores, because a store that is collected is closed, and would return the permits. */
+/**
+ * Queues with permits held. Keeps their stores alive: a garbage-collected store is closed, which would release the
+ * permits.
+ */
 const used = new Set<PermitQueue>();
 
-/** A queue leaves the set at most so long after its permits are returned. A change with each call would take a tenth of its time. */
+/** Queues are removed from `used` lazily, at this interval. Doing it on every release would add 10% to its cost. */
 const SWEEP_EVERY_MS = 1000;
 
-let sweeps = false;
+let isSweepScheduled = false;
 
 function sweepLater(): void {
-  if (sweeps) return;
-  sweeps = true;
+  if (isSweepScheduled) return;
+  isSweepScheduled = true;
   const sweep = () => {
-    sweeps = false;
+    isSweepScheduled = false;
     for (const queue of used) queue.sweep();
     if (used.size !== 0) sweepLater();
   };
   startTimeout(sweep, SWEEP_EVERY_MS).unref();
 }
 
-/** The callers in this thread that want permits of one lock or semaphore. They are served in order, and share one waiting claim. */
+/** This thread's callers of one lock or semaphore. They are served in order, and share one waiting claim. */
 export class PermitQueue {
   readonly store: Store;
   readonly name: string;
   readonly #kind: PermitKind;
   #claims!: Claims;
-  /** Identifies the lock, whichever Store has it open. */
+  /** Identifies the lock across all Store instances that have it open. */
   id!: string;
-  /** The number of callers that wait. */
+  /** The number of waiting callers. */
   #callers = 0;
-  /** Resolves when all of them have left. */
+  /** Resolves when all current callers have stopped waiting. */
   #left = Promise.resolve();
-  /** The waiting claim, or 0. */
+  /** The row of the waiting claim, or 0. */
   #row = 0;
-  /** The number of claims with permits. */
+  /** The number of granted claims. */
   #claimed = 0;
   #isUsed = false;
 
@@ -69,7 +72,7 @@ export class PermitQueue {
   static of(store: Store, kind: PermitKind, name: string): PermitQueue {
     let queues = open.get(store);
     if (queues === undefined) {
-      queues = { byName: new Map(), most: KEPT };
+      queues = { byName: new Map(), limit: MIN_OPEN_QUEUES };
       open.set(store, queues);
     }
     return queues.byName.get(kind + name) ?? PermitQueue.#add(queues, new PermitQueue(store, kind, name));
@@ -77,35 +80,35 @@ export class PermitQueue {
 
   static #add(queues: OpenQueues, queue: PermitQueue): PermitQueue {
     const { byName } = queues;
-    if (byName.size >= queues.most) {
+    if (byName.size >= queues.limit) {
       for (const [key, each] of byName) {
         if (!each.idle) continue;
         byName.delete(key);
         each.sweep();
       }
-      queues.most = Math.max(KEPT, 2 * byName.size);
+      queues.limit = Math.max(MIN_OPEN_QUEUES, 2 * byName.size);
     }
     byName.set(queue.#kind + queue.name, queue);
     return queue;
   }
 
-  /** For messages. */
+  /** A description for error messages. */
   get title(): string {
-    return `the ${WORDS[this.#kind]} ${JSON.stringify(this.name)}`;
+    return `the ${KIND_NAMES[this.#kind]} ${JSON.stringify(this.name)}`;
   }
 
   get idle(): boolean {
     return this.#claimed === 0 && this.#callers === 0;
   }
 
-  /** Lets the store be collected, unless its permits are in use. */
+  /** Lets the store be garbage collected, unless permits are still held. */
   sweep(): void {
     if (this.#claimed !== 0 && !this.store.closed) return;
     this.#isUsed = false;
     used.delete(this);
   }
 
-  /** Takes permits if they are free, and nobody in this thread waits for some. */
+  /** Takes permits if they are free and no caller in this thread is waiting. */
   tryTake(request: ClaimRequest): Claim | undefined {
     if (this.#callers !== 0) return undefined;
     let claim: Claim | undefined;
@@ -115,7 +118,7 @@ export class PermitQueue {
       this.#reopen(error);
       claim = this.#claims.tryTake(request);
     }
-    if (claim !== undefined) this.#count();
+    if (claim !== undefined) this.#onGranted();
     return claim;
   }
 
@@ -127,10 +130,10 @@ export class PermitQueue {
     this.#left = before.then(() => left);
     this.#callers++;
     try {
-      // Only the first caller looks at each wake-up. With thousands of them, this would take all of the time.
+      // Only the first caller polls on each wake-up. Polling for thousands of callers would be too slow.
       if (this.#callers > 1) {
         const elapsed = startStopwatch();
-        await this.#turn(before, options, now() + timeoutMs);
+        await this.#waitForTurn(before, options, now() + timeoutMs);
         timeoutMs = Math.max(0, timeoutMs - elapsed());
       }
       return await this.#wait(request, { ...options, timeoutMs });
@@ -144,32 +147,32 @@ export class PermitQueue {
     }
   }
 
-  /** Waits until all callers before this one have left. */
-  async #turn(before: Promise<void>, options: WaitOptions | undefined, deadline: number): Promise<void> {
+  /** Waits until all earlier callers have stopped waiting. */
+  async #waitForTurn(before: Promise<void>, options: WaitOptions | undefined, deadline: number): Promise<void> {
     try {
       await within(before, this.title, { ...options }, deadline, this.store.name);
     } catch (error) {
-      throw error instanceof TimedOutError ? this.#late() : error;
+      throw error instanceof TimedOutError ? this.#timeoutError() : error;
     }
   }
 
   async #wait(request: ClaimRequest, options: WaitOptions): Promise<Claim> {
     let claim: Claim | undefined;
-    const look = () => {
-      claim = this.#ask(request);
+    const poll = () => {
+      claim = this.#request(request);
       return claim !== undefined;
     };
-    await this.store.internals.structures.until(look, options, () => this.#late());
+    await this.store.internals.structures.until(poll, options, () => this.#timeoutError());
     return claim!;
   }
 
-  give({ claims, row, permits }: Claim): void {
+  release({ claims, row, permits }: Claim): void {
     this.#claimed--;
     claims.end(row, permits);
     if (this.#callers !== 0) this.store.internals.structures.look();
   }
 
-  #ask(request: ClaimRequest): Claim | undefined {
+  #request(request: ClaimRequest): Claim | undefined {
     let claim: Claim | undefined;
     try {
       claim = this.#claims.ask(this.#row, request);
@@ -178,11 +181,11 @@ export class PermitQueue {
       claim = this.#claims.ask(0, request);
     }
     this.#row = claim === undefined ? this.#claims.waiting : 0;
-    if (claim !== undefined) this.#count();
+    if (claim !== undefined) this.#onGranted();
     return claim;
   }
 
-  #count(): void {
+  #onGranted(): void {
     this.#claimed++;
     if (this.#isUsed) return;
     this.#isUsed = true;
@@ -190,7 +193,7 @@ export class PermitQueue {
     sweepLater();
   }
 
-  /** Somebody may free the structure. Nobody has permits then, and the next call makes another. */
+  /** Recreates the structure if it was freed, in which case no permits are held. */
   #reopen(error: unknown): void {
     if (!(error instanceof FreedError)) throw error;
     this.#open();
@@ -204,10 +207,10 @@ export class PermitQueue {
     this.id = structure.ref.subarray(1).join();
   }
 
-  #late(): TimedOutError {
+  #timeoutError(): TimedOutError {
     const { pid } = this.#claims;
-    const owner = pid === 0 ? "" : `: process ${pid} ${pid === process.pid ? "(this one) " : ""}has it`;
-    const advice = "Use a longer timeoutMs. `plasmid holders` shows who has it, and since when.";
+    const owner = pid === 0 ? "" : `: process ${pid} ${pid === process.pid ? "(this one) " : ""}holds it`;
+    const advice = "Use a longer timeoutMs. `plasmid holders` shows who holds it, and since when.";
     return new TimedOutError(`${this.title} was not free in time${owner}`, { store: this.store.name }, advice);
   }
 }

@@ -1,18 +1,18 @@
 import { refuseNew } from "../base/arguments.ts";
 import { startTimeout } from "../base/clock.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
+import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../engine/await-flow.ts";
 import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
-import { type Flow, FlowPromise, flowHere, newFlow, permitsIn } from "./flow.ts";
 import type { PermitQueue } from "./permit-queue.ts";
 
-/** After so long, an owner that asks for its own permits is taken to wait for itself. */
+/** A holder that has waited this long for more of its own permits is considered deadlocked. */
 const DEADLOCK_MS = 1000;
 const ADVICE = "Acquire it once, and release it before you acquire it again.";
 
 /**
- * Permits of a lock or semaphore. They are free again after `release`, at the end of the block with `using`, and when the thread or process
- * ends in any way. They stay if the program only drops this object.
+ * Permits held on a lock or semaphore. They are returned by `release`, at the end of a `using` block, or when the
+ * thread or process exits for any reason. Garbage collecting this object does not release them.
  *
  * @example
  * ```ts
@@ -23,7 +23,10 @@ const ADVICE = "Acquire it once, and release it before you acquire it again.";
 export class Permit implements Disposable {
   /** The name of the lock or semaphore. */
   readonly name: string;
-  /** Greater than the token of every earlier owner. A service that remembers the greatest one can refuse a late request of a former owner. */
+  /**
+   * A fencing token, greater than that of every earlier owner. A service that tracks the highest token can reject late
+   * requests from former owners.
+   */
   readonly token: number;
   readonly #queue: PermitQueue;
   readonly #claim: Claim;
@@ -41,7 +44,8 @@ export class Permit implements Disposable {
   }
 
   /**
-   * False after `release`, and if the permits were lost: the store was closed or destroyed. Only then may another process have them.
+   * False after `release`, or if the permits were lost because the store was closed or destroyed. While it is true, no
+   * other process can hold them.
    *
    * @example `if (!lock.held) throw new Error("The lock was lost.");`
    */
@@ -50,7 +54,7 @@ export class Permit implements Disposable {
   }
 
   /**
-   * Returns the permits. A second call does nothing.
+   * Releases the permits. Calling it again does nothing.
    *
    * @example `lock.release();`
    */
@@ -58,7 +62,7 @@ export class Permit implements Disposable {
     if (this.#released) return;
     this.#released = true;
     if (this.#flow !== undefined) this.#flow.ended = true;
-    this.#queue.give(this.#claim);
+    this.#queue.release(this.#claim);
   }
 
   [Symbol.dispose](): void {
@@ -69,7 +73,7 @@ export class Permit implements Disposable {
 type PermitType<P extends Permit> = new (queue: PermitQueue, claim: Claim, flow: Flow) => P;
 
 /**
- * Waits for permits. `make` makes the result.
+ * Waits for permits, and wraps them in an instance of `PermitClass`.
  *
  * @throws InvalidArgumentError, AbortedError; (rejects) DeadlockError, TimedOutError, AbortedError.
  */
@@ -77,25 +81,29 @@ export function acquire<P extends Permit>(
   queue: PermitQueue,
   request: ClaimRequest,
   options: WaitOptions | undefined,
-  make: PermitType<P>,
+  PermitClass: PermitType<P>,
 ): Promise<P> {
   if (options !== undefined) {
     timeoutOf(options);
     checkSignal(options, queue.store.name);
   }
-  const caller = flowHere();
+  const caller = currentFlow();
   const flow = newFlow(queue.id);
   const claim = queue.tryTake(request);
   const executor = (resolve: (permit: P) => void, reject: (error: unknown) => void) => {
-    if (claim !== undefined) resolve(granted(make, queue, claim, flow));
-    else wait(queue, request, options, flow, caller).then(later => resolve(granted(make, queue, later, flow)), reject);
+    if (claim !== undefined) resolve(granted(PermitClass, queue, claim, flow));
+    else
+      wait(queue, request, options, flow, caller).then(
+        later => resolve(granted(PermitClass, queue, later, flow)),
+        reject,
+      );
   };
   return new FlowPromise<P>(executor).enter(flow);
 }
 
-function granted<P extends Permit>(make: PermitType<P>, queue: PermitQueue, claim: Claim, flow: Flow): P {
+function granted<P extends Permit>(PermitClass: PermitType<P>, queue: PermitQueue, claim: Claim, flow: Flow): P {
   flow.permits = claim.permits;
-  return new make(queue, claim, flow);
+  return new PermitClass(queue, claim, flow);
 }
 
 async function wait(
@@ -107,7 +115,7 @@ async function wait(
 ): Promise<Claim> {
   try {
     const isOwner = permitsIn(caller, queue.id) + request.permits > request.limit;
-    return await (isOwner ? waitForItself(queue, request, options, caller) : queue.take(request, options));
+    return await (isOwner ? waitAsHolder(queue, request, options, caller) : queue.take(request, options));
   } catch (error) {
     flow.ended = true;
     throw error;
@@ -115,29 +123,29 @@ async function wait(
 }
 
 /**
- * Waits as an owner. It may return its permits meanwhile, if it does not await this call. Nobody can know that, so the call fails only if the owner
- * still has them after a while.
+ * Waits on behalf of a caller that already holds permits. If the caller doesn't await this call, it may still release
+ * them, so the call fails only if they are still held after `DEADLOCK_MS`.
  */
-async function waitForItself(
+async function waitAsHolder(
   queue: PermitQueue,
   request: ClaimRequest,
   options: WaitOptions | undefined,
   caller: Flow | undefined,
 ): Promise<Claim> {
   const controller = new AbortController();
-  /** Undefined: it has returned its permits. */
+  /** Returns undefined if the caller has released enough permits by now. */
   const failureOf = (Failure: typeof DeadlockError | typeof TimedOutError) => {
-    const here = permitsIn(caller, queue.id);
-    if (here + request.permits <= request.limit) return undefined;
-    return new Failure(owned(queue, request, here), { store: queue.store.name }, ADVICE);
+    const held = permitsIn(caller, queue.id);
+    if (held + request.permits <= request.limit) return undefined;
+    return new Failure(deadlockMessage(queue, request, held), { store: queue.store.name }, ADVICE);
   };
   let failure: Error | undefined;
   const timer = startTimeout(() => {
     failure = failureOf(DeadlockError);
     if (failure !== undefined) controller.abort();
   }, DEADLOCK_MS);
-  const given = options?.signal;
-  const signal = given ? AbortSignal.any([given, controller.signal]) : controller.signal;
+  const callerSignal = options?.signal;
+  const signal = callerSignal ? AbortSignal.any([callerSignal, controller.signal]) : controller.signal;
   try {
     return await queue.take(request, { ...options, signal });
   } catch (error) {
@@ -148,9 +156,9 @@ async function waitForItself(
   }
 }
 
-/** Describes the permits of code that asks for more. */
-function owned(queue: PermitQueue, { permits, limit }: ClaimRequest, here: number): string {
+/** Builds the deadlock message. */
+function deadlockMessage(queue: PermitQueue, { permits, limit }: ClaimRequest, held: number): string {
   return limit === 1
-    ? `this code has ${queue.title} already, and would wait for itself`
-    : `this code has ${here} of the ${limit} permits of ${queue.title}, and would wait for itself to get ${permits} more`;
+    ? `this code already holds ${queue.title}, and would wait for itself`
+    : `this code holds ${held} of the ${limit} permits of ${queue.title}, and would wait for itself to get ${permits} more`;
 }

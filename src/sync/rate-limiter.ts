@@ -7,51 +7,51 @@ import { Limited } from "../native/layout.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
-import { wholeNumber } from "./arguments.ts";
+import { checkCount } from "./arguments.ts";
 
-/** `PLASMID_LIMIT_GROUP_BYTES`, and the number of keys for which a group is made. It has space for 31, because keys are spread unevenly. */
+/** `PLASMID_LIMIT_GROUP_BYTES`, and the expected keys per group. A group holds up to 31, because keys hash unevenly. */
 const GROUP = { bytes: 4096, keys: 16 };
-const MOST_KEYS = 65_536;
+const MAX_KEYS = 65_536;
 
 /** `PM_LIMIT_LONGEST_MS`. */
-const LONGEST_MS = 2 ** 31;
+const MAX_WINDOW_MS = 2 ** 31;
 
 /** `PLASMID_LIMIT_LEAD_AT`. */
 const CLOCK_LEAD_AT = 4;
 
-/** Longer keys are hashed, because the core takes 512 bytes. */
-const LONG_KEY = 170;
+/** Longer keys are hashed, because the core accepts at most 512 bytes. */
+const MAX_UNHASHED_KEY_LENGTH = 170;
 
 /**
- * The limit of a RateLimiter.
+ * The settings of a RateLimiter.
  *
  * @example `const options: RateLimiterOptions = { limit: 100, window: "1m" };`
  */
 export interface RateLimiterOptions {
-  /** How often each key may be used in any window, from 1 to 1,000,000,000; without a default. */
+  /** Maximum uses of each key in any window, from 1 to 1,000,000,000. Required. */
   limit: number;
-  /** The length of a window, up to 24 days: milliseconds, or text such as `"1m"`; without a default. */
+  /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. Required. */
   window: Duration;
-  /** The number of keys that are used in the same window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
+  /** The expected number of distinct keys per window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
   keys?: number;
 }
 
 /**
- * The answer of `limiter.take`.
+ * The result of `limiter.take`.
  *
  * @example `const { ok, retryAfterMs }: RateLimit = limiter.take(user);`
  */
 export interface RateLimit {
-  /** True: the use is counted. False: it would exceed the limit, and is not counted. */
+  /** True if the use was allowed and counted. A use that would exceed the limit is not counted. */
   ok: boolean;
-  /** How often the key can still be used now. */
+  /** The number of uses that the key has left right now. */
   remaining: number;
-  /** 0, or the time after which the refused use fits, unless others come first. */
+  /** Milliseconds until a rejected use would be allowed, if no other uses come first; 0 if `ok`. */
   retryAfterMs: number;
 }
 
 /**
- * Limits how often each key is used in any window of time, counted over all processes of the store.
+ * A sliding-window rate limiter per key, shared by all processes of the store.
  *
  * @example
  * ```ts
@@ -61,11 +61,11 @@ export interface RateLimit {
  * ```
  */
 export class RateLimiter {
-  /** As given. */
+  /** The name passed to the constructor. */
   readonly name: string;
-  /** As given. */
+  /** Maximum uses of each key in any window. */
   readonly limit: number;
-  /** The length of a window. */
+  /** The length of the window in milliseconds. */
   readonly windowMs: number;
   readonly #groups: number;
   readonly #store: Store;
@@ -75,7 +75,7 @@ export class RateLimiter {
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
     checkOnlyOptions(options, '{ limit: 100, window: "1m" }');
-    this.limit = wholeNumber(options?.limit, "limit");
+    this.limit = checkCount(options?.limit, "limit");
     this.windowMs = windowOf(options.window);
     this.#groups = groupsOf(options.keys ?? 8192);
     this.#store = checkStore(store);
@@ -84,16 +84,16 @@ export class RateLimiter {
   }
 
   /**
-   * Counts a use of the key, unless it exceeds the limit.
+   * Counts a use of the key, unless that would exceed the limit.
    *
-   * @param uses Counts for so many. Default: 1.
-   * @throws InvalidArgumentError if the key is no text, or `uses` greater than the limit.
+   * @param uses The number of uses to count. Default: 1.
+   * @throws InvalidArgumentError if the key is not a string, or `uses` exceeds the limit.
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses = 1): RateLimit {
-    if (typeof key !== "string") this.#refuse(`the key is ${shown(key)}`, "give a text");
-    if (uses !== 1 && wholeNumber(uses, "uses") > this.limit)
-      this.#refuse(`uses is ${uses}`, `the limit is ${this.limit}`);
+    if (typeof key !== "string") this.#throwInvalid(`the key is ${shown(key)}`, "pass a string");
+    if (uses !== 1 && checkCount(uses, "uses") > this.limit)
+      this.#throwInvalid(`uses is ${uses}`, `the limit is ${this.limit}`);
     const { segment } = this.#store.internals.structures;
     let code = this.#take(key, uses);
     if (code === Code.FREED) {
@@ -111,7 +111,7 @@ export class RateLimiter {
   #take(key: string, uses: number): number {
     const { structures } = this.#store.internals;
     const { core, at } = structures.segment;
-    const bytes = structures.writeKey(key.length <= LONG_KEY ? key : Bun.SHA256.hash(key, "hex"));
+    const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : Bun.SHA256.hash(key, "hex"));
     const { token } = this.#structure;
     const fakeTime = this.#clock.fakeTime();
     return fakeTime === undefined
@@ -119,7 +119,8 @@ export class RateLimiter {
       : core.plasmid_limit_at(at, token, bytes, uses, this.limit, this.windowMs, fakeTime);
   }
 
-  // A limiter with another window or size has a table of its own, so a new version of a program can change them at any time.
+  // Limiters with a different window or size use separate tables, so an application can change these settings at any
+  // time.
   #open(): void {
     const settings = `${this.windowMs}/${this.#groups}`;
     const layout = { bytes: this.#groups * GROUP.bytes, stays: false, settings };
@@ -130,18 +131,18 @@ export class RateLimiter {
     this.#clock = new SharedClock(ref.join(), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
   }
 
-  #refuse(what: string, advice: string): never {
+  #throwInvalid(what: string, advice: string): never {
     throw new InvalidArgumentError(what, { store: this.#store.name }, advice);
   }
 }
 
 function windowOf(window: Duration): number {
   const ms = Math.ceil(parseDuration(window, "window"));
-  if (ms >= 1 && ms <= LONGEST_MS) return ms;
-  throw new InvalidArgumentError(`window is ${shown(window)}`, {}, "give between 1 ms and 24 days");
+  if (ms >= 1 && ms <= MAX_WINDOW_MS) return ms;
+  throw new InvalidArgumentError(`window is ${shown(window)}`, {}, "use a duration between 1 ms and 24 days");
 }
 
 function groupsOf(keys: number): number {
-  if (wholeNumber(keys, "keys") <= MOST_KEYS) return Math.ceil(keys / GROUP.keys);
-  throw new InvalidArgumentError(`keys is ${keys}`, {}, `give at most ${MOST_KEYS}`);
+  if (checkCount(keys, "keys") <= MAX_KEYS) return Math.ceil(keys / GROUP.keys);
+  throw new InvalidArgumentError(`keys is ${keys}`, {}, `use at most ${MAX_KEYS}`);
 }

@@ -5,22 +5,25 @@ import type { ClaimRequest } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
-import { checkAcquireOptions, wholeNumber } from "./arguments.ts";
+import { checkAcquireOptions, checkCount } from "./arguments.ts";
 import { acquire, Permit } from "./permit.ts";
 import { PermitQueue } from "./permit-queue.ts";
 
 /**
- * How a semaphore is used.
+ * The settings of a Semaphore.
  *
  * @example `const options: SemaphoreOptions = { permits: 2 };`
  */
 export interface SemaphoreOptions {
-  /** The number of permits, from 1 to 1,000,000,000; without a default. All processes should give the same number: each applies its own. */
+  /**
+   * The number of permits, from 1 to 1,000,000,000. Required. Each process enforces its own value, so all should pass
+   * the same one.
+   */
   permits: number;
 }
 
 /**
- * A number of permits that all processes of the store share. `permits: 2` lets two owners work at once.
+ * A counting semaphore shared by all processes of the store. `permits: 2` allows two holders at once.
  *
  * @example
  * ```ts
@@ -29,26 +32,26 @@ export interface SemaphoreOptions {
  * ```
  */
 export class Semaphore {
-  /** As given. */
+  /** The name passed to the constructor. */
   readonly name: string;
-  /** As given. */
+  /** The total number of permits. */
   readonly permits: number;
   readonly #store: Store;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions) {
     checkOnlyOptions(options, "{ permits: 2 }");
-    this.permits = wholeNumber(options?.permits, "permits");
+    this.permits = checkCount(options?.permits, "permits");
     this.#store = checkStore(store);
     this.name = name;
     this.#queue();
   }
 
   /**
-   * Waits for a permit, or for as many as `permits` says. All processes and callers get them in the order in which they came.
+   * Waits for permits. Callers in all processes acquire them in first-come, first-served order.
    *
-   * @throws (rejects) DeadlockError: this code has so many permits that it would wait for itself; TimedOutError, AbortedError,
-   * InvalidArgumentError.
+   * @throws (rejects) DeadlockError if the request can't succeed until the caller releases its own permits;
+   * TimedOutError, AbortedError, InvalidArgumentError.
    * @param options.permits The number of permits. Default: 1.
    * @example `using both = await gpu.acquire({ permits: 2 });`
    */
@@ -62,7 +65,7 @@ export class Semaphore {
   }
 
   /**
-   * The permits if they are free now, and nobody waits for some.
+   * Acquires permits if they are free and there are no waiters. Otherwise returns undefined.
    *
    * @param options.permits The number of permits. Default: 1.
    * @throws InvalidArgumentError.
@@ -81,7 +84,7 @@ export class Semaphore {
   }
 
   #request(permits = 1): ClaimRequest {
-    if (wholeNumber(permits, "permits") <= this.permits)
+    if (checkCount(permits, "permits") <= this.permits)
       return { low: 0, high: 0, permits, limit: this.permits, joins: true };
     throw new InvalidArgumentError(
       `permits is ${shown(permits)}`,

@@ -1,12 +1,12 @@
-import { elementBytes, hasOffsets, isView, offsetBytes, Type, type TypeFacts } from "../format.ts";
-import { MAX_INLINE_BYTES, VIEW_BYTES } from "../texts.ts";
+import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
+import { elementBytes, hasOffsets, isView, offsetBytes, Type, type TypeInfo } from "../format.ts";
 import { viewOf } from "./flatbuffers.ts";
 
 /** The widths of the numbers in an interval, by its unit. */
 const INTERVALS = [[4], [4, 4], [4, 4, 8]];
 
 /** Returns buffer number `index` of a big-endian array in little-endian order. The input is not changed. */
-export function toLittleEndian(type: TypeFacts, index: number, buffer: Uint8Array): Uint8Array {
+export function toLittleEndian(type: TypeInfo, index: number, buffer: Uint8Array): Uint8Array {
   // A copy even if nothing is swapped, so that the result does not retain the input.
   const bytes = new Uint8Array(buffer);
   if (index === 1 && isView(type)) {
@@ -29,7 +29,7 @@ export function toLittleEndian(type: TypeFacts, index: number, buffer: Uint8Arra
 }
 
 /** The byte widths of the numbers in each element of a buffer. Empty for bitmaps, type ids and plain bytes. */
-function widthsOf(type: TypeFacts, index: number): readonly number[] {
+function widthsOf(type: TypeInfo, index: number): readonly number[] {
   const isSizes = index === 2 && (type.typeId === Type.ListView || type.typeId === Type.LargeListView);
   if (index !== 1 && !isSizes) return [];
   if (hasOffsets(type)) return [offsetBytes(type)];

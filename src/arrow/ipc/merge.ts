@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { hasBit } from "../bits.ts";
-import { elementBytes, isBinary, offsetBytes, parseFormat, type TypeFacts } from "../format.ts";
+import { elementBytes, isBinary, offsetBytes, parseFormat, type TypeInfo } from "../format.ts";
 import {
   type Elements,
   type StoredArray,
@@ -91,7 +91,7 @@ function mergeParts(
 }
 
 /** The bytes of each value, as a latin1 string. */
-function valuesOf(type: TypeFacts, { length, buffers }: StoredArray): (string | null)[] {
+function valuesOf(type: TypeInfo, { length, buffers }: StoredArray): (string | null)[] {
   const data = buffers.at(-1)!;
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const offsets = isBinary(type) ? viewAs(offsetArray(type), buffers[1]!) : undefined;
@@ -101,7 +101,7 @@ function valuesOf(type: TypeFacts, { length, buffers }: StoredArray): (string | 
   );
 }
 
-function arrayOf(type: TypeFacts, values: readonly (string | null)[]): StoredArray {
+function arrayOf(type: TypeInfo, values: readonly (string | null)[]): StoredArray {
   const { length } = values;
   const nullAt = values.indexOf(null);
   const validity = nullAt < 0 ? null : new Uint8Array(Math.ceil(length / 8)).fill(255);
@@ -136,7 +136,7 @@ function reindex(field: StoredField, array: StoredArray, mapping: readonly numbe
 }
 
 const lengthOf = (parts: readonly StoredArray[]) => parts.reduce((sum, { length }) => sum + length, 0);
-const offsetArray = (type: TypeFacts) => (offsetBytes(type) === 8 ? BigInt64Array : Int32Array);
+const offsetArray = (type: TypeInfo) => (offsetBytes(type) === 8 ? BigInt64Array : Int32Array);
 const isValid = ([validity]: StoredArray["buffers"], i: number) => !validity || hasBit(validity as Uint8Array, i);
 
 function setInteger(array: Elements, i: number, value: number): void {

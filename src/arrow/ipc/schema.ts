@@ -1,11 +1,11 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { formatOf, parseFormat, Type, type TypeFacts } from "../format.ts";
+import { formatOf, parseFormat, Type, type TypeInfo } from "../format.ts";
 import type { StoredField, StoredSchema } from "../stored.ts";
 import { check, type Fields, type FlatTable } from "./flatbuffers.ts";
 
 // The positions of the fields in this file are those of Arrow's Schema.fbs.
 
-type Parameter = readonly [name: keyof TypeFacts, bytes: 1 | 2 | 4, fallback?: number];
+type Parameter = readonly [name: keyof TypeInfo, bytes: 1 | 2 | 4, fallback?: number];
 
 /** The leading integer fields of each type's FlatBuffers table. */
 const PARAMETERS: Readonly<Record<number, readonly Parameter[]>> = {
@@ -102,7 +102,7 @@ function readFormat(typeId: number, type: FlatTable | undefined, childCount: num
   return format;
 }
 
-function checkChildren({ typeId, typeIds }: TypeFacts, children: readonly StoredField[]): void {
+function checkChildren({ typeId, typeIds }: TypeInfo, children: readonly StoredField[]): void {
   const [first] = children;
   if (typeId === Type.Map) check(children.length === 1 && first!.format === "+s" && first!.children?.length === 2);
   else if (typeId === Type.RunEndEncoded) check(children.length === 2 && /^[sil]$/.test(first!.format));

@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { hasBit, zeros } from "../bits.ts";
+import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
+import { countZeros, hasBit } from "../bits.ts";
 import { elementBytes, hasOffsets, isBinary, isView, offsetBytes, parseFormat, Type } from "../format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "../stored.ts";
-import { MAX_INLINE_BYTES, VIEW_BYTES } from "../texts.ts";
 import { viewOf } from "./flatbuffers.ts";
 import type { IpcArray } from "./read.ts";
 
@@ -58,7 +58,7 @@ function validateType({ format, children = [], dictionary }: StoredField, column
 
 function nullsFault({ length, nullCount, buffers: [validity] }: StoredArray, isExact: boolean): string | undefined {
   if (nullCount === 0 || nullCount === UNKNOWN || !validity) return undefined;
-  const found = zeros(validity as Uint8Array, length);
+  const found = countZeros(validity as Uint8Array, length);
   const isRight = isExact ? nullCount === found : nullCount > 0 && nullCount <= found;
   return isRight ? undefined : `it declares ${nullCount} nulls, but has ${found}`;
 }
@@ -176,4 +176,4 @@ function integerAt(view: DataView, index: number, width: number): number {
 
 const isValid = ({ buffers }: StoredArray, index: number) => !buffers[0] || hasBit(buffers[0] as Uint8Array, index);
 const hasNulls = ({ length, nullCount, buffers }: StoredArray) =>
-  nullCount === UNKNOWN ? zeros(buffers[0] as Uint8Array, length) > 0 : nullCount > 0;
+  nullCount === UNKNOWN ? countZeros(buffers[0] as Uint8Array, length) > 0 : nullCount > 0;

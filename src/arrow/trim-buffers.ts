@@ -12,7 +12,7 @@ const PADDING_DIVISOR = 32;
  * whole. A slice's arrays are far apart, so each is encoded separately. Afterwards the batches may contain LoneViews,
  * so only the encoder can use them.
  */
-export function carryOwnBytes(batches: readonly StoredBatch[]): void {
+export function trimBuffers(batches: readonly StoredBatch[]): void {
   const arrays = arraysOf(batches);
   const byBuffer = new Map<ArrayBufferLike, { used: number; start: number; end: number }>();
   for (const { buffers } of arrays) {

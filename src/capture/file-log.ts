@@ -1,5 +1,5 @@
 import type { Cache } from "./cache.ts";
-import { type Header, type Known, type LoadedFile, logOf, stampOf, sumOf } from "./start.ts";
+import { checksumOf, type Header, type LoadedFile, type LoggedFile, logOf, stampOf } from "./start.ts";
 
 /** Granularity of file timestamps: two changes within this interval may get the same timestamp. */
 export const CLOCK_STEP_MS = 100;
@@ -11,7 +11,7 @@ export const CLOCK_STEP_MS = 100;
  * The log is a sequence of blocks: a line with a checksum and a length, a line with the headers of some files, and
  * their source. Parsing headers in bulk is much faster, so a log with many blocks is compacted into one.
  */
-export class Program {
+export class FileLog {
   readonly #cache: Cache;
   readonly #name: string;
 
@@ -21,7 +21,7 @@ export class Program {
   }
 
   /** Returns the logged files that are unchanged on disk. Compacts the log if necessary. */
-  files(): Known[] {
+  files(): LoggedFile[] {
     const log = this.#cache.read(this.#name);
     if (log === undefined) return [];
     const { files, isCompact } = logOf(log);
@@ -35,7 +35,7 @@ export class Program {
   }
 }
 
-function blockOf(files: readonly Known[]): Buffer {
+function blockOf(files: readonly LoggedFile[]): Buffer {
   const headers = files.map(
     ({ path, stamp, attributed, relative, unhooked, text }): Header => [
       path,
@@ -48,5 +48,5 @@ function blockOf(files: readonly Known[]): Buffer {
   );
   const texts = files.map(({ text }) => text ?? new Uint8Array());
   const summed = Buffer.concat([Buffer.from(`${JSON.stringify(headers)}\n`), ...texts]);
-  return Buffer.concat([Buffer.from(`${sumOf(summed)} ${summed.length}\n`), summed]);
+  return Buffer.concat([Buffer.from(`${checksumOf(summed)} ${summed.length}\n`), summed]);
 }

@@ -1,6 +1,5 @@
 import type { Function as FunctionNode, Node } from "acorn";
 import { childrenOf } from "../codec/functions/parser.ts";
-import { skipTrivia } from "./trivia.ts";
 
 /**
  * Fixes the start offset of the arrow function in `<any>(() => k)`. The parser mistakes the type assertion for the
@@ -24,4 +23,15 @@ function startOfArrow(text: string, from: number, node: FunctionNode): number {
   const start = isAsync || isBare ? at : opening.at(-1);
   // With a single opening parenthesis, these really are type parameters.
   return start === undefined || start === opening[0] ? node.start : start;
+}
+
+/** Matches one item at a time, because JavaScriptCore reports no match when a group repeats too many times. */
+const TRIVIA = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
+
+/** Returns the offset after the whitespace and comments that start at `from`. */
+export function skipTrivia(text: string, from: number): number {
+  let end = from;
+  TRIVIA.lastIndex = from;
+  while (TRIVIA.test(text)) end = TRIVIA.lastIndex;
+  return end;
 }

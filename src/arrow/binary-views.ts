@@ -5,7 +5,7 @@ export const VIEW_BYTES = 16;
 export const MAX_INLINE_BYTES = 12;
 
 /** Returns the views of a row range, followed by the data buffers trimmed to the bytes that those rows use. */
-export function shownTexts(
+export function sliceBinaryViews(
   views: Uint8Array,
   dataBuffers: readonly Uint8Array[],
   start: number,
@@ -27,7 +27,9 @@ export function shownTexts(
     range.first = Math.min(range.first, offset);
     range.end = Math.max(range.end, offset + from.getInt32(at, true));
   });
-  const trimmed = dataBuffers.map((data, i) => data.subarray(ranges[i]!.first, Math.max(ranges[i]!.first, ranges[i]!.end)));
+  const trimmed = dataBuffers.map((data, i) =>
+    data.subarray(ranges[i]!.first, Math.max(ranges[i]!.first, ranges[i]!.end)),
+  );
   if (ranges.every(({ first, end }) => first === 0 || end === 0)) return [sliced, ...trimmed];
   // `slice` of a Buffer would not copy.
   const rebased = new Uint8Array(sliced);

@@ -5,9 +5,9 @@ const ROWS = 128;
 const WORDS = 8;
 const NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
-/** The words of a row. Row 0 has the sums of threads that have ended. */
-export const Figure = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5, ERRORS: 6 } as const;
-type Figure = (typeof Figure)[keyof typeof Figure];
+/** Word indexes of the counters in a row. Row 0 holds the totals of threads that have closed the cache or died. */
+export const Stat = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5, ERRORS: 6 } as const;
+type Stat = (typeof Stat)[keyof typeof Stat];
 
 /** The first word of a row is the process id. In row 0 it is the cache's format version minus 1. */
 const PID = 0;
@@ -15,12 +15,12 @@ const PID = 0;
 /** The last word of row 0 is a double: the lead of the cache's clock, see `SharedClock`. In other rows it is 0. */
 const CLOCK_LEAD = WORDS - 1;
 
-/** The name of the structure. */
-export const FIGURES = "figures";
-export const FIGURES_BYTES = ROWS * WORDS * 8;
+/** The name of the shared structure in the store. */
+export const STATS_NAME = "figures";
+export const STATS_BYTES = ROWS * WORDS * 8;
 
 /**
- * How often the calls of some processes found a value.
+ * Hit and miss counters of a cache, for one process or for all.
  *
  * @example
  * ```ts
@@ -33,18 +33,18 @@ export interface CacheFigures {
   hits: number;
   /** Calls that found no value. */
   misses: number;
-  /** Calls that got an old value while a new one was computed, or because that failed. */
+  /** Calls that got a stale value because a refresh was in progress or had failed. */
   stale: number;
-  /** Functions that computed a value. */
+  /** Calls of a compute function. */
   runs: number;
-  /** Calls that waited for the value of another process or thread. */
+  /** Calls that waited for another process or thread to compute the value. */
   waits: number;
-  /** Functions that threw or exceeded `hardTimeout`, including those that refreshed a value in the background. */
+  /** Computations that threw or exceeded `hardTimeout`, including background refreshes. */
   errors: number;
 }
 
 /**
- * The numbers of a cache.
+ * The statistics of a cache.
  *
  * @example
  * ```ts
@@ -54,20 +54,20 @@ export interface CacheFigures {
  * ```
  */
 export interface CacheStats {
-  /** Since the cache was made, those of ended processes too. */
+  /** Totals since the cache was created, including processes that have exited. */
   total: CacheFigures;
   /** By process id, for the processes that have the cache open. */
   processes: Map<number, CacheFigures>;
-  /** Values that were evicted to make space, since the cache was made. */
+  /** Values evicted to make room since the cache was created. */
   evicted: number;
   /** Bytes in use. */
   bytes: number;
-  /** In bytes. */
+  /** Capacity in bytes. */
   capacity: number;
 }
 
-/** The figures of all threads, as the structure has them. */
-class FigureTable {
+/** Reads the counters of all threads from the shared structure. */
+class StatsTable {
   protected readonly words: Float64Array;
   protected readonly sums: BigInt64Array;
   protected readonly pids: Int32Array;
@@ -79,8 +79,8 @@ class FigureTable {
   }
 
   total(): CacheFigures {
-    const total = figuresOf(Array.from(this.sums.subarray(0, WORDS), Number));
-    for (const figures of this.processes().values()) for (const name of NAMES) total[name] += figures[name];
+    const total = countersOf(Array.from(this.sums.subarray(0, WORDS), Number));
+    for (const counters of this.processes().values()) for (const name of NAMES) total[name] += counters[name];
     return total;
   }
 
@@ -89,10 +89,10 @@ class FigureTable {
     for (let row = 1; row < ROWS; row++) {
       const pid = this.pids[row * WORDS * 2]!;
       if (pid === 0) continue;
-      const figures = figuresOf(this.row(row));
+      const counters = countersOf(this.row(row));
       const known = found.get(pid);
-      if (known === undefined) found.set(pid, figures);
-      else for (const name of NAMES) known[name] += figures[name];
+      if (known === undefined) found.set(pid, counters);
+      else for (const name of NAMES) known[name] += counters[name];
     }
     return found;
   }
@@ -103,14 +103,14 @@ class FigureTable {
 }
 
 /** Counts the calls of this thread, in a row that other processes can read. */
-export class Figures extends FigureTable {
+export class StatsRecorder extends StatsTable {
   readonly #own: Float64Array;
   readonly #row: number;
 
   constructor(structure: SharedStructure) {
     super(structure);
     this.#row = this.#takeRow();
-    // Without a free row, the figures of this thread count when it closes the cache.
+    // If no row is free, count privately and add to the totals on close.
     this.#own = this.#row === 0 ? new Float64Array(WORDS) : this.row(this.#row);
   }
 
@@ -118,11 +118,11 @@ export class Figures extends FigureTable {
     return this.row(0).subarray(CLOCK_LEAD);
   }
 
-  count(figure: Figure): void {
-    this.#own[figure]!++;
+  count(stat: Stat): void {
+    this.#own[stat]!++;
   }
 
-  /** Adds the figures of this thread to the sums. */
+  /** Adds this thread's counters to the totals, and frees its row. */
   close(): void {
     this.#addToSums(this.#own);
     if (this.#row !== 0) Atomics.store(this.pids, this.#row * WORDS * 2, 0);
@@ -140,22 +140,22 @@ export class Figures extends FigureTable {
     return 0;
   }
 
-  #addToSums(figures: Float64Array): void {
+  #addToSums(counters: Float64Array): void {
     for (let i = PID + 1; i < CLOCK_LEAD; i++) {
-      Atomics.add(this.sums, i, BigInt(Math.trunc(figures[i]!)));
-      figures[i] = 0;
+      Atomics.add(this.sums, i, BigInt(Math.trunc(counters[i]!)));
+      counters[i] = 0;
     }
   }
 }
 
-/** The numbers of the cache in a store. Undefined: there is none. */
-export function cacheStatsOf(store: Store, table?: FigureTable): CacheStats | undefined {
+/** Returns the statistics of the cache in a store, or undefined if the store holds no cache. */
+export function cacheStatsOf(store: Store, table?: StatsTable): CacheStats | undefined {
   const structure =
-    table === undefined && store.internals.structures.open(StructureKind.cache, FIGURES, { bytes: 0, stays: true });
-  const figures = table ?? (structure ? new FigureTable(structure) : undefined);
-  if (figures === undefined) return undefined;
+    table === undefined && store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, stays: true });
+  const counters = table ?? (structure ? new StatsTable(structure) : undefined);
+  if (counters === undefined) return undefined;
   const { evictedTotal, used, capacity } = store.stats();
-  return { total: figures.total(), processes: figures.processes(), evicted: evictedTotal, bytes: used, capacity };
+  return { total: counters.total(), processes: counters.processes(), evicted: evictedTotal, bytes: used, capacity };
 }
 
 function isAlive(pid: number): boolean {
@@ -166,7 +166,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-function figuresOf(words: ArrayLike<number>): CacheFigures {
+function countersOf(words: ArrayLike<number>): CacheFigures {
   return Object.fromEntries(NAMES.map((name, i) => [name, words[PID + 1 + i]!])) as Record<
     (typeof NAMES)[number],
     number
