@@ -4,7 +4,6 @@ import { Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
 
-
 /** Each group has rows for 64 waits. Waits that get no row are not checked. */
 const GROUPS = 16;
 

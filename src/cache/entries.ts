@@ -215,7 +215,12 @@ export class Entries {
     const time = this.clock();
     // An entry that was already stale keeps its original grace deadline.
     const left = grace - Math.max(0, time - freshUntil);
-    this.put(name, packEntry(value, createdAt, Math.floor(time - createdAt), left, since, slots, entry.key), left, state);
+    this.put(
+      name,
+      packEntry(value, createdAt, Math.floor(time - createdAt), left, since, slots, entry.key),
+      left,
+      state,
+    );
     return true;
   }
 

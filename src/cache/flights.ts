@@ -7,7 +7,6 @@ import type { SharedStructure, SharedStructures } from "../store/shared/structur
 import { Dependencies, type WaitNode } from "./dependencies.ts";
 import { WAITER_POLL_MS } from "./timeouts.ts";
 
-
 /** The outcome of another thread's computation. */
 export type Outcome = { readonly value: unknown } | { readonly error: unknown };
 
@@ -221,7 +220,11 @@ export class Flights {
   /**
    * Acquires the right to compute the value. Yields undefined if `hasArrived` returned true, or no claim row is free.
    */
-  #claim(job: ComputeRequest, signal: AbortSignal, hasArrived: () => boolean): Claim | undefined | Promise<Claim | undefined> {
+  #claim(
+    job: ComputeRequest,
+    signal: AbortSignal,
+    hasArrived: () => boolean,
+  ): Claim | undefined | Promise<Claim | undefined> {
     const request = requestFor(job.name);
     const claim = this.#claims.tryTake(request);
     // If no row is free, compute without a claim. Another thread may then duplicate the work.

@@ -1,7 +1,7 @@
-import { TRANSPILED_PRAGMA } from "../engine/module-loader.ts";
 import { basename } from "node:path";
 import type { Comment, Position, Program, Token } from "acorn";
 import { applyEdits, blank } from "../codec/functions/edits.ts";
+import { TRANSPILED_PRAGMA } from "../engine/module-loader.ts";
 import { sourceMap } from "./source-map.ts";
 
 /**

@@ -14,10 +14,9 @@ import { ChannelCalls } from "./calls.ts";
 import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { Inbox, type Received } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
-import { type ChannelOptions, channelBytes, checkSendOptions, MESSAGES_PER_CLOCK_READ, optionsOf, TIME_SLICE_MS, wordsOf } from "./options.ts";
+import { type ChannelOptions, channelBytes, checkSendOptions, optionsOf, wordsOf } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
-
 
 /**
  * Options for `each`.
@@ -405,8 +404,5 @@ class Sleeps {
 
 function warn(error: unknown, job: Job): void {
   const text = error instanceof Error ? inspect(error) : shown(error);
-  process.emitWarning(
-    `attempt ${job.attempts} of a message failed; it will be redelivered: ${text}`,
-    "PlasmidWarning",
-  );
+  process.emitWarning(`attempt ${job.attempts} of a message failed; it will be redelivered: ${text}`, "PlasmidWarning");
 }

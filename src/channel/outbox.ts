@@ -10,7 +10,6 @@ import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-opt
 import { type ChannelCalls, ENDED } from "./calls.ts";
 import { MESSAGES_PER_CLOCK_READ, SPACE_TIMEOUT_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
-
 /** Larger messages are put as objects first, so that they are not copied while the store's lock is held. */
 const SMALL_BYTES = 16384;
 
