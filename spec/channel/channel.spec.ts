@@ -425,7 +425,7 @@ test("invalid arguments cause errors that name them", async () => {
   await expect(channel.sendMany([1, { job: () => 1 }, 2])).rejects.toThrow("$[1].job: function job can't be encoded");
   expect(await take(channel, 1)).toEqual([1]);
   expect(channel.length).toBe(0);
-  await expect(channel.sendMany("ab" as never)).rejects.toThrow("Give an array");
+  await expect(channel.sendMany("ab" as never)).rejects.toThrow("Pass an array");
   await expect(channel.each(1 as never)).rejects.toThrow("The work is 1");
   await expect(channel.each(() => {}, { concurrency: 0 })).rejects.toThrow("concurrency is 0");
   await expect(channel.each(() => {}, { onError: "log" as never })).rejects.toThrow('onError is "log"');

@@ -47,6 +47,9 @@ test("source that starts with the pragma is not transpiled", () => {
   expect(load(JSON.stringify(`${TRANSPILED_PRAGMA}\n${source}`))).toBe("()   =>   1");
 });
 
-test("source that starts with the pragma is read as Latin-1", () => {
-  expect(load(`Buffer.from(${JSON.stringify(`${TRANSPILED_PRAGMA}\nexport default "é".length;`)})`)).toBe("2");
+test("source is read as Latin-1 if it starts with the pragma, or is supplied as bytes", () => {
+  const source = 'export default "é".length;';
+  expect(load(JSON.stringify(source))).toBe("1");
+  expect(load(JSON.stringify(`${TRANSPILED_PRAGMA}\n${source}`))).toBe("2");
+  expect(load(`Buffer.from(${JSON.stringify(source)})`)).toBe("2");
 });

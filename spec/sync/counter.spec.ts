@@ -92,9 +92,9 @@ test("a counter survives in a full store that no process has open, and restarts 
 test("invalid numbers are refused and change nothing", () => {
   const hits = new Counter(freshStore(), "hits");
   for (const wrong of [2n ** 63n, -(2n ** 63n) - 1n, 1.5, Number.NaN, 2 ** 60, "1", null]) {
-    expect(() => hits.add(wrong as never)).toThrow("64 bits");
-    expect(() => hits.compareAndSet(0n, wrong as never)).toThrow("64 bits");
-    expect(() => hits.compareAndSet(wrong as never, 1n)).toThrow("64 bits");
+    expect(() => hits.add(wrong as never)).toThrow("64-bit integer");
+    expect(() => hits.compareAndSet(0n, wrong as never)).toThrow("64-bit integer");
+    expect(() => hits.compareAndSet(wrong as never, 1n)).toThrow("64-bit integer");
   }
   expect(hits.value).toBe(0n);
 });

@@ -96,7 +96,7 @@ test("code that waits for its own lock gets an error, while independent code can
     const calls = [again, () => Bun.sleep(1).then(again), () => Lock.acquire(sameStore(store), "once")];
     const errors = await Promise.all(calls.map(call => call().catch(error => error)));
     expect(errors.map(codeOf)).toEqual(new Array(3).fill("ERR_PLASMID_DEADLOCK"));
-    expect(errors[0].message).toContain('has the lock "once" already');
+    expect(errors[0].message).toContain('already holds the lock "once"');
     lock.release();
     using later = await again();
     expect(later.held).toBe(true);
@@ -123,7 +123,7 @@ test("an owner may request its lock again, and gets it after the release", async
   const late = await Lock.acquire(store, "once", { timeoutMs: 10 }).catch(error => error);
   expect([codeOf(late), String(late)]).toEqual([
     "ERR_PLASMID_TIMED_OUT",
-    expect.stringContaining('has the lock "once" already'),
+    expect.stringContaining('already holds the lock "once"'),
   ]);
   const signal = AbortSignal.timeout(10);
   expect(await Lock.acquire(store, "once", { signal }).catch(codeOf)).toBe("ERR_PLASMID_ABORTED");

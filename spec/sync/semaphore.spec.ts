@@ -58,7 +58,7 @@ test("code that would wait for its own permits gets an error", async () => {
   expect(third.held).toBe(true);
   const error = await gpu.acquire({ timeoutMs: 30_000 }).catch(error => error);
   expect(error.code).toBe("ERR_PLASMID_DEADLOCK");
-  expect(error.message).toContain("has 3 of the 3 permits");
+  expect(error.message).toContain("holds 3 of the 3 permits");
 });
 
 test("invalid arguments cause errors that name them", async () => {
