@@ -40,7 +40,7 @@ async function receiver() {
   const seen: string[] = [];
   const host = { callActor: () => seen.push("call"), cancel: () => seen.push("cancel") };
   const store = {
-    promise: () => "result",
+    internals: { refs: { promise: () => "result" } },
     parse: () => "args",
     originOf: () => ({ node: "own" }),
     wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(ignore)),
