@@ -65,6 +65,9 @@ export const CHANNEL_RETRY_MS = 1000;
 /** A channel is closed when its oldest request has gone unanswered for this long. */
 export const CHANNEL_REPLY_TIMEOUT_MS = 10_000;
 
+/** How often a channel checks its requests for timeouts. */
+export const CHANNEL_POLL_MS = 1000;
+
 // Object transfers
 
 /** Delay before an object that is not ready yet is requested again. */

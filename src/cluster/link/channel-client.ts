@@ -1,10 +1,11 @@
+import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { CHANNEL_POLL_MS, CHANNEL_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { NodeUnavailableError } from "../../base/errors.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { type Frame, FrameKind, FrameReader, frameOf } from "../../rpc/signed-frames.ts";
 
-const REPLY_TIMEOUT_MS = 10_000;
 
 /** The channel closed before the reply arrived. The message can be resent as an HTTP request. */
 export class ChannelLost extends Error {}
@@ -20,7 +21,7 @@ export class ChannelClient {
   readonly #connection: Connection;
   readonly #key: string;
   readonly #pending = new Map<number, Pending>();
-  readonly #timer: Timer;
+  readonly #timer: Timeout;
   #sent = 0;
   #isOpen = true;
 
@@ -28,7 +29,7 @@ export class ChannelClient {
   constructor(connection: Connection, key: string, host: string) {
     this.#connection = connection;
     this.#key = key;
-    this.#timer = setInterval(() => this.#checkTimeout(host), 1000).unref();
+    this.#timer = startInterval(() => this.#checkTimeout(host), CHANNEL_POLL_MS).unref();
     const reader = new FrameReader(key);
     connection.read(chunk => {
       for (const frame of reader.read(chunk)) this.#receive(frame);
@@ -46,7 +47,7 @@ export class ChannelClient {
     const number = ++this.#sent;
     const frame = frameOf(this.#key, { kind: FrameKind.REQUEST, number, body: encodeToScratch([path, message]) });
     return new Promise((resolve, reject) => {
-      this.#pending.set(number, { sentMs: performance.now(), resolve, reject });
+      this.#pending.set(number, { sentMs: now(), resolve, reject });
       this.#connection.write(frame);
     });
   }
@@ -54,7 +55,7 @@ export class ChannelClient {
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    clearInterval(this.#timer);
+    this.#timer.cancel();
     this.#connection.close();
     for (const { reject } of this.#pending.values()) reject(new ChannelLost());
     this.#pending.clear();
@@ -71,7 +72,7 @@ export class ChannelClient {
 
   #checkTimeout(host: string): void {
     const [oldest] = this.#pending.values();
-    if (oldest === undefined || performance.now() - oldest.sentMs < REPLY_TIMEOUT_MS) return;
+    if (oldest === undefined || now() - oldest.sentMs < CHANNEL_REPLY_TIMEOUT_MS) return;
     oldest.reject(new NodeUnavailableError(`the node at ${host} does not answer in time`));
     this.close();
   }

@@ -1,3 +1,6 @@
+import { now, startTimeout, timeoutSignal, type Timeout } from "../../base/clock.ts";
+import { race } from "../../base/race.ts";
+import { CHANNEL_CONNECT_TIMEOUT_MS, CHANNEL_RETRY_MS, PEER_REQUEST_TIMEOUT_MS, SESSION_REUSE_MS } from "../timeouts.ts";
 import { createConnection, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
@@ -25,13 +28,6 @@ import {
   type Welcome,
 } from "./protocol.ts";
 
-/** Default timeout for a reply. */
-const ANSWER_MS = 10_000;
-/** Log in again after this much idle time, well before the server expires the session (one hour). */
-const IDLE_MS = 1_800_000;
-/** Delay before retrying a channel that failed to open. The peer may not support channels. */
-const CHANNEL_PAUSE_MS = 1000;
-const CHANNEL_CONNECT_TIMEOUT_MS = 5000;
 const NO_BODY = new Uint8Array(0);
 
 export interface LinkOptions extends LinkIdentity {
@@ -93,7 +89,7 @@ export class LinkClient implements Disposable {
    */
   async request(method: string, path: string, message?: unknown, options: RequestOptions = {}): Promise<unknown> {
     const body = encodeMessage(message);
-    const limit = AbortSignal.timeout(options.timeoutMs ?? ANSWER_MS);
+    const limit = timeoutSignal(options.timeoutMs ?? PEER_REQUEST_TIMEOUT_MS);
     const signal = options.signal === undefined ? limit : AbortSignal.any([limit, options.signal]);
     return await this.#mapErrors(signal, options.signal, async () => {
       const { response, session, counter } = await this.#send(method, path, body, signal);
@@ -159,10 +155,10 @@ export class LinkClient implements Disposable {
 
   async #openChannel(): Promise<void> {
     // Concurrent sends may all get here before the channel is open.
-    if (this.#channel?.isOpen || this.#isOpening || this.#isClosed || performance.now() < this.#nextChannelMs) return;
+    if (this.#channel?.isOpen || this.#isOpening || this.#isClosed || now() < this.#nextChannelMs) return;
     this.#isOpening = true;
     const timeout = new AbortController();
-    let timer: Timer | undefined;
+    let timer: Timeout | undefined;
     try {
       const session = await this.#ensureSession();
       const { host } = this.#url;
@@ -172,16 +168,16 @@ export class LinkClient implements Disposable {
         key = channelKey(session.key, signed.counter);
         return { host, ...signed.headers };
       };
-      timer = setTimeout(() => timeout.abort(), CHANNEL_CONNECT_TIMEOUT_MS);
+      timer = startTimeout(() => timeout.abort(), CHANNEL_CONNECT_TIMEOUT_MS);
       const connection = await connect({ path: CHANNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
       this.#channel = new ChannelClient(connection, key, host);
       if (this.#isClosed) this.#channel.close();
     } catch {
       // The next message falls back to an HTTP request, which reports the error.
     } finally {
-      clearTimeout(timer);
+      timer?.cancel();
       this.#isOpening = false;
-      if (!this.#channel?.isOpen) this.#nextChannelMs = performance.now() + CHANNEL_PAUSE_MS;
+      if (!this.#channel?.isOpen) this.#nextChannelMs = now() + CHANNEL_RETRY_MS;
     }
   }
 
@@ -205,7 +201,7 @@ export class LinkClient implements Disposable {
 
   #sign(session: ClientSession, method: string, path: string, body: Uint8Array) {
     const counter = ++session.counter;
-    session.usedMs = performance.now();
+    session.usedMs = now();
     const signature = signRequest(session.key, method, path, counter, body);
     return { counter, headers: { [SIGNATURE_HEADER]: `${this.#options.node} ${session.id} ${counter} ${signature}` } };
   }
@@ -214,7 +210,7 @@ export class LinkClient implements Disposable {
     for (let isRetry = false; ; isRetry = true) {
       // Do not start a login that nothing awaits: an unhandled rejection would terminate the process.
       signal.throwIfAborted();
-      const session = await orAborted(this.#ensureSession(), signal);
+      const session = await race(this.#ensureSession(), { signal });
       const { counter, headers } = this.#sign(session, method, this.#pathOf(path), body);
       const response = await this.#fetch(method, path, body, headers, signal);
       if (response.status !== 401 || isRetry) return { response, session, counter };
@@ -254,7 +250,7 @@ export class LinkClient implements Disposable {
 
   /** Returns the open session, or logs in. */
   async #ensureSession(): Promise<ClientSession> {
-    if (this.#session !== undefined && performance.now() - this.#session.usedMs < IDLE_MS) return this.#session;
+    if (this.#session !== undefined && now() - this.#session.usedMs < SESSION_REUSE_MS) return this.#session;
     this.#login ??= this.#hello().finally(() => {
       this.#login = undefined;
     });
@@ -263,7 +259,7 @@ export class LinkClient implements Disposable {
 
   #hello(): Promise<ClientSession> {
     const { node, secret, peer, version = PROTOCOL_VERSION } = this.#options;
-    const signal = AbortSignal.timeout(timeouts.loginMs);
+    const signal = timeoutSignal(timeouts.loginMs);
     return this.#mapErrors(signal, undefined, async () => {
       const hello = { version, node, nonce: newNonce() };
       const body = encodeMessage({ ...hello, proof: proveHello(secret, hello) });
@@ -282,21 +278,9 @@ export class LinkClient implements Disposable {
       if (peer !== undefined && welcome.node !== peer)
         throw new NodeUnavailableError(`node ${welcome.node} is at ${host}, not node ${peer}`);
       const key = sessionKey(secret, hello, welcome);
-      this.#session = { id: welcome.session, key, counter: 0, usedMs: performance.now() };
+      this.#session = { id: welcome.session, key, counter: 0, usedMs: now() };
       return this.#session;
     });
-  }
-}
-
-/** Rejects when the signal is aborted, while `work` goes on for others. */
-async function orAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  const { promise, reject } = Promise.withResolvers<never>();
-  const abort = () => reject(signal.reason);
-  signal.addEventListener("abort", abort);
-  try {
-    return await Promise.race([work, promise]);
-  } finally {
-    signal.removeEventListener("abort", abort);
   }
 }
 

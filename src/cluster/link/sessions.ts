@@ -1,3 +1,5 @@
+import { now } from "../../base/clock.ts";
+import { FIRST_REQUEST_TIMEOUT_MS, SESSION_IDLE_TIMEOUT_MS } from "../timeouts.ts";
 import { CounterWindow } from "./counter-window.ts";
 
 /** Server-side state of a client that has logged in. */
@@ -8,10 +10,6 @@ export interface Session {
   readonly counters: CounterWindow;
 }
 
-/** A session expires after this long without a request. */
-const IDLE_TIMEOUT_MS = 3_600_000;
-/** A new session expires sooner, because an eavesdropper can create sessions by replaying a hello. */
-const FIRST_REQUEST_TIMEOUT_MS = 10_000;
 const MAX_ACTIVE = 4096;
 const MAX_NEW = 256;
 
@@ -51,14 +49,14 @@ class SessionList {
 
 /** A server's sessions. They are not persisted, so a captured request cannot be replayed after a restart. */
 export class Sessions {
-  readonly #active = new SessionList(MAX_ACTIVE, IDLE_TIMEOUT_MS);
+  readonly #active = new SessionList(MAX_ACTIVE, SESSION_IDLE_TIMEOUT_MS);
   /** Sessions that have had no request yet. They are kept apart so that they cannot evict active ones. */
   readonly #new = new SessionList(MAX_NEW, FIRST_REQUEST_TIMEOUT_MS);
   readonly #now: () => number;
 
   /** `now`: a monotonic clock, in milliseconds. */
-  constructor(now = () => performance.now()) {
-    this.#now = now;
+  constructor(readClock = () => now()) {
+    this.#now = readClock;
   }
 
   begin(id: string, node: string, key: string): void {

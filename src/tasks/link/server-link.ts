@@ -1,3 +1,4 @@
+import { SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { createConnection } from "node:net";
 import { startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
@@ -7,7 +8,6 @@ import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
 
-const CONNECT_TIMEOUT_MS = 5000;
 
 export interface ServerLink {
   readonly connection: Connection;
@@ -26,7 +26,7 @@ export async function openServerLink(
   onMessage: (message: ToClient) => void,
 ): Promise<ServerLink> {
   const timeout = new AbortController();
-  const timer = startTimeout(() => timeout.abort(), CONNECT_TIMEOUT_MS);
+  const timer = startTimeout(() => timeout.abort(), SERVER_CONNECT_TIMEOUT_MS);
   try {
     const endpoint = {
       path: `/v1/stores/${encodeURIComponent(store)}/tasks`,
