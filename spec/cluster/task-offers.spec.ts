@@ -40,9 +40,8 @@ async function receiver() {
   const seen: string[] = [];
   const host = { callActor: () => seen.push("call"), cancel: () => seen.push("cancel") };
   const store = {
-    internals: { refs: { promise: () => "result" } },
+    internals: { refs: { promise: () => "result" }, originOf: () => ({ node: "own" }) },
     parse: () => "args",
-    originOf: () => ({ node: "own" }),
     wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(ignore)),
   };
   const node = { number: "own", others: [] };

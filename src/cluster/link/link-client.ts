@@ -1,13 +1,18 @@
-import { now, startTimeout, timeoutSignal, type Timeout } from "../../base/clock.ts";
-import { race } from "../../base/race.ts";
-import { CHANNEL_CONNECT_TIMEOUT_MS, CHANNEL_RETRY_MS, PEER_REQUEST_TIMEOUT_MS, SESSION_REUSE_MS } from "../timeouts.ts";
 import { createConnection, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { now, startTimeout, type Timeout, timeoutSignal } from "../../base/clock.ts";
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { connect } from "../../rpc/connect.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import {
+  CHANNEL_CONNECT_TIMEOUT_MS,
+  CHANNEL_RETRY_MS,
+  PEER_REQUEST_TIMEOUT_MS,
+  SESSION_REUSE_MS,
+} from "../timeouts.ts";
 import { ChannelClient, ChannelLost } from "./channel-client.ts";
 import { newNonce } from "./link-server.ts";
 import {

@@ -1,4 +1,3 @@
-import { SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { createConnection } from "node:net";
 import { startTimeout } from "../../base/clock.ts";
 import { NodeUnavailableError, VersionError } from "../../base/errors.ts";
@@ -7,7 +6,7 @@ import type { Connection } from "../../rpc/connection.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { PROTOCOL_HEADER, TASK_PROTOCOL, type ToClient, type Welcome } from "../protocol/messages.ts";
-
+import { SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 
 export interface ServerLink {
   readonly connection: Connection;
