@@ -12,7 +12,7 @@ const ALLOWED = [
   "src/base/{errors,process-command}.ts", // advice for Linux; the command lines of other processes
   "src/capture/start.ts", // no directory counts as private without user ids
   "src/{server,cluster,cli}/**",
-  "src/tasks/{host,worker,link}/**",
+  "src/tasks/{host,worker,link,process}/**",
   "src/tasks/protocol/worker-state.ts",
 ].map(pattern => new Bun.Glob(pattern));
 
