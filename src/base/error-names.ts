@@ -2,9 +2,9 @@ const names = new WeakMap<object, string>();
 
 type ErrorClass = abstract new (...args: never[]) => Error;
 
-/** Registers the exported names of error classes. Minifiers rename classes, but not object keys. */
-export function nameErrors(classes: Record<string, ErrorClass>): void {
-  for (const [name, type] of Object.entries(classes)) names.set(type, name);
+/** Registers the names of a module's exported error classes. Minifiers rename classes, but not object keys. */
+export function nameErrors(exported: Record<string, unknown>): void {
+  for (const [name, value] of Object.entries(exported)) if (typeof value === "function") names.set(value, name);
 }
 
 /** Returns the registered name of an error class, or its own name for an application's subclass. */

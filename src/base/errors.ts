@@ -1,5 +1,6 @@
 import { ADVICE } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
+import * as exported from "./errors.ts";
 import { hideOwnFrames } from "./own-frames.ts";
 import { sizeText } from "./size-text.ts";
 
@@ -745,44 +746,6 @@ export class NotDraftError extends StoreError {
   }
 }
 
-nameErrors({
-  PlasmidError,
-  StoreError,
-  InvalidArgumentError,
-  ObjectNotFoundError,
-  TimedOutError,
-  AbortedError,
-  NameTakenError,
-  NotSealedError,
-  AlreadySealedError,
-  DraftBusyError,
-  FreedError,
-  ObjectLostError,
-  StoreFullError,
-  TableFullError,
-  ClientsFullError,
-  LockTimeoutError,
-  DeadlockError,
-  BadSegmentError,
-  VersionError,
-  StoreDestroyedError,
-  StoreClosedError,
-  PlatformError,
-  NoSpaceError,
-  SystemError,
-  CapacityError,
-  SpillOptionsError,
-  SpillError,
-  SubscriptionsFullError,
-  NodeUnavailableError,
-  DirectoryUnavailableError,
-  StoreNotFoundError,
-  BadNameError,
-  ForkedError,
-  CorruptError,
-  OutOfMemoryError,
-  NotPinnedError,
-  NotDraftError,
-});
+nameErrors(exported);
 
 recognizeErrors(PlasmidError);

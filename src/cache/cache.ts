@@ -140,7 +140,7 @@ export class Cache<T = unknown> implements Disposable {
    * ```
    */
   static destroy(name: string, options?: { directory?: string }): void {
-    checkOnlyOptions(options, '{ directory: "/dev/shm/team" }');
+    checkOnlyOptions(options, '{ directory: "/run/team" }');
     Store.destroy(storeNameOf(name), options);
   }
 

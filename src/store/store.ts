@@ -44,7 +44,7 @@ import { publisherOf } from "./write/publisher.ts";
 import type { Writer } from "./write/writer.ts";
 
 const PUT_OPTIONS = '{ name: "rows" }';
-const DIRECTORY_OPTIONS = '{ directory: "/dev/shm/team" }';
+const DIRECTORY_OPTIONS = '{ directory: "/run/team" }';
 const GET_OPTION_NAMES = new OptionNames<WaitOptions>("get", { timeoutMs: 1, signal: 1 });
 const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wait", {
   timeoutMs: 1,
