@@ -6,6 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HOOKED_SPECIFIER, TRANSPILED_PRAGMA } from "../../src/engine/module-loader.ts";
 
+/** Bun 1.5 fixes two of these quirks. Their workarounds are harmless there, and can go with support for 1.4. */
+const isFixed = Bun.semver.order(Bun.version, "1.5.0") >= 0;
+
 const directory = mkdtempSync(join(tmpdir(), "plasmid-loader-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
@@ -26,7 +29,7 @@ function load(contents: string): string | undefined {
   })[0];
 }
 
-test("onResolve hooks see only specifiers with an extension", () => {
+test("onResolve hooks see only specifiers with an extension, before Bun 1.5", () => {
   const specifiers = ["./a.mjs", "./b", "./c.1"];
   const hook = "build.onResolve({ filter: /./ }, ({ path }) => void console.log(path))";
   const seen = run({
@@ -37,7 +40,7 @@ test("onResolve hooks see only specifiers with an extension", () => {
     "main.mjs": `${specifiers.map(specifier => `import "${specifier}";`).join("")} console.log("loaded");`,
   });
   expect(seen.at(-1)).toBe("loaded");
-  expect(specifiers.filter(specifier => seen.includes(specifier))).toEqual(["./a.mjs"]);
+  expect(specifiers.filter(specifier => seen.includes(specifier))).toEqual(isFixed ? specifiers : ["./a.mjs"]);
   expect(specifiers.filter(specifier => HOOKED_SPECIFIER.test(specifier))).toEqual(["./a.mjs"]);
 });
 
@@ -47,9 +50,9 @@ test("source that starts with the pragma is not transpiled", () => {
   expect(load(JSON.stringify(`${TRANSPILED_PRAGMA}\n${source}`))).toBe("()   =>   1");
 });
 
-test("source is read as Latin-1 if it starts with the pragma, or is supplied as bytes", () => {
+test("source is read as Latin-1 if it starts with the pragma, or (before Bun 1.5) is supplied as bytes", () => {
   const source = 'export default "é".length;';
   expect(load(JSON.stringify(source))).toBe("1");
   expect(load(JSON.stringify(`${TRANSPILED_PRAGMA}\n${source}`))).toBe("2");
-  expect(load(`Buffer.from(${JSON.stringify(source)})`)).toBe("2");
+  expect(load(`Buffer.from(${JSON.stringify(source)})`)).toBe(isFixed ? "1" : "2");
 });

@@ -362,7 +362,7 @@ export function bytesOf(text: string): Buffer {
 }
 
 /**
- * Converts the output of `bytesOf` for the loader. Bun loads bytes much faster than a string, but reads them as
+ * Converts the output of `bytesOf` for the loader. Bun loads bytes much faster than a string, but 1.4 reads them as
  * Latin-1.
  */
 export function sourceOf(bytes: Uint8Array, path: string): OnLoadResultSourceCode {

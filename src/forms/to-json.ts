@@ -14,7 +14,7 @@ export interface JsonOptions {
   readonly indent?: number;
   /** The maximum number of values, at all levels. */
   readonly maxParts?: number;
-  /** The maximum number of characters. Default: the engine's limit for a string. */
+  /** The maximum number of characters. Default: the maximum string length. */
   readonly maxLength?: number;
   /** Writes JSON Lines: a line for each element if the result would be an array. */
   readonly lines?: boolean;

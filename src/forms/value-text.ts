@@ -3,7 +3,7 @@ import type { Tensor } from "../tensor/index.ts";
 import { type Cell, Group } from "./cells.ts";
 import { Scalar } from "./scalars.ts";
 
-/** A cell as text. If it is longer than `maxLength`, it is cut there and ends with an ellipsis. */
+/** Formats a cell for display, truncated to `maxLength` characters plus an ellipsis. */
 export function cellText(cell: Cell, maxLength: number): string {
   const text = typeof cell === "string" && isUnambiguous(cell) ? cell : quotedText(cell, maxLength);
   return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;

@@ -22,7 +22,7 @@ export class ByteReader {
     this.#fd = fd;
   }
 
-  /** Fills `target`, unless the file ends. Returns the number of bytes. */
+  /** Fills `target`, or as much as possible at end of file. Returns the number of bytes read. */
   async fill(target: Uint8Array): Promise<number> {
     let at = 0;
     while (at < target.length) {
