@@ -1,4 +1,4 @@
-/** A store as a node of a cluster: its programs read the objects of other machines as if they were here. */
+/** Cluster client: read objects stored on other machines as if they were local. */
 
 import { shown } from "../base/arguments.ts";
 import { now } from "../base/clock.ts";
@@ -23,27 +23,27 @@ import { NAME_WAIT_ROUND_MS } from "./timeouts.ts";
 export type { NodeInfo } from "./local-server.ts";
 
 /**
- * How to connect: the options of `Store.open`, and the server's socket.
+ * Options for `connect`: those of `Store.open`, plus the server's socket.
  *
  * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
  */
 export interface ConnectOptions extends OpenOptions {
-  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the directory of the stores. */
+  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
 }
 
 /**
- * How to get a value from the cluster.
+ * Options for `NodeConnection.get`.
  *
  * @example `const options: ClusterGetOptions = { anywhere: true, timeoutMs: 5000 };`
  */
 export interface ClusterGetOptions extends WaitOptions {
-  /** Looks for the name on all nodes, instead of in this store. Default: false. */
+  /** Looks the name up across the cluster instead of in the local store. Default: false. */
   anywhere?: boolean;
 }
 
 /**
- * A program's part in a cluster. Its store is that of this machine.
+ * A connection to the cluster node on this machine.
  *
  * @example
  * ```ts
@@ -53,12 +53,12 @@ export interface ClusterGetOptions extends WaitOptions {
  * ```
  */
 export class NodeConnection implements Disposable {
-  /** The store of this machine, opened in place. It reads refs of all nodes. */
+  /** The local store, mapped into this process. It accepts refs from any node. */
   readonly store: Store;
   readonly #server: LocalServer;
   readonly #closing = new AbortController();
 
-  /** @internal Made by `connect`. */
+  /** @internal Use `connect`. */
   constructor(store: Store, server: LocalServer) {
     this.store = store;
     this.#server = server;
@@ -69,8 +69,8 @@ export class NodeConnection implements Disposable {
   }
 
   /**
-   * As `Store.get`. An object of another node is fetched once, and then read in place by every process of this machine. With `anywhere`
-   * the name may be one that another node has published.
+   * Like `Store.get`. A remote object is fetched once, and then read in place by every process on this machine. With
+   * `anywhere`, the name may be one that another node has published.
    *
    * @throws (rejects) as `Store.get`; NodeUnavailableError, DirectoryUnavailableError.
    * @example `const rows = await node.get("rows", { anywhere: true });`
@@ -81,14 +81,14 @@ export class NodeConnection implements Disposable {
     const { anywhere = false, ...waiting } = options;
     if (anywhere && Array.isArray(target)) return await Promise.all(target.map(one => this.get(one, options)));
     if (typeof target !== "string" || !anywhere || isRefText(target)) return await this.store.get(target, waiting);
-    const end = now() + timeoutOf(waiting);
+    const deadline = now() + timeoutOf(waiting);
     const signal = signalOf(waiting, this.store.name);
     for (let last: ObjectRef | undefined; ; ) {
-      const ref = await this.#find<T>(target, end, signal);
+      const ref = await this.#find<T>(target, deadline, signal);
       try {
-        return await this.store.get(ref, { ...waiting, timeoutMs: timeUntil(end) });
+        return await this.store.get(ref, { ...waiting, timeoutMs: timeUntil(deadline) });
       } catch (error) {
-        // The name may have got another object since.
+        // Retry: the name may have been rebound since the lookup.
         if (!(error instanceof FreedError || error instanceof ObjectLostError) || last?.equals(ref)) throw error;
         last = ref;
       }
@@ -96,8 +96,8 @@ export class NodeConnection implements Disposable {
   }
 
   /**
-   * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first. It skips
-   * objects that are freed or lost.
+   * Starts fetching remote objects in the background, at a lower priority than reads. Freed or lost objects are
+   * skipped.
    *
    * @example `node.prefetch(refs);`
    */
@@ -106,22 +106,22 @@ export class NodeConnection implements Disposable {
       throw new InvalidArgumentError(
         `the refs are ${shown(refs)}`,
         { store: this.store.name },
-        "give an array of refs",
+        "pass an array of refs",
       );
     for (const ref of refs) {
       if (typeof ref === "string")
-        throw new InvalidArgumentError(`${shown(ref)} is no ref`, { store: this.store.name }, "give store.parse(text)");
+        throw new InvalidArgumentError(`${shown(ref)} is not a ref`, { store: this.store.name }, "use store.parse(text)");
       try {
         this.store.internals.node.prefetch(this.store.internals.refs.bind(ref));
       } catch (error) {
-        // Any node may end an object at any time. Its get says so, and the others are still needed.
+        // Any node can free an object at any time. A later get reports that; keep prefetching the rest.
         if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;
       }
     }
   }
 
   /**
-   * The nodes that have the object, its home first.
+   * Returns the nodes that hold the object, its home node first.
    *
    * @throws (rejects) NodeUnavailableError, DirectoryUnavailableError.
    * @example `for (const { name } of await node.locations(ref)) console.log(name);`
@@ -131,7 +131,7 @@ export class NodeConnection implements Disposable {
   }
 
   /**
-   * The living nodes, this one first.
+   * Returns the live nodes, this one first.
    *
    * @throws (rejects) NodeUnavailableError.
    * @example `console.table(await node.nodes());`
@@ -154,12 +154,12 @@ export class NodeConnection implements Disposable {
     this.close();
   }
 
-  // `end`: on the clock of `now()`.
-  async #find<T>(name: string, end: number, given: AbortSignal | undefined): Promise<ObjectRef<T>> {
+  // `deadline` is on the clock of `now()`.
+  async #find<T>(name: string, deadline: number, given: AbortSignal | undefined): Promise<ObjectRef<T>> {
     const closing = this.#closing.signal;
     const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
     for (;;) {
-      const waitMs = Math.min(Math.ceil(timeUntil(end)), NAME_WAIT_ROUND_MS);
+      const waitMs = Math.min(Math.ceil(timeUntil(deadline)), NAME_WAIT_ROUND_MS);
       const path = pathOf(name, { wait: "", timeoutMs: `${waitMs}` });
       try {
         const { ref } = await this.#server.ask<{ ref: string }>("GET", path, { waitMs, signal });
@@ -173,22 +173,24 @@ export class NodeConnection implements Disposable {
   }
 }
 
-function timeUntil(end: number): number {
-  return Math.max(0, end - now());
-}
-
-/** The path of a published name on the server. `fetch` removes `.` and `..` from paths. @throws BadNameError */
-function pathOf(name: string, query: Record<string, string> = {}): string {
-  const isDots = [".", ".."].includes(checkObjectName(name));
-  const parameters = new URLSearchParams(isDots ? { name, ...query } : query);
-  const end = parameters.size === 0 ? "" : `?${parameters}`;
-  return `/v1/cluster/names${isDots ? "" : `/${encodeURIComponent(name)}`}${end}`;
+function timeUntil(deadline: number): number {
+  return Math.max(0, deadline - now());
 }
 
 /**
- * Opens the store of this machine's node. `plasmid serve STORE --cluster URL` must run here.
+ * The server's path for a published name. `.` and `..` go in the query, as `fetch` strips them. @throws BadNameError
+ */
+function pathOf(name: string, query: Record<string, string> = {}): string {
+  const isDots = [".", ".."].includes(checkObjectName(name));
+  const parameters = new URLSearchParams(isDots ? { name, ...query } : query);
+  const search = parameters.size === 0 ? "" : `?${parameters}`;
+  return `/v1/cluster/names${isDots ? "" : `/${encodeURIComponent(name)}`}${search}`;
+}
+
+/**
+ * Connects to the local node and opens its store. `plasmid serve STORE --cluster URL` must be running on this machine.
  *
- * @throws (rejects) NodeUnavailableError if it does not, or serves another store; the errors of `Store.open`.
+ * @throws (rejects) NodeUnavailableError if it is not running or serves another store; the errors of `Store.open`.
  * @example
  * ```ts
  * using here = await connect("features");
@@ -200,6 +202,6 @@ export async function connect(store: string, options: ConnectOptions = {}): Prom
   const { socket, ...opening } = options;
   const server = new LocalServer(store, { ...(socket !== undefined && { socket }), ...opening });
   const { store: served } = await server.ask<{ store: string }>("GET", "/v1/cluster");
-  if (served !== store) throw new NodeUnavailableError(`the node of this machine has the store "${served}"`, { store });
+  if (served !== store) throw new NodeUnavailableError(`the local node serves the store "${served}"`, { store });
   return new NodeConnection(Store.open(store, { ...opening, mustExist: true }), server);
 }

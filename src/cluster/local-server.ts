@@ -21,30 +21,29 @@ import { LOCAL_SERVER_TIMEOUT_MS } from "./timeouts.ts";
  * ```
  */
 export interface NodeInfo {
-  /** The number in refs, 16 hexadecimal digits. */
+  /** The node id used in refs: 16 hexadecimal digits. */
   readonly id: string;
-  /** A name for people. */
+  /** Display name. */
   readonly name: string;
   /** The URL of its server. */
   readonly address: string;
   /** The size of its store in bytes. */
   readonly capacity: number;
-  /** The bytes of it that objects take. */
+  /** The bytes used by objects. */
   readonly used: number;
-  /** Whether it is the node of this program. */
+  /** Whether this is the local node. */
   readonly isSelf: boolean;
 }
 
-/** The parts of a request beside its path. */
-export interface Question {
+export interface RequestOptions {
   /** Sent as JSON. */
   body?: unknown;
   signal?: AbortSignal;
-  /** How long the server itself may wait for what the request is about. Default: 0. */
+  /** Extra time for a request on which the server itself waits. Default: 0. */
   waitMs?: number;
 }
 
-/** The error that the server reports. Its message has the advice and the place already. */
+/** Rebuilds an error reported by the server. Its message already includes the context and advice. */
 function errorOf(code: string, message: string, context: FailureContext): PlasmidError {
   if (code === "ERR_PLASMID_NAME_TAKEN") return new NameTakenError(message, {}, "");
   if (code === "ERR_PLASMID_DIRECTORY_UNAVAILABLE") return new DirectoryUnavailableError(message, {}, "");
@@ -54,26 +53,26 @@ function errorOf(code: string, message: string, context: FailureContext): Plasmi
   return new PlasmidError(code, message);
 }
 
-/** The server of this machine's store, on its Unix socket. */
+/** HTTP client for the local server's Unix socket. */
 export class LocalServer {
   readonly #socket: string;
   readonly #context: FailureContext;
   readonly #answerMs: number;
 
-  /** `store`: its name in errors. */
+  /** `store` is only used in error messages. */
   constructor(store: string | undefined, options: { directory?: string; socket?: string; answerMs?: number }) {
     this.#answerMs = options.answerMs ?? LOCAL_SERVER_TIMEOUT_MS;
     this.#socket = options.socket ?? join(directoryOf(options), "serve.sock");
     this.#context = store === undefined ? {} : { store };
   }
 
-  /** Sends a request. @throws NodeUnavailableError, AbortedError, and the error of the answer */
-  async ask<T>(method: string, path: string, { body, signal, waitMs = 0 }: Question = {}): Promise<T> {
-    const late = timeoutSignal(Math.min(waitMs + this.#answerMs, MAX_TIMER_MS));
+  /** Sends a request. @throws NodeUnavailableError, AbortedError, or the error that the server reports */
+  async ask<T>(method: string, path: string, { body, signal, waitMs = 0 }: RequestOptions = {}): Promise<T> {
+    const timeout = timeoutSignal(Math.min(waitMs + this.#answerMs, MAX_TIMER_MS));
     const init = {
       method,
       unix: this.#socket,
-      signal: signal === undefined ? late : AbortSignal.any([signal, late]),
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
       ...(body !== undefined && {
         body: JSON.stringify(body),
         headers: { "content-type": "application/json" },
@@ -87,8 +86,8 @@ export class LocalServer {
     } catch (cause) {
       if (signal?.aborted)
         throw new AbortedError("the wait was aborted by its signal", { ...this.#context, cause: signal.reason });
-      const [what, advice] = late.aborted
-        ? [`the server on ${this.#socket} does not answer`, "continue its process if it is stopped, or start it again"]
+      const [what, advice] = timeout.aborted
+        ? [`the server on ${this.#socket} does not answer`, "resume its process if it is stopped, or restart it"]
         : [`no server answers on ${this.#socket}`, "start one: plasmid serve NAME"];
       throw new NodeUnavailableError(what, { ...this.#context, cause }, advice);
     }

@@ -30,19 +30,18 @@ import { ObjectReader } from "./objects/object-reader.ts";
 import { PayloadSender } from "./objects/payload-sender.ts";
 import { PublishedNames } from "./objects/published-names.ts";
 import { ReadyNotices } from "./objects/ready-notices.ts";
-import type { Report } from "./objects/report.ts";
+import type { ErrorLog } from "./objects/fetcher.ts";
 import { Traffic, type TrafficBytes } from "./objects/traffic.ts";
 import { COLLECTION_REQUEST_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
 
-/** One node, for people. */
+/** A node as shown in status output. */
 export interface NodeStatus extends ClusterNode, TrafficBytes {
-  /** Whether it is this one. */
   readonly isSelf: boolean;
-  /** The objects of this node that it needs or has copies of. */
+  /** Number of local objects that the node references or has copies of. */
   readonly references: number;
 }
 
-/** This machine's part in a cluster: it serves the store's objects to other nodes, and fetches theirs. */
+/** The local cluster node: serves the store's objects to peers and fetches theirs. */
 export class NodeService {
   readonly #store: Store;
   readonly #settings: ClusterSettings;
@@ -57,25 +56,25 @@ export class NodeService {
   readonly #reader: ObjectReader;
   readonly #sender: PayloadSender;
   readonly #traffic = new Traffic();
-  /** The number of this node in refs. */
+  /** This node's id, as used in refs. */
   readonly number: string;
-  /** Checks the requests of other nodes. */
+  /** Authenticates requests from peers. */
   readonly link: LinkServer;
-  /** Called when another node has claimed the name of an actor of this one. */
+  /** Called when another node has claimed one of this node's actor names. */
   onActorLost: (name: string) => void = () => undefined;
-  readonly #log: Report;
+  readonly #log: ErrorLog;
   #directory!: Directory;
   #timer: Timeout | undefined;
   readonly #updating = new WaitGroup();
   #isStopped = false;
-  /** When this node was last asked for a collection, or has asked others. */
+  /** When this node last received or sent a garbage collection request. */
   #collectedAt = Number.NEGATIVE_INFINITY;
-  /** The names of all nodes that have been seen. */
+  /** Display names by id of all nodes seen so far. */
   readonly #names = new Map<string, string>();
-  /** When each node sent its last message. */
-  readonly #heard = new Map<string, number>();
+  /** When the last message from each node arrived. */
+  readonly #lastMessageAt = new Map<string, number>();
 
-  private constructor(store: Store, settings: ClusterSettings, log: Report) {
+  private constructor(store: Store, settings: ClusterSettings, log: ErrorLog) {
     const access = store.internals.node;
     access.join();
     this.number = access.number!;
@@ -116,7 +115,7 @@ export class NodeService {
     name: string,
     directory: string | undefined,
     settings: ClusterSettings,
-    log: Report,
+    log: ErrorLog,
   ): Promise<NodeService> {
     const store = openMessages(name, { directory, mustExist: true });
     try {
@@ -133,7 +132,7 @@ export class NodeService {
     return this.#directory.isAvailable;
   }
 
-  /** The names of actors in the directory. */
+  /** The directory's registry of actor names. */
   get actorNames(): Pick<Directory, "claimActor" | "releaseActor" | "nodeOfActor"> {
     return this.#directory;
   }
@@ -146,43 +145,43 @@ export class NodeService {
     return this.#traffic.total;
   }
 
-  /** How many objects of this node others need. */
+  /** Number of local objects that peers need. */
   get neededObjects(): number {
     return this.#exported.needed;
   }
 
-  /** The numbers of the other living nodes. */
+  /** Ids of the other live nodes. */
   get others(): string[] {
     return this.#directory.nodes().flatMap(({ id }) => (id === this.number ? [] : [id]));
   }
 
-  /** Whether another node needs an object of this one. */
+  /** Whether any peer needs this local object. */
   isNeeded(ref: ObjectRef): boolean {
     return this.neededBy(ref).length > 0;
   }
 
-  /** The nodes that need an object of this one. */
+  /** The peers that need this local object. */
   neededBy(ref: ObjectRef): string[] {
     return this.#exported.neededBy(ref);
   }
 
-  /** Collects garbage on this machine, because it may keep objects of another node that needs space. */
+  /** Asks local processes to collect garbage, since their unreachable refs may hold objects on a peer that is full. */
   collect(): void {
     this.#collectedAt = now();
     this.#store.internals.node.collectAll();
   }
 
-  /** The name of a node, also of one that has left. */
+  /** A node's display name, even if it has left. */
   nameOf(node: string): string {
     return this.#names.get(node) ?? node;
   }
 
-  /** `explain` gives an object that is lost a value that says why, or returns false. */
+  /** Sets a hook that may fill a lost object with a descriptive error. It returns false if it has none. */
   explainLosses(explain: (words: ArrayLike<number>) => boolean): void {
     this.#fetcher.explainLoss = explain;
   }
 
-  /** Sends a message to another node, and returns the answer. @throws (rejects) NodeUnavailableError, LinkError */
+  /** Sends a message to a peer and returns the reply. @throws (rejects) NodeUnavailableError, LinkError */
   ask(node: string, path: string, message: unknown): Promise<unknown> {
     return this.#peers.send(node, path, message);
   }
@@ -197,9 +196,9 @@ export class NodeService {
     }));
   }
 
-  /** The nodes that have an object: its home first. */
+  /** Returns the nodes that hold an object, its home node first. */
   async locate(text: string): Promise<string[]> {
-    // A ref that keeps nothing: otherwise a look at an object would keep it.
+    // Use a non-holding ref, so that locating an object does not keep it alive.
     const ref = this.#store.internals.server.parse(text);
     const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.internals.originOf(ref)!;
     const copies = await this.#directory.holders(text.slice(8, 40));
@@ -216,12 +215,12 @@ export class NodeService {
     return [...new Set([...home, ...here, ...listed, ...unlisted])];
   }
 
-  /** Tells what this node has of an object. */
+  /** Reports an object's state on this node. */
   presence(body: unknown): Presence {
     return presenceOf(this.#store.internals.node, this.#copies, body);
   }
 
-  /** Publishes a name in the whole cluster. @throws NameTakenError, DirectoryUnavailableError */
+  /** Publishes a cluster-wide name. @throws NameTakenError, DirectoryUnavailableError */
   async publish(name: string, text: string, replace: boolean): Promise<void> {
     const ref = ObjectRef.parse(text);
     await this.#published.beforePublish(name);
@@ -229,13 +228,13 @@ export class NodeService {
     if (parsedOriginOf(ref)?.node === this.number) this.#published.add(name, ref);
   }
 
-  /** Ends a name that this node has published. False if it has not. */
+  /** Removes a published name. Returns false if this node has not published it. */
   async unpublish(name: string): Promise<boolean> {
     this.#published.delete(name);
     return await this.#directory.unpublish(name);
   }
 
-  /** The ref of a published name. Undefined if there is none before the signal is aborted. */
+  /** Returns the ref published under `name`, or undefined. With a signal, waits for the name until it aborts. */
   async lookUp(name: string, signal?: AbortSignal): Promise<string | undefined> {
     if (signal === undefined) return await this.#directory.lookUp(name);
     try {
@@ -246,22 +245,22 @@ export class NodeService {
     }
   }
 
-  /** Checks a signed request, and returns its sender and message. @throws LinkError, DecodeError */
+  /** Verifies a signed request and returns its sender and message. @throws LinkError, DecodeError */
   open(request: SignedRequest, body: Uint8Array): { peer: string; message: unknown } {
     const peer = this.link.verify(request, body);
     this.hear(peer);
     return { peer, message: decodeMessage(body) };
   }
 
-  /** Notes that a node has sent a message. */
+  /** Records that a message from `peer` has arrived. */
   hear(peer: string): void {
-    this.#heard.set(peer, now());
+    this.#lastMessageAt.set(peer, now());
   }
 
-  /** Describes objects to another node, which refers to them from now on. */
+  /** Describes objects to a peer and records its references to them. */
   async describe(peer: string, body: unknown): Promise<PackedAnswers> {
     const { refs, at } = checkObjectsRequest(body);
-    // The asker knows the slots of its home's objects only.
+    // The peer sends a slot only for objects whose home is this node.
     const own = this.#ownRefs(refs);
     this.#exported.add(peer, at, own);
     const answers = await this.#reader.describe(refs);
@@ -279,17 +278,17 @@ export class NodeService {
     return answers;
   }
 
-  /** Fetches objects that are there now, and were not when this node asked for them. */
+  /** Retries the fetches of objects that a peer reports as now available. */
   fetchReady(body: unknown): void {
     this.#fetcher.retry(checkRefsMessage(body).refs);
   }
 
-  /** Notes which objects another node needs. */
+  /** Records which objects a peer needs. */
   updateReferences(peer: string, body: unknown): void {
     this.#exported.apply(peer, checkReferencesRequest(body));
   }
 
-  /** Frees the copies of objects that their home has freed. */
+  /** Frees local copies of objects that were freed on their home node. */
   free(peer: string, body: unknown): void {
     const { refs } = checkRefsMessage(body);
     const access = this.#store.internals.node;
@@ -346,17 +345,17 @@ export class NodeService {
       onActorLost: name => this.onActorLost(name),
       onNameLost: name => {
         this.#published.delete(name);
-        this.#log("another node has published a name of this one", name);
+        this.#log("published name taken over by another node", name);
       },
     });
     this.#peers.use(this.#directory);
     for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
     this.#store.internals.node.onNeedOfSpace(() => this.#askForCollections());
-    this.#fetcher.run().catch(error => this.#log("fetching has ended", error));
+    this.#fetcher.run().catch(error => this.#log("fetcher stopped", error));
     this.#timer = startInterval(() => void this.#update(), REFERENCE_UPDATE_INTERVAL_MS);
   }
 
-  // This store is full. The garbage of other nodes may keep objects in it.
+  // Called when the store is full: unreachable refs on peers may be holding objects in it.
   #askForCollections(): void {
     if (now() - this.#collectedAt < COLLECTION_REQUEST_INTERVAL_MS) return;
     this.#collectedAt = now();
@@ -372,21 +371,22 @@ export class NodeService {
   #forgetLater(node: string, since: number): void {
     const forget = () => {
       if (this.#isStopped || this.#peers.isAlive(node)) return;
-      // A node that still sends messages only lost the directory, and is about to come back.
-      if ((this.#heard.get(node) ?? 0) > since) return this.#forgetLater(node, now());
+      // A node that still sends messages has only lost its directory connection, and is likely to return.
+      if ((this.#lastMessageAt.get(node) ?? 0) > since) return this.#forgetLater(node, now());
       this.#forget(node);
     };
     startTimeout(forget, timeouts.nodeGoneMs);
   }
 
-  // A node without the directory can still ask for objects after it has left. Nobody reports its end then.
+  // A node cut off from the directory can still request objects after it has left, and no second leave event follows.
+  // Forget such nodes once they go silent.
   #forgetUnlisted(): void {
-    for (const [node, heardAt] of this.#heard)
-      if (now() - heardAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, heardAt)) this.#forget(node);
+    for (const [node, messageAt] of this.#lastMessageAt)
+      if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.hasEnded(node, messageAt)) this.#forget(node);
   }
 
   #forget(node: string): void {
-    this.#heard.delete(node);
+    this.#lastMessageAt.delete(node);
     this.#exported.forget(node);
     this.#held.forget(node);
     this.#notices.forget(node);
@@ -405,7 +405,7 @@ export class NodeService {
       this.#published.update(freedTotal + evictedTotal);
       await this.#held.update();
     } catch (error) {
-      this.#log("the refs of other nodes cannot be updated", error);
+      this.#log("updating remote references failed", error);
     } finally {
       this.#updating.done();
     }

@@ -13,7 +13,7 @@ export const DIRECTORY_REPLY_GRACE_MS = 100;
 /** Interval between two attempts to reach the directory. */
 export const DIRECTORY_RETRY_MS = 200;
 
-/** After a longer outage, the entries of living nodes may have expired. */
+/** After a longer outage, the entries of live nodes may have expired. */
 export const DIRECTORY_OUTAGE_MS = timeouts.nodeLifeMs - 1.2 * timeouts.renewalMs;
 
 /** After the directory lost entries, names cannot be published or reported missing until nodes have restored theirs. */

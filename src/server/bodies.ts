@@ -1,45 +1,45 @@
 import { Budget, type Release } from "../base/budget.ts";
 import type { Body } from "./http/forms.ts";
 
-/** The bytes that all running responses may have outside of the stores. */
-const MOST_COPIED = 128 * 2 ** 20;
-/** The bytes of all long request bodies that are read whole. */
-const MOST_READ = 256 * 2 ** 20;
-/** So many bodies fit, whatever their size. */
-const LEAST_BODIES = 4;
-/** A key includes the Accept header, which has up to 16 KiB. */
+/** Limit on the bytes that in-flight responses hold outside the stores. */
+const MAX_COPIED_BYTES = 128 * 2 ** 20;
+/** Limit on the total bytes of large request bodies buffered in memory. */
+const MAX_READ_BYTES = 256 * 2 ** 20;
+/** At least this many bodies fit in a budget, whatever their size. */
+const MIN_BODIES = 4;
+/** Size of the ETag cache. Keys include the Accept header, so each can be up to 16 KiB. */
 const MAX_TAGS = 1024;
 
-/** A body that stays valid until its last response has closed. */
+/** A response body that stays valid until the last response using it has closed. */
 export class SharedBody {
   readonly body: Body;
   readonly etag: string;
-  readonly #end: Release;
+  readonly #release: Release;
   #responses = 0;
 
-  constructor(body: Body, etag: string, end: Release) {
+  constructor(body: Body, etag: string, release: Release) {
     this.body = body;
     this.etag = etag;
-    this.#end = end;
+    this.#release = release;
   }
 
-  /** Keeps the body during `send`, and until its promise settles. */
+  /** Holds the body until `send` and the promise it returns have finished. */
   async use(send: (body: Body) => Promise<void> | undefined): Promise<void> {
     this.#responses++;
     try {
       await send(this.body);
     } finally {
-      if (--this.#responses === 0) this.#end();
+      if (--this.#responses === 0) this.#release();
     }
   }
 }
 
-/** The long bodies of running requests and responses. Stalled clients would otherwise keep a copy each, without a limit. */
+/** Tracks large request and response bodies. Without it, stalled clients could each hold a copy, with no limit. */
 export class Bodies {
-  /** Counts the bytes that are copies. */
-  readonly copies = new Budget(MOST_COPIED, MOST_COPIED / LEAST_BODIES);
-  /** Counts the bytes of requests. */
-  readonly reads = new Budget(MOST_READ, MOST_READ / LEAST_BODIES);
+  /** Budget for response bytes copied out of the stores. */
+  readonly copies = new Budget(MAX_COPIED_BYTES, MAX_COPIED_BYTES / MIN_BODIES);
+  /** Budget for buffered request bodies. */
+  readonly reads = new Budget(MAX_READ_BYTES, MAX_READ_BYTES / MIN_BODIES);
   readonly #shared = new Map<string, SharedBody>();
   readonly #tags = new Map<string, string>();
 
@@ -59,18 +59,18 @@ export class Bodies {
     return this.#tags.get(key);
   }
 
-  /** Remembers the ETag of a long body, so that a client that polls does not cause the body to be built each time. */
+  /** Caches the ETag of a large body, so that conditional requests don't rebuild the body each time. */
   noteTag(key: string, etag: string): void {
     this.#tags.delete(key);
     this.#tags.set(key, etag);
     if (this.#tags.size > MAX_TAGS) this.#tags.delete(this.#tags.keys().next().value!);
   }
 
-  /** Offers a body to other requests. The caller must use it at once. */
-  share(key: string, body: Body, etag: string, end: Release): SharedBody {
+  /** Makes a body available to other requests. The caller must call `use` on the result immediately. */
+  share(key: string, body: Body, etag: string, release: Release): SharedBody {
     const shared = new SharedBody(body, etag, () => {
       if (this.#shared.get(key) === shared) this.#shared.delete(key);
-      end();
+      release();
     });
     this.#shared.set(key, shared);
     return shared;

@@ -7,7 +7,7 @@ import type { ServedStores } from "./served-stores.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import type { ServedTasks } from "./tasks/served-tasks.ts";
 
-/** The common data of the routes. */
+/** State shared by all routes. */
 export interface ServerContext {
   readonly settings: ServeSettings;
   readonly stores: ServedStores;
@@ -17,7 +17,7 @@ export interface ServerContext {
   readonly housekeeping: Housekeeping;
   readonly startedMs: number;
   readonly tasks: ServedTasks;
-  /** This server's part in a cluster, after it has joined. */
+  /** The cluster node, once the server has joined a cluster. */
   node: NodeService | undefined;
   /** Aborted when the server begins to stop. */
   readonly stopping: AbortSignal;

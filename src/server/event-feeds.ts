@@ -3,38 +3,37 @@ import type { Store } from "../store/store.ts";
 import type { StoreEvent } from "../store/wait/events.ts";
 import { FEED_LINGER_MS } from "./timeouts.ts";
 
-/** The events that a feed keeps for clients that connect again. */
-const KEPT = 16_384;
+/** Minimum number of events buffered for clients that reconnect. */
+const BUFFERED_EVENTS = 16_384;
 
-/** An event, and its id in the feed. */
 export interface FeedEvent {
   id: string;
   event: StoreEvent;
 }
 
-/** Digits of an event's number in its id. Before them is the time when the feed subscribed. */
+/** An event id is the subscription's timestamp followed by a sequence number of this many digits. */
 const NUMBER_DIGITS = 12;
 
-/** The number of a store's events until now, without evictions from disk. */
-function eventsOf(store: Store): number {
+/** Total number of events in the store so far, excluding evictions from disk. */
+function eventCount(store: Store): number {
   const { sealedTotal, evictedTotal, freedTotal, spilledTotal, restoredTotal, quarantinedTotal, reapedTotal } =
     store.stats();
   return sealedTotal + evictedTotal + freedTotal + spilledTotal + restoredTotal + quarantinedTotal + reapedTotal;
 }
 
 /**
- * The events of one store for all clients of the server. The store is only subscribed to while somebody reads, because small puts take the
- * lock meanwhile. The numbers continue those of the store, so a client that comes back learns how many events it has missed, also after
- * another start of the server.
+ * Fans out one store's events to the server's clients. The feed subscribes only while it has readers, because a
+ * subscription forces small puts to take the lock. Sequence numbers continue from the store's counters, so a
+ * reconnecting client learns how many events it missed, even across a server restart.
  */
 class Feed {
   readonly #store: Store;
-  readonly #kept: StoreEvent[] = [];
+  readonly #buffer: StoreEvent[] = [];
   readonly #readers = new Set<() => void>();
   #last = -1;
-  /** When the feed subscribed, and the number of the last event before. */
-  #since = "";
-  #before = 0;
+  /** Timestamp of the current subscription. `#startNumber` is the sequence number just before its first event. */
+  #subscribedAt = "";
+  #startNumber = 0;
   #subscription: AsyncIterableIterator<StoreEvent> | undefined;
   #linger: Timeout | undefined;
 
@@ -42,7 +41,10 @@ class Feed {
     this.#store = store;
   }
 
-  /** Events from `after` on; without it those from now on. A lost part is one `gap`. Ends with the signal, or when the store gives no more events. */
+  /**
+   * Yields the events after the id `after`, or new events if it is undefined. Missed events are reported as one `gap`.
+   * Stops when the signal aborts or the subscription ends.
+   */
   async *read(after: string | undefined, signal: AbortSignal): AsyncGenerator<FeedEvent, void> {
     let notify = () => {};
     const reader = () => notify();
@@ -55,13 +57,13 @@ class Feed {
     let at = after === undefined ? this.#last : this.#numberOf(after);
     try {
       while (!signal.aborted && this.#subscription === subscription) {
-        const first = this.#last - this.#kept.length + 1;
+        const first = this.#last - this.#buffer.length + 1;
         if (at + 1 < first) {
           const missed = first - at - 1;
           at = first - 1;
           yield { id: this.#idOf(at), event: { kind: "gap", missed } };
         } else if (at < this.#last) {
-          const event = this.#kept[++at - first]!;
+          const event = this.#buffer[++at - first]!;
           yield { id: this.#idOf(at), event };
         } else {
           await new Promise<void>(resolve => {
@@ -83,47 +85,47 @@ class Feed {
     this.#linger?.cancel();
     void this.#subscription?.return?.();
     this.#subscription = undefined;
-    this.#kept.length = 0;
+    this.#buffer.length = 0;
     for (const notify of this.#readers) notify();
   }
 
   #idOf(number: number): string {
-    return this.#since + String(number).padStart(NUMBER_DIGITS, "0");
+    return this.#subscribedAt + String(number).padStart(NUMBER_DIGITS, "0");
   }
 
-  /** The number of an event that a client had last. One of another subscription is smaller than all that are kept. */
+  /** Sequence number of a client's last event id. Ids from an earlier subscription sort before the whole buffer. */
   #numberOf(id: string): number {
     const number = Number(id.slice(-NUMBER_DIGITS));
-    return Math.min(number, id.slice(0, -NUMBER_DIGITS) === this.#since ? this.#last : this.#before - 1);
+    return Math.min(number, id.slice(0, -NUMBER_DIGITS) === this.#subscribedAt ? this.#last : this.#startNumber - 1);
   }
 
   #start(): void {
     if (this.#subscription !== undefined) return;
     const subscription = this.#store.subscribe();
     this.#subscription = subscription;
-    this.#since = String(Date.now());
-    // Events between two subscriptions are not recorded, so a reader from before gets a gap.
-    this.#last = Math.max(this.#last + 1, eventsOf(this.#store));
-    this.#before = this.#last;
+    this.#subscribedAt = String(Date.now());
+    // Events between two subscriptions are lost, so skip a number to give earlier readers a gap.
+    this.#last = Math.max(this.#last + 1, eventCount(this.#store));
+    this.#startNumber = this.#last;
     void this.#follow(subscription);
   }
 
   async #follow(subscription: AsyncIterableIterator<StoreEvent>): Promise<void> {
     try {
       for await (const event of subscription) {
-        this.#kept.push(event);
+        this.#buffer.push(event);
         this.#last++;
-        if (this.#kept.length > KEPT * 2) this.#kept.splice(0, KEPT);
+        if (this.#buffer.length > BUFFERED_EVENTS * 2) this.#buffer.splice(0, BUFFERED_EVENTS);
         for (const notify of this.#readers) notify();
       }
     } catch {
-      // The store is destroyed, or its lock was taken for too long. The next reader subscribes again.
+      // The store was destroyed or the lock timed out. The next reader subscribes again.
     }
     if (this.#subscription === subscription) this.stop();
   }
 }
 
-/** The feeds of a server's stores. */
+/** One event feed per store, created on demand. */
 export class EventFeeds {
   readonly #feeds = new Map<string, Feed>();
 

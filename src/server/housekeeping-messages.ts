@@ -1,36 +1,36 @@
 import type { Message } from "../rpc/dispatch.ts";
 import type { Household, Shares } from "./housekeeper.ts";
 
-/** The folders in which the thread removes what killed programs left, and the time between two rounds. */
+/** Directories to clean of files left by killed processes, and how often. */
 export interface Sweep {
   directory: string;
   spill: string[];
   everyMs: number;
 }
 
-/** The query of a page of objects, and memory for a long one. */
+/** A request for a page of objects: `list` is the query string, `memory` an optional buffer for a large result. */
 export interface Listing {
   store: string;
   list: string;
   memory: SharedArrayBuffer | undefined;
 }
 
-/** The work of a request: an object that is to leave the memory, by its name or ref, a listing, or a probe of the lock. */
+/** Work offloaded from an HTTP request: evicting an object by name or ref, listing objects, or probing the lock. */
 export type Job = { store: string; evict: string } | Listing | { store: string };
 
-/** Messages from the server to the housekeeping thread. `households` and `sweep` are sent once, at startup. */
+/** Messages from the server to the housekeeping thread. `configs` and `sweep` are sent once, at startup. */
 export interface Commands {
-  households: { households: Household[] };
+  configs: { configs: Household[] };
   sweep: { sweep: Sweep };
-  shares: { shares: Shares };
-  job: { id: number; job: Job };
-  /** The id of a job whose result is no longer needed. */
+  thresholds: { thresholds: Shares };
+  request: { id: number; request: Job };
+  /** The id of a request whose result is no longer needed. */
   cancel: { cancel: number };
 }
 
 export type Command = Message<Commands>;
 
-/** The bytes of a page, or their number if they are in the memory of the job. */
+/** The bytes of a page, or their length if they were written to the listing's `memory`. */
 export type Body = Uint8Array | number;
 
 /** Messages from the housekeeping thread to the server. */
@@ -39,7 +39,7 @@ export interface Reports {
   delayed: { delayed: { store: string; reason: string } };
   failedCheck: { failedCheck: { store: string; reason: string } };
   destroyedStore: { destroyedStore: string };
-  /** The result of a job. */
+  /** The result of a request. */
   id: { id: number; body?: Body; error?: { status: number; code: string; message: string } };
 }
 

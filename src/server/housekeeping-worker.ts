@@ -1,4 +1,4 @@
-/** The thread of the housekeeping. It also evicts single objects and lists objects, because both can take long. */
+/** The housekeeping thread. It also evicts single objects and lists objects, because both can be slow. */
 
 import { startInterval, startTimeout } from "../base/clock.ts";
 import { StoreNotFoundError } from "../base/errors.ts";
@@ -27,31 +27,31 @@ let directory: string | undefined;
 const housekeepers = new Map<string, Housekeeper>();
 const running = new Map<number, AbortController>();
 
-function keep(household: Household): void {
+function startHousekeeper(config: Household): void {
   try {
-    housekeepers.set(household.store, new Housekeeper(household, listener));
+    housekeepers.set(config.store, new Housekeeper(config, listener));
   } catch (error) {
     if (error instanceof StoreNotFoundError) {
-      listener.destroyed(household.store);
+      listener.destroyed(config.store);
       return;
     }
-    // The process may lack descriptors or memory only for a moment. The other stores still need their housekeeping.
-    report({ delayed: { store: household.store, reason: (error as Error).message } });
-    startTimeout(() => keep(household), HOUSEKEEPING_RETRY_MS);
+    // The process may be temporarily out of file descriptors or memory. Carry on with the other stores.
+    report({ delayed: { store: config.store, reason: (error as Error).message } });
+    startTimeout(() => startHousekeeper(config), HOUSEKEEPING_RETRY_MS);
   }
 }
 
-function sweep(folders: Sweep): void {
+function sweep(options: Sweep): void {
   try {
-    sweepStores(folders);
+    sweepStores(options);
   } catch {
-    // The folder cannot be listed now. The next round tries again.
+    // The directory cannot be listed right now. The next sweep tries again.
   }
 }
 
 function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {
   const bytes = Buffer.byteLength(json);
-  // The server does not wait until a short body is sent, so it could not tell when the memory is free.
+  // The server doesn't wait for small bodies to be sent, so it would not know when the shared buffer is free again.
   if (memory !== undefined && bytes > SMALL && bytes <= memory.byteLength) {
     report({ id, body: Buffer.from(memory).write(json) });
     return;
@@ -60,19 +60,19 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-async function run(id: number, job: Job): Promise<void> {
+async function run(id: number, request: Job): Promise<void> {
   const cancelled = new AbortController();
   running.set(id, cancelled);
   try {
-    // The name of a destroyed store may belong to a new one, which this server does not serve.
-    housekeepers.get(job.store)?.requireStore();
-    using store = Store.open(job.store, { directory, mustExist: true });
-    if ("list" in job) {
-      reportPage(id, await listObjects(store, new URLSearchParams(job.list), cancelled.signal), job.memory);
+    // A destroyed store's name may have been reused by a store that this server does not serve.
+    housekeepers.get(request.store)?.requireStore();
+    using store = Store.open(request.store, { directory, mustExist: true });
+    if ("list" in request) {
+      reportPage(id, await listObjects(store, new URLSearchParams(request.list), cancelled.signal), request.memory);
       return;
     }
-    // A ref of the store would keep the object in memory.
-    if ("evict" in job) store.internals.server.evict(parseTarget(ObjectRef, job.evict));
+    // Parse without the store: a ref bound to it would hold the object in memory.
+    if ("evict" in request) store.internals.server.evict(parseTarget(ObjectRef, request.evict));
     else store.stats();
     report({ id });
   } catch (error) {
@@ -84,15 +84,15 @@ async function run(id: number, job: Job): Promise<void> {
 }
 
 const dispatch = dispatcher<Commands>({
-  households: ({ households }) => {
-    directory = households[0]?.directory;
-    for (const household of households) keep(household);
+  configs: ({ configs }) => {
+    directory = configs[0]?.directory;
+    for (const config of configs) startHousekeeper(config);
   },
   sweep: message => startInterval(() => sweep(message.sweep), message.sweep.everyMs),
-  shares: ({ shares }) => {
-    for (const housekeeper of housekeepers.values()) housekeeper.use(shares);
+  thresholds: ({ thresholds }) => {
+    for (const housekeeper of housekeepers.values()) housekeeper.use(thresholds);
   },
-  job: ({ id, job }) => void run(id, job),
+  request: ({ id, request }) => void run(id, request),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),
 });
 

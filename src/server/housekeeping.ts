@@ -8,21 +8,21 @@ import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { STORE_SWEEP_INTERVAL_MS } from "./timeouts.ts";
 
-/** The path of the thread's file in the program that scripts/release/binary.ts makes. */
-const COMPILED = "/$bunfs/root/server/housekeeping-worker.js";
+/** Path of the worker module inside the executable built by scripts/release/binary.ts. */
+const COMPILED_WORKER_PATH = "/$bunfs/root/server/housekeeping-worker.js";
 
-/** Listings take turns on one thread. More of them at once would only need more memory, and all would end late. */
-const MOST_LISTINGS = 4;
-/** Enough for the longest page, unless its names are long. */
+/** Listings share one thread, so more concurrency would only use more memory and delay all of them. */
+const MAX_LISTINGS = 4;
+/** Fits the largest page unless its names are long. */
 const PAGE_BYTES = 2 ** 23;
 
-/** A thread that keeps the server's stores in order. It also does the other work that would block the server's event loop. */
+/** Runs the housekeeping thread, which maintains the stores and does work that would block the server's event loop. */
 export class Housekeeping {
   readonly #settings: ServeSettings;
   readonly #log: Log;
-  readonly #jobs = new Map<number, PromiseWithResolvers<Body | undefined>>();
-  readonly #listings = new Budget(MOST_LISTINGS);
-  /** The stores that somebody has destroyed. */
+  readonly #pending = new Map<number, PromiseWithResolvers<Body | undefined>>();
+  readonly #listings = new Budget(MAX_LISTINGS);
+  /** Names of the stores that were destroyed while being served. */
   readonly destroyed = new Set<string>();
   #worker: Worker | undefined;
   #lastId = 0;
@@ -37,7 +37,7 @@ export class Housekeeping {
   start(): void {
     const { stores, spill, spillFrom, spillTo, checkEvery } = this.#settings;
     const directory = directoryOf({ directory: this.#settings.directory });
-    const households: Household[] = [...new Set(stores)].map(store => ({
+    const configs: Household[] = [...new Set(stores)].map(store => ({
       store,
       directory,
       spillFrom,
@@ -45,32 +45,32 @@ export class Housekeeping {
       checkEvery,
     }));
     const worker = new Worker(
-      import.meta.path.startsWith("/$bunfs/") ? COMPILED : new URL("./housekeeping-worker.ts", import.meta.url),
+      import.meta.path.startsWith("/$bunfs/") ? COMPILED_WORKER_PATH : new URL("./housekeeping-worker.ts", import.meta.url),
     );
     worker.onerror = ({ message }) => {
       this.#log.write("housekeeping failed", { reason: message });
       this.stop();
     };
     worker.onmessage = ({ data }: MessageEvent<Report>) => this.#receive(data);
-    worker.postMessage({ households } satisfies Command);
+    worker.postMessage({ configs } satisfies Command);
     worker.postMessage({ sweep: { directory, spill, everyMs: STORE_SWEEP_INTERVAL_MS } } satisfies Command);
     this.#worker = worker;
   }
 
-  /** Tells the thread the shares of the settings, which have changed. */
+  /** Sends the current spill thresholds to the thread. */
   reload(): void {
     const { spillFrom, spillTo } = this.#settings;
-    this.#worker?.postMessage({ shares: { spillFrom, spillTo } } satisfies Command);
+    this.#worker?.postMessage({ thresholds: { spillFrom, spillTo } } satisfies Command);
   }
 
-  /** Moves an object, named by its name or ref, out of memory. @throws HttpError */
+  /** Evicts an object, given by name or ref, from memory. @throws HttpError */
   async evict(store: string, target: string): Promise<void> {
     await this.#run({ store, evict: target });
   }
 
   /**
-   * Lends the memory for a page, unless another request has it. A new buffer of this size would start a garbage collection, which blocks the
-   * event loop for milliseconds.
+   * Lends out the shared page buffer, or undefined if another request is using it. Allocating a buffer of this size per
+   * request would trigger a GC that blocks the event loop for milliseconds.
    */
   async withPageMemory(use: (memory: SharedArrayBuffer | undefined) => Promise<void>): Promise<void> {
     if (this.#isPageMemoryLent) return await use(undefined);
@@ -84,22 +84,22 @@ export class Housekeeping {
   }
 
   /**
-   * Returns the JSON of a page of objects, which may be in the listing's memory. `ended` ends the wait for its turn, and `gone` also the
-   * listing.
+   * Returns a page of objects as JSON, possibly as a view of `listing.memory`. `queueSignal` aborts the wait for a free
+   * slot, and `signal` the listing itself.
    *
    * @throws HttpError, AbortedError
    */
-  async list(listing: Listing, ended: AbortSignal, gone: AbortSignal): Promise<Uint8Array> {
-    const release = await this.#listings.take(1, ended);
+  async list(listing: Listing, queueSignal: AbortSignal, signal: AbortSignal): Promise<Uint8Array> {
+    const release = await this.#listings.take(1, queueSignal);
     try {
-      const body = (await this.#run(listing, gone))!;
+      const body = (await this.#run(listing, signal))!;
       return typeof body === "number" ? new Uint8Array(listing.memory!, 0, body) : body;
     } finally {
       release();
     }
   }
 
-  /** Takes the lock of a store once. @throws HttpError */
+  /** Acquires and releases a store's lock. @throws HttpError */
   async probe(store: string): Promise<void> {
     await this.#run({ store });
   }
@@ -107,20 +107,20 @@ export class Housekeeping {
   stop(): void {
     this.#worker?.terminate();
     this.#worker = undefined;
-    for (const { reject } of this.#jobs.values()) reject(ended());
-    this.#jobs.clear();
+    for (const { reject } of this.#pending.values()) reject(stoppedError());
+    this.#pending.clear();
   }
 
-  #run(job: Job, gone?: AbortSignal): Promise<Body | undefined> {
-    if (this.#worker === undefined) throw ended();
+  #run(request: Job, signal?: AbortSignal): Promise<Body | undefined> {
+    if (this.#worker === undefined) throw stoppedError();
     const id = ++this.#lastId;
-    const end = Promise.withResolvers<Body | undefined>();
-    this.#jobs.set(id, end);
-    this.#worker.postMessage({ id, job } satisfies Command);
-    const cancel = () => this.#jobs.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Command);
-    if (gone?.aborted) cancel();
-    else gone?.addEventListener("abort", cancel);
-    return end.promise;
+    const result = Promise.withResolvers<Body | undefined>();
+    this.#pending.set(id, result);
+    this.#worker.postMessage({ id, request } satisfies Command);
+    const cancel = () => this.#pending.has(id) && this.#worker?.postMessage({ cancel: id } satisfies Command);
+    if (signal?.aborted) cancel();
+    else signal?.addEventListener("abort", cancel);
+    return result.promise;
   }
 
   readonly #receive = dispatcher<Reports>({
@@ -128,17 +128,17 @@ export class Housekeeping {
     delayed: ({ delayed }) => this.#log.write("housekeeping delayed", delayed),
     destroyedStore: ({ destroyedStore }) => {
       this.destroyed.add(destroyedStore);
-      this.#log.write("store destroyed", { store: destroyedStore, advice: "start the server again to make it" });
+      this.#log.write("store destroyed", { store: destroyedStore, advice: "restart the server to recreate it" });
     },
     id: ({ id, body, error }) => {
-      const job = this.#jobs.get(id);
-      this.#jobs.delete(id);
-      if (error === undefined) job?.resolve(body);
-      else job?.reject(new HttpError(error.status, error.code, error.message));
+      const request = this.#pending.get(id);
+      this.#pending.delete(id);
+      if (error === undefined) request?.resolve(body);
+      else request?.reject(new HttpError(error.status, error.code, error.message));
     },
   });
 }
 
-function ended(): HttpError {
-  return new HttpError(503, "ERR_PLASMID_STOPPING", "the server's housekeeping has ended");
+function stoppedError(): HttpError {
+  return new HttpError(503, "ERR_PLASMID_STOPPING", "the server's housekeeping has stopped");
 }

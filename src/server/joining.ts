@@ -7,7 +7,7 @@ import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
 
-/** Joins the cluster of the settings. `listener`: that for other machines. @throws SettingsError, DirectoryUnavailableError */
+/** Joins the configured cluster. Other nodes connect to `listener`. @throws SettingsError, DirectoryUnavailableError */
 export async function joinCluster(settings: ServeSettings, listener: Listener, log: Log): Promise<NodeService> {
   const { cluster, clusterName, clusterCa, nodeName, advertise, tokenFile } = settings;
   const { nodeSecret } = new Tokens(tokenFile!);
@@ -19,7 +19,7 @@ export async function joinCluster(settings: ServeSettings, listener: Listener, l
   const scheme = new URL(listener.address).protocol;
   const address = advertise === undefined ? listener.address : `${scheme}//${advertise}`;
   if (/\/\/(0\.0\.0\.0|\[::\])/.test(address)) {
-    throw new SettingsError(`other nodes cannot reach ${address}: give --advertise HOST:PORT`);
+    throw new SettingsError(`other nodes cannot reach ${address}: pass --advertise HOST:PORT`);
   }
   const [store] = settings.stores as [string];
   return await NodeService.start(

@@ -6,9 +6,9 @@ import { HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
 import { finishInTurns } from "./turns.ts";
 
-const MOST = 10_000;
+const MAX_LIMIT = 10_000;
 
-/** The properties by which objects can be sorted. Names ascend; the others descend, so that the largest and newest come first. */
+/** Sort keys. Names sort ascending; the others are negated so that the largest and newest come first. */
 const KEYS = {
   name: (rows: ObjectRows, row: number) => rows.names(row).name ?? "",
   bytes: (rows: ObjectRows, row: number) => -rows.wide(row, ObjectRow.bytes),
@@ -17,24 +17,24 @@ const KEYS = {
 } as const;
 
 type SortKey = keyof typeof KEYS;
-type Place = [key: string | number, slot: number];
+type Position = [key: string | number, slot: number];
 type Filter = (rows: ObjectRows, row: number) => boolean;
 
 interface Page {
   /** The JSON of each object. */
   readonly objects: readonly string[];
-  /** For the next page; null after the last one. */
+  /** Cursor for the next page; null on the last page. */
   readonly cursor: string | null;
 }
 
 interface Entry {
-  readonly place: Place;
+  readonly position: Position;
   readonly json: string;
 }
 
 /**
- * The JSON of a page of a store's objects. Without `sort`, the pages are in the order of the store's table, and each costs only its own
- * objects. It runs on the thread of the housekeeping: the engine takes up to 10 ms at a time to sweep the texts of a long page.
+ * Returns a page of a store's objects as JSON. Without `sort`, objects come in table order and a page needs no full
+ * scan. Runs on the housekeeping thread, because collecting a large page's strings can pause the GC for 10 ms.
  */
 export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
   const { objects, cursor } = await finishInTurns(pageSteps(store, query), signal);
@@ -42,20 +42,20 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
 }
 
 function pageSteps(store: Store, query: URLSearchParams): Generator<void, Page> {
-  const limit = wholeNumber(query, "limit", 100, MOST);
+  const limit = wholeNumber(query, "limit", 100, MAX_LIMIT);
   const prefix = query.get("prefix") ?? "";
   const matches: Filter = (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false);
   const sort = query.get("sort");
   const cursor = query.get("cursor");
-  if (sort === null) return listInPlace(store, matches, limit, cursor);
+  if (sort === null) return listUnsorted(store, matches, limit, cursor);
   if (!Object.hasOwn(KEYS, sort)) {
-    throw new HttpError(400, "ERR_PLASMID_INVALID", `sort is ${sort}: give ${Object.keys(KEYS).join(", ")}`);
+    throw new HttpError(400, "ERR_PLASMID_INVALID", `sort is ${sort}: expected one of ${Object.keys(KEYS).join(", ")}`);
   }
-  return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : placeOf(cursor, sort));
+  return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : parseCursor(cursor, sort));
 }
 
-function* listInPlace(store: Store, matches: Filter, limit: number, after: string | null): Generator<void, Page> {
-  if (after !== null && !isRefText(after)) throw wrongCursor();
+function* listUnsorted(store: Store, matches: Filter, limit: number, after: string | null): Generator<void, Page> {
+  if (after !== null && !isRefText(after)) throw invalidCursor();
   const objects: string[] = [];
   let last = after;
   for (const rows of store.internals.server.objectPages(after ?? undefined)) {
@@ -71,13 +71,13 @@ function* listInPlace(store: Store, matches: Filter, limit: number, after: strin
   return { objects, cursor: null };
 }
 
-/** Only an object that may be on the page becomes JSON. */
+/** Scans all objects, but serializes only those that may end up on the page. */
 function* listSorted(
   store: Store,
   matches: Filter,
   limit: number,
   sort: SortKey,
-  after: Place | undefined,
+  after: Position | undefined,
 ): Generator<void, Page> {
   const entries: Entry[] = [];
   let more = false;
@@ -88,44 +88,44 @@ function* listSorted(
       if (!matches(rows, row) || (after !== undefined && compare(key, slot, after) <= 0)) continue;
       if (entries.length === limit) {
         more = true;
-        if (compare(key, slot, entries[limit - 1]!.place) > 0) continue;
+        if (compare(key, slot, entries[limit - 1]!.position) > 0) continue;
         entries.pop();
       }
-      entries.splice(lowerBound(entries, key, slot), 0, { place: [key, slot], json: JSON.stringify(rows.info(row)) });
+      entries.splice(lowerBound(entries, key, slot), 0, { position: [key, slot], json: JSON.stringify(rows.info(row)) });
     }
     yield;
   }
-  const cursor = more ? Buffer.from(JSON.stringify([sort, ...entries.at(-1)!.place])).toString("base64url") : null;
+  const cursor = more ? Buffer.from(JSON.stringify([sort, ...entries.at(-1)!.position])).toString("base64url") : null;
   return { objects: entries.map(({ json }) => json), cursor };
 }
 
-function compare(key: Place[0], slot: number, other: Place): number {
+function compare(key: Position[0], slot: number, other: Position): number {
   if (key !== other[0]) return key < other[0] ? -1 : 1;
   return slot - other[1];
 }
 
-function lowerBound(entries: readonly Entry[], key: Place[0], slot: number): number {
+function lowerBound(entries: readonly Entry[], key: Position[0], slot: number): number {
   let from = 0;
   let to = entries.length;
   while (from < to) {
     const middle = (from + to) >> 1;
-    if (compare(key, slot, entries[middle]!.place) > 0) from = middle + 1;
+    if (compare(key, slot, entries[middle]!.position) > 0) from = middle + 1;
     else to = middle;
   }
   return from;
 }
 
-function placeOf(cursor: string, sort: string): Place {
+function parseCursor(cursor: string, sort: string): Position {
   try {
-    const [ownSort, key, slot] = JSON.parse(Buffer.from(cursor, "base64url").toString()) as [string, ...Place];
+    const [ownSort, key, slot] = JSON.parse(Buffer.from(cursor, "base64url").toString()) as [string, ...Position];
     if (ownSort === sort && typeof slot === "number") return [key, slot];
   } catch {
-    // The same message as for other wrong values.
+    // A malformed cursor gets the same error as any other invalid one.
   }
-  throw wrongCursor();
+  throw invalidCursor();
 }
 
-function wrongCursor(): HttpError {
-  const message = "the cursor is not one that this server gave for this sort: leave it out for the first page";
+function invalidCursor(): HttpError {
+  const message = "invalid cursor for this sort order: omit it to get the first page";
   return new HttpError(400, "ERR_PLASMID_INVALID", message);
 }

@@ -15,20 +15,24 @@ import { OccupiedError, SettingsError } from "./settings/settings-error.ts";
 
 /** A socket on which the server listens. */
 export interface Listener {
-  /** For people: `unix:/path`, or a URL. */
+  /** Display form: `unix:/path` or a URL. */
   readonly address: string;
-  /** Reads its files again, and takes other names. @throws (rejects) SettingsError; the old files and names then stay */
+  /** Reloads the tokens, certificate and allowed hosts. @throws (rejects) SettingsError, leaving the old ones in use */
   reload(allowHost: readonly string[]): Promise<void>;
-  /** Ends all connections, and removes the file of the socket. */
+  /** Closes all connections and removes the socket file. */
   close(): void;
 }
 
 type Handle = (guard: Guard) => RequestListener;
 
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
-const MOST_HEADER_BYTES = 16_384;
+const MAX_HEADER_BYTES = 16_384;
 
-/** Listens on the Unix socket. Only this user can connect. @throws SettingsError if a living server has it, or the path is another file */
+/**
+ * Listens on the Unix socket, which only this user can connect to.
+ *
+ * @throws SettingsError if another server is listening on it, or the path is not a socket
+ */
 export async function listenOnSocket(settings: ServeSettings, handle: Handle): Promise<Listener> {
   const { socket, directory } = settings;
   const path = socket ?? join(directoryOf({ directory }), "serve.sock");
@@ -36,13 +40,13 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
     throw new SettingsError(`the path of the socket ${path} is too long: at most 107 bytes`);
   const existing = lstatSync(path, { throwIfNoEntry: false });
   if (existing !== undefined) {
-    if (!existing.isSocket()) throw new SettingsError(`${path} exists and is no socket: give another --socket`);
-    if (await answers(path)) throw new OccupiedError(`another program listens on ${path}: give another --socket`);
+    if (!existing.isSocket()) throw new SettingsError(`${path} exists and is not a socket: choose another --socket`);
+    if (await isListening(path)) throw new OccupiedError(`another process is listening on ${path}: choose another --socket`);
     rmSync(path);
   }
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  const server = createServer({ maxHeaderSize: MOST_HEADER_BYTES }, handle({}));
-  // Tools such as socat end their side behind the request. Only on TCP does that look like a client that has gone.
+  const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, handle({}));
+  // Tools such as socat half-close after sending the request. Only on TCP is that treated as a disconnect.
   Object.assign(server, { httpAllowHalfOpen: true });
   const before = process.umask(0o177);
   try {
@@ -59,19 +63,19 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
   return { address: `unix:${path}`, reload: async () => {}, close };
 }
 
-/** Listens on TCP. @throws SettingsError without a token file, and beyond this machine without TLS */
+/** Listens on TCP. @throws SettingsError without a token file, or for a non-loopback address without TLS */
 export async function listenOnTcp(settings: ServeSettings & { listen: string }, handle: Handle): Promise<Listener> {
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(settings.listen);
-  if (match === null) throw new SettingsError(`listen is "${settings.listen}": give HOST:PORT, such as 127.0.0.1:8080`);
+  if (match === null) throw new SettingsError(`listen is "${settings.listen}": expected HOST:PORT, such as 127.0.0.1:8080`);
   const host = match[1] ?? (match[2] || "127.0.0.1");
   const { tlsCert, tlsKey, tokenFile, insecure, allowHost } = settings;
   if (!LOOPBACK.test(host) && tlsCert === undefined && !insecure) {
-    throw new SettingsError(`other machines can read what ${host} sends: give --tls-cert and --tls-key, or --insecure`);
+    throw new SettingsError(`traffic on ${host} would be unencrypted: pass --tls-cert and --tls-key, or --insecure`);
   }
   const advertised = settings.advertise === undefined ? [] : [new URL(`http://${settings.advertise}`).hostname];
   const hosts = (allowed: readonly string[]) => hostsOf(host, [...allowed, ...advertised]);
   const guard: Guard = { tokens: new Tokens(tokenFile!), hosts: hosts(allowHost) };
-  const options = { maxHeaderSize: MOST_HEADER_BYTES };
+  const options = { maxHeaderSize: MAX_HEADER_BYTES };
   const read = () => (tlsCert === undefined ? undefined : certificateOf(tlsCert, tlsKey!));
   const open = async (port: number, certificate = read()) => {
     const server =
@@ -82,7 +86,7 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
     return { server, certificate, end: limit(server, settings) };
   };
   let current = await open(Number(match[3]));
-  /** How to end the servers that finish requests with an old certificate. */
+  /** Close functions of replaced servers that are still finishing requests with an old certificate. */
   const old = new Set<() => void>();
   const { port } = current.server.address() as { port: number };
   const address = `${tlsCert === undefined ? "http" : "https"}://${host.includes(":") ? `[${host}]` : host}:${port}`;
@@ -92,7 +96,7 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
     Object.assign(guard, { tokens, hosts: hosts(allowed) });
     const { server, end } = current;
     if (certificate === undefined || (server.listening && isSame(certificate, current.certificate!))) return;
-    // Bun cannot give a listening server another certificate, so another one takes its place.
+    // Bun cannot change the certificate of a listening server, so replace the server.
     old.add(end);
     server.once("close", () => {
       end();
@@ -107,19 +111,20 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
   return { address, reload, close };
 }
 
-/** The share of the free descriptors that the connections of all listeners may take. Stores and workers need the others. */
+/** Fraction of the free file descriptors that connections may use. Stores and workers need the rest. */
 const DESCRIPTOR_SHARE = 0.8;
 
-/** Without a free descriptor, the event loop tries to accept a connection again and again, and new clients wait. */
-function mostConnections(listeners: number): number {
+/** Connection limit per listener. Once descriptors run out, the event loop spins on accept and new clients hang. */
+function connectionLimit(listeners: number): number {
   const limit = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity;
   return Math.ceil(((Number(limit) - readdirSync("/proc/self/fd").length) * DESCRIPTOR_SHARE) / listeners);
 }
 
-/** Sets the limits of a server that listens. Returns a function that ends it with all of its connections. */
+/** Applies connection limits and timeouts. Returns a function that closes the server and all its connections. */
 function limit(server: Server, { maxConnections, idleTimeout, listen }: ServeSettings): () => void {
-  server.maxConnections = Math.min(maxConnections, mostConnections(listen === undefined ? 1 : 2));
-  // Otherwise Bun closes connections 5 s after their last request. It closes those without a request after 12 s in any case.
+  server.maxConnections = Math.min(maxConnections, connectionLimit(listen === undefined ? 1 : 2));
+  // By default Bun closes connections 5 s after their last request. Connections that never send a request are closed
+  // after 12 s regardless.
   server.keepAliveTimeout = idleTimeout * 1000;
   const idle = new IdleWatch(server, idleTimeout);
   routeUpgrades(server);
@@ -143,7 +148,7 @@ function isSame(a: Certificate, b: Certificate): boolean {
   return a.cert.equals(b.cert) && a.key.equals(b.key);
 }
 
-/** @throws SettingsError if a file is missing, or they do not belong together */
+/** @throws SettingsError if a file is missing, or the key does not match the certificate */
 function certificateOf(cert: string, key: string): Certificate {
   let certificate: Certificate;
   try {
@@ -157,7 +162,7 @@ function certificateOf(cert: string, key: string): Certificate {
   } catch (error) {
     const isPair = (error as NodeJS.ErrnoException).code !== "ERR_OSSL_X509_KEY_VALUES_MISMATCH";
     throw new SettingsError(
-      isPair ? `${cert} and ${key} are no certificate and key in PEM` : `${key} is not the key of ${cert}`,
+      isPair ? `${cert} and ${key} are not a PEM certificate and key` : `${key} is not the key of ${cert}`,
     );
   }
 }
@@ -166,7 +171,7 @@ function listening(server: Server, listen: () => void, where: string): Promise<v
   return new Promise((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => {
       const isTaken = error.code === "EADDRINUSE";
-      const what = `cannot listen on ${where}: ${isTaken ? "another program listens there" : error.message}`;
+      const what = `cannot listen on ${where}: ${isTaken ? "the address is already in use" : error.message}`;
       reject(isTaken ? new OccupiedError(what) : new SettingsError(what));
     });
     server.once("listening", resolve);
@@ -174,8 +179,8 @@ function listening(server: Server, listen: () => void, where: string): Promise<v
   });
 }
 
-/** Whether a program accepts connections on a Unix socket. A killed server leaves its file. */
-function answers(path: string): Promise<boolean> {
+/** Whether a process is listening on a Unix socket. A killed server leaves a stale socket file behind. */
+function isListening(path: string): Promise<boolean> {
   return new Promise(resolve => {
     const socket = connect(path);
     socket.once("connect", () => {

@@ -2,12 +2,15 @@ import { type HttpError, httpErrorOf } from "./http/http-error.ts";
 
 const LOCK_TIMEOUT = "ERR_PLASMID_LOCK_TIMEOUT";
 
-/** Knows the stores whose lock a stopped process holds. Each request for one would block the event loop for the whole timeout. */
+/**
+ * Tracks stores whose lock is held by a stopped process, so that requests fail fast instead of each blocking the event
+ * loop until the lock times out.
+ */
 export class LockWatch {
   readonly #locked = new Map<string, HttpError>();
   readonly #probe: (store: string) => Promise<void>;
 
-  /** @param probe takes the lock of a store on another thread */
+  /** @param probe acquires and releases a store's lock on another thread */
   constructor(probe: (store: string) => Promise<void>) {
     this.#probe = probe;
   }
@@ -18,15 +21,15 @@ export class LockWatch {
     if (error !== undefined) throw error;
   }
 
-  /** Notes the error of a call on a store. After a timeout of the lock, `check` fails until the lock is free. */
+  /** Records an error from a store call. After a lock timeout, `check` throws until the lock is free again. */
   note(store: string, error: unknown): void {
-    const answer = httpErrorOf(error);
-    if (answer.code !== LOCK_TIMEOUT || this.#locked.has(store)) return;
-    this.#locked.set(store, answer);
-    void this.#follow(store);
+    const httpError = httpErrorOf(error);
+    if (httpError.code !== LOCK_TIMEOUT || this.#locked.has(store)) return;
+    this.#locked.set(store, httpError);
+    void this.#waitForUnlock(store);
   }
 
-  async #follow(store: string): Promise<void> {
+  async #waitForUnlock(store: string): Promise<void> {
     for (;;) {
       try {
         await this.#probe(store);

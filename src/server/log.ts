@@ -1,12 +1,12 @@
-/** Writes the server's log to the standard error: a line per event, as text or JSON. */
+/** The server's log: one line per event on stderr, as text or JSON. */
 export class Log {
-  /** `output` gets each line with its line break. */
+  /** `output` receives each line, including its newline. */
   constructor(
     readonly format: "text" | "json",
     readonly output: (line: string) => void = line => process.stderr.write(line),
   ) {}
 
-  /** `details` are the event's data. Line breaks in them do not begin a new line. */
+  /** Newlines in `details` are escaped. */
   write(event: string, details: Record<string, unknown> = {}): void {
     const time = new Date().toISOString();
     if (this.format === "json") {

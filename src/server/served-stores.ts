@@ -11,23 +11,23 @@ import { OccupiedError } from "./settings/settings-error.ts";
 /** The stores of a server, by name. */
 export class ServedStores {
   readonly #stores = new Map<string, Store>();
-  /** The stores that did not exist before. */
-  readonly #made = new Set<Store>();
+  /** Stores that this server created at startup. */
+  readonly #created = new Set<Store>();
   readonly #locks: LockWatch;
   readonly #directory: string | undefined;
 
-  /** Opens the stores, and makes those that are missing. @throws OccupiedError if another server has one of them */
+  /** Opens the stores, creating any that are missing. @throws OccupiedError if one already has a server */
   constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log, locks: LockWatch) {
     const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && { maxClients: POOL_CLIENTS }) };
     this.#locks = locks;
     this.#directory = directory;
     try {
       for (const name of new Set(stores)) {
-        const { store, isMade } = openServed(name, wanted);
+        const { store, isCreated } = openServed(name, wanted);
         this.#stores.set(name, store);
-        if (isMade) this.#made.add(store);
+        if (isCreated) this.#created.add(store);
       }
-      for (const store of this.#stores.values()) reportUnused(store, wanted, log);
+      for (const store of this.#stores.values()) logIgnoredOptions(store, wanted, log);
     } catch (error) {
       this.removeMade();
       this.close();
@@ -46,7 +46,7 @@ export class ServedStores {
     return store;
   }
 
-  /** The figures of all stores, without those that somebody has destroyed. */
+  /** Statistics of all stores, except destroyed ones. */
   stats(): Map<string, StoreStats> {
     const all = new Map<string, StoreStats>();
     for (const [name, store] of this.#stores) {
@@ -61,16 +61,18 @@ export class ServedStores {
     return all;
   }
 
-  /** Removes the stores that a failed start has made: the next start would adopt them, and ignore its own options. */
+  /**
+   * Destroys the stores created by a failed start. Otherwise the next start would reuse them and ignore its options.
+   */
   removeMade(): void {
-    for (const store of this.#made) {
+    for (const store of this.#created) {
       try {
         store.internals.server.reap();
-        // A program may have begun to use the store meanwhile.
+        // A client may have started using the store in the meantime.
         const { objects, clients } = store.stats();
         if (objects === 0 && clients === 1) Store.destroy(store.name, { directory: this.#directory });
       } catch (error) {
-        // The reason of the failed start matters more.
+        // Don't mask the error that made the start fail.
         if (!(error instanceof PlasmidError)) throw error;
       }
     }
@@ -78,14 +80,14 @@ export class ServedStores {
 
   close(): void {
     for (const store of this.#stores.values()) {
-      // The process may keep views, or have the store open elsewhere, and then stays a client.
+      // Resign explicitly: the process stays attached if it still holds views or has the store open elsewhere.
       store.internals.server.resign();
       store.close();
     }
   }
 }
 
-interface Wanted {
+interface OpenOptions {
   capacity?: number;
   directory?: string;
   spill: string[];
@@ -95,26 +97,26 @@ interface Wanted {
 
 function openServed(
   name: string,
-  { spill, directory, checksum, ...options }: Wanted,
-): { store: Store; isMade: boolean } {
+  { spill, directory, checksum, ...options }: OpenOptions,
+): { store: Store; isCreated: boolean } {
   let store: Store;
-  let isMade = false;
+  let isCreated = false;
   try {
-    // An existing store keeps its capacity and its folders.
+    // An existing store keeps its capacity and spill directories.
     store = Store.open(name, { directory, checksum, mustExist: true });
   } catch (error) {
     if (!(error instanceof StoreNotFoundError)) throw error;
     store = Store.open(name, { directory, checksum, ...options, ...(spill.length > 0 && { spill }) });
-    isMade = true;
+    isCreated = true;
   }
   const server = store.internals.server.claim();
-  if (server === 0) return { store, isMade };
+  if (server === 0) return { store, isCreated };
   store.close();
   throw new OccupiedError(`the store "${name}" already has a server: process ${server}`);
 }
 
-/** Says which options an adopted store does not follow. Otherwise nobody would notice before the store is full. */
-function reportUnused(store: Store, { capacity = 0, spill }: Wanted, log: Log): void {
+/** Logs the options that don't apply because the store already exists. They would go unnoticed until it is full. */
+function logIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions, log: Log): void {
   const stats = store.stats();
   const report = (option: string, advice: string) =>
     log.write("option not applied", { store: store.name, option, advice });

@@ -36,20 +36,19 @@ import { type ServeSettings, takeSettings } from "./settings/resolve.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "./timeouts.ts";
 
-const DESCRIPTION: Route<ServerContext> = {
+const OPENAPI_ROUTE: Route<ServerContext> = {
   method: "GET",
   path: "/v1/openapi.json",
-  about: "This description.",
+  about: "Returns this OpenAPI document.",
   access: null,
   answers: { 200: "an OpenAPI 3.1 document" },
   handle: ({ response }) => sendJson(response, 200, openApi(ROUTES, packageJson.version)),
 };
 
-/** All routes of the server. */
 export const ROUTES: readonly Route<ServerContext>[] = [
   ...HEALTH_ROUTES,
   METRICS_ROUTE,
-  DESCRIPTION,
+  OPENAPI_ROUTE,
   ...STORE_ROUTES,
   ...OBJECT_ROUTES,
   HEAP_ROUTE,
@@ -109,7 +108,7 @@ export class PlasmidServer {
         server.#context.tasks.join(settings.stores[0]!, node, report);
       }
     } catch (error) {
-      // Workers would keep the process alive.
+      // Running workers would keep the process alive.
       await server.#context.tasks.stop(0);
       server.#context.stores.removeMade();
       server.#close();
@@ -123,20 +122,21 @@ export class PlasmidServer {
   }
 
   /**
-   * Reads the tokens and the certificate again, and takes new settings. Running requests go on. Returns the settings that need a new start.
+   * Reloads the tokens, certificate and reloadable settings without interrupting requests. Returns the changed settings
+   * that need a restart.
    *
-   * @throws (rejects) SettingsError; all then stays as it was
+   * @throws (rejects) SettingsError, leaving everything unchanged
    */
   async reload(next: ServeSettings): Promise<string[]> {
     if (this.#stopping.signal.aborted) return [];
     const { settings, housekeeping } = this.#context;
     for (const listener of this.#listeners) await listener.reload(next.allowHost);
-    const others = takeSettings(settings, next);
+    const needRestart = takeSettings(settings, next);
     housekeeping.reload();
-    return others;
+    return needRestart;
   }
 
-  /** Refuses new requests, and waits for running ones, at most 10 seconds. */
+  /** Rejects new requests and waits up to 10 seconds for running ones. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     const end = now() + SHUTDOWN_TIMEOUT_MS;
@@ -157,12 +157,13 @@ export class PlasmidServer {
 
   #handler(guard: Guard): RequestListener {
     return async (request, response) => {
-      // A client may send thousands of requests at once and read nothing. Their responses would pile up in memory.
+      // Handle pipelined requests one at a time. A client could send thousands and read nothing, and the responses
+      // would pile up in memory.
       if (response.socket === null) await new Promise(resolve => response.once("socket", resolve));
       this.#running.add();
       response.once("close", () => this.#running.done());
       response.setHeader("x-content-type-options", "nosniff");
-      // A name may get another object at any time, so caches must not guess how long a response is fresh.
+      // A name can be rebound at any time, so caches must always revalidate.
       response.setHeader("cache-control", "no-cache");
       let store: string | undefined;
       try {
@@ -176,17 +177,17 @@ export class PlasmidServer {
         }
         store = path.store;
         if (store !== undefined) this.#locks.check(store);
-        // A PUT first looks whether there is space for the body.
+        // A PUT sends 100 Continue only after checking that the body fits.
         if (route.method !== "PUT") askForBody(request);
         await route.handle({ context: this.#context, request, response, path, query });
       } catch (error) {
         if (store !== undefined) this.#locks.note(store, error);
-        const answer = httpErrorOf(error);
-        if (answer.status === 500)
+        const httpError = httpErrorOf(error);
+        if (httpError.status === 500)
           this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
-        // The package's own calls on a cluster show the message as it is.
+        // The library calls the cluster routes itself and rethrows their messages, so don't adapt those for HTTP users.
         const isOwn = request.url?.startsWith("/v1/cluster");
-        sendError(response, answer, isOwn ? answer.message : messageFor(answer, "http"));
+        sendError(response, httpError, isOwn ? httpError.message : messageFor(httpError, "http"));
       }
     };
   }

@@ -1,7 +1,7 @@
 import { startInterval, type Timeout } from "../base/clock.ts";
 import { symbols } from "../native/symbols.ts";
 
-/** Tells systemd about the state of a service (type `notify`), and that it still runs. Does nothing without systemd. */
+/** Sends state and watchdog notifications to systemd (`Type=notify`). No-op when not run by systemd. */
 export class Supervisor {
   readonly #socket: string | undefined;
   #timer: Timeout | undefined;
@@ -10,7 +10,7 @@ export class Supervisor {
     this.#socket = environment.NOTIFY_SOCKET || undefined;
     const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = environment;
     if (this.#socket === undefined || !Number(interval) || (pid && Number(pid) !== process.pid)) return;
-    // systemd advises half of the interval. The event loop sends it, so a blocked server is noticed.
+    // systemd recommends half the interval. Sending from the event loop lets it detect a blocked server.
     this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000);
     this.#timer.unref();
   }
@@ -19,7 +19,7 @@ export class Supervisor {
     this.#send("READY=1");
   }
 
-  /** Before and after a reload; systemd waits for the second. */
+  /** Call before a reload, and `ready` after it; systemd waits for the latter. */
   reloading(): void {
     this.#send("RELOADING=1");
   }
@@ -31,7 +31,7 @@ export class Supervisor {
 
   #send(state: string): void {
     if (this.#socket === undefined) return;
-    // A supervisor that is gone does not end its service.
+    // Ignore errors: the service keeps running if its supervisor is gone.
     symbols().plasmid_tell_supervisor(Buffer.from(`${this.#socket}\0`), Buffer.from(`${state}\0`));
   }
 }

@@ -6,16 +6,15 @@ import { race } from "../../base/race.ts";
 import { DIRECTORY_REPLY_GRACE_MS, DIRECTORY_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { directoryError, replyCode } from "./failure.ts";
 
-/** Where the directory is, and how to reach it. */
 export interface DirectoryAddress {
   /** `redis://user:password@host:port/database`, `rediss://` for TLS, or `redis+unix:///path`. */
   readonly url: string;
-  /** The certificates for TLS. Default: those of the system. */
+  /** TLS options. Default: the system's root certificates. */
   readonly tls?: Bun.TLSOptions | undefined;
 }
 
-/** The address without user, password and parameters, for messages. */
-function placeOf(url: string): string {
+/** The address without credentials or query string, safe to show in messages. */
+function displayAddress(url: string): string {
   if (!URL.canParse(url)) throw new TypeError("not a URL");
   const hidden = hidePassword(url);
   const { host, pathname } = URL.parse(hidden) ?? { host: hidden };
@@ -23,18 +22,18 @@ function placeOf(url: string): string {
 }
 
 /**
- * One connection to the directory. It ends at the first failure, and its owner opens another: a client of Bun that reconnects by itself
- * receives no messages of its subscriptions any more.
+ * A connection to the cluster directory. It closes on the first failure and its owner opens a new one, because Bun's
+ * client loses its subscriptions when it reconnects automatically.
  */
 export class Connection {
   readonly #client: RedisClient;
-  readonly #place: string;
-  /** Resolves when the connection has ended. */
+  readonly #displayAddress: string;
+  /** Resolves when the connection has closed. */
   readonly ended: Promise<void>;
 
   private constructor({ url, tls }: DirectoryAddress, idleTimeout: number) {
     try {
-      this.#place = placeOf(url);
+      this.#displayAddress = displayAddress(url);
       this.#client = new RedisClient(url, {
         connectionTimeout: DIRECTORY_REPLY_TIMEOUT_MS,
         autoReconnect: false,
@@ -43,7 +42,7 @@ export class Connection {
         ...(tls !== undefined && { tls }),
       });
     } catch {
-      // The original error may have the URL in it, with the password.
+      // Drop the original error: it may contain the URL, including the password.
       throw new InvalidArgumentError(
         "the URL of the directory is not valid",
         {},
@@ -56,18 +55,18 @@ export class Connection {
   }
 
   /**
-   * Connects. With `idleMs`, the connection ends when the server has sent nothing for so long.
+   * Connects. If `idleMs` is set, the connection closes after that long without data from the server.
    *
    * @throws DirectoryUnavailableError; InvalidArgumentError if the URL is not valid
    */
   static async open(address: DirectoryAddress, idleMs = 0): Promise<Connection> {
     const connection = new Connection(address, idleMs);
     try {
-      // Bun tells the reason of a refused login to a command that waits for the connection, but not to connect().
-      await connection.#inTime(connection.#client.send("PING", []), DIRECTORY_REPLY_TIMEOUT_MS);
+      // Bun reports why authentication failed to a queued command, but not to connect().
+      await connection.#withTimeout(connection.#client.send("PING", []), DIRECTORY_REPLY_TIMEOUT_MS);
     } catch (error) {
       connection.close();
-      throw directoryError(error, connection.#place);
+      throw directoryError(error, connection.#displayAddress);
     }
     return connection;
   }
@@ -77,7 +76,7 @@ export class Connection {
   }
 
   /**
-   * Runs a script that the server knows by its digest, or else gets now.
+   * Runs a script by its digest, sending the source if the server has not cached it.
    *
    * @throws DirectoryUnavailableError
    */
@@ -87,9 +86,9 @@ export class Connection {
     args: readonly string[],
     timeoutMs = DIRECTORY_REPLY_TIMEOUT_MS,
   ): Promise<unknown> {
-    // Bun's client would connect again for a command.
+    // Sending a command would make Bun's client reconnect.
     if (!this.isOpen)
-      throw new DirectoryUnavailableError(`the connection to the directory at ${this.#place} has ended`);
+      throw new DirectoryUnavailableError(`the connection to the directory at ${this.#displayAddress} has ended`);
     const rest = [String(keys.length), ...keys, ...args];
     const send = async () => {
       try {
@@ -100,20 +99,20 @@ export class Connection {
       }
     };
     try {
-      return await this.#inTime(send(), timeoutMs);
+      return await this.#withTimeout(send(), timeoutMs);
     } catch (error) {
-      // After a failover, the address may lead to the new primary.
+      // Reconnect: after a failover, the address may resolve to the new primary.
       if (replyCode(error) === "READONLY") this.close();
-      throw directoryError(error, this.#place);
+      throw directoryError(error, this.#displayAddress);
     }
   }
 
-  /** Calls the listener for each message. The connection can do nothing else from now on. @throws DirectoryUnavailableError */
+  /** Subscribes to a channel. The connection cannot run commands afterwards. @throws DirectoryUnavailableError */
   async subscribe(channel: string, listener: (message: string) => void): Promise<void> {
     try {
-      await this.#inTime(this.#client.subscribe(channel, listener), DIRECTORY_REPLY_TIMEOUT_MS);
+      await this.#withTimeout(this.#client.subscribe(channel, listener), DIRECTORY_REPLY_TIMEOUT_MS);
     } catch (error) {
-      throw directoryError(error, this.#place);
+      throw directoryError(error, this.#displayAddress);
     }
   }
 
@@ -122,9 +121,9 @@ export class Connection {
   }
 
   /** @throws DirectoryUnavailableError if there is no reply in time */
-  async #inTime<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
+  async #withTimeout<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
     const fail = () => {
-      throw new DirectoryUnavailableError(`the directory at ${this.#place} does not reply`);
+      throw new DirectoryUnavailableError(`the directory at ${this.#displayAddress} does not reply`);
     };
     const due = now() + timeoutMs;
     // If this process was busy, the reply may have arrived but not been read yet.
@@ -136,7 +135,7 @@ export class Connection {
   }
 }
 
-/** A Lua script, which the server runs without interruption. */
+/** A Lua script, which the server runs atomically. */
 export class Script {
   readonly digest: string;
 

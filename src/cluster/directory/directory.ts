@@ -13,19 +13,19 @@ import { Registration } from "./registration.ts";
 import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
 
 export interface DirectoryOptions extends DirectoryAddress, MemberEvents {
-  /** The name of the cluster, which is in the prefix of all keys: `plasmid:NAME:`. */
+  /** Cluster name. All keys have the prefix `plasmid:NAME:`. */
   readonly cluster: string;
   /** This node. */
   readonly node: ClusterNode;
-  /** Another node has published a name of this one with `replace`, or while this one was out of reach. */
+  /** Called when another node takes over one of this node's names, with `replace` or while this one was unreachable. */
   readonly onNameLost?: ((name: string) => void) | undefined;
-  /** Another node has claimed the name of an actor of this one, while this one was out of reach. */
+  /** Called when another node has claimed one of this node's actor names while this node was unreachable. */
   readonly onActorLost?: ((name: string) => void) | undefined;
 }
 
 /**
- * The directory of a cluster: its nodes, the names that hold in all of it, and the copies of objects. It is a Redis or Valkey server, and
- * holds nothing that its nodes cannot write again.
+ * The cluster directory: a Redis or Valkey server that lists nodes, cluster-wide names and copies of objects. The nodes
+ * can rebuild everything in it.
  */
 export class Directory {
   readonly #members: Members;
@@ -67,37 +67,38 @@ export class Directory {
     return this.#registration.isAvailable;
   }
 
-  /** Since when the directory has answered without a gap, by the monotonic clock. */
+  /** Monotonic time since which the directory has been continuously reachable. */
   get steadySince(): number {
     return this.#members.steadySince;
   }
 
-  /** The living nodes, this one first. Nobody counts as dead while the directory is out of reach. */
+  /** The live nodes, this one first. No node is considered dead while the directory is unreachable. */
   nodes(): ClusterNode[] {
     return [this.#registration.node, ...this.#members.all];
   }
 
-  /** Whether `nodes` is from that time or later, by the monotonic clock. If not, a new list is asked for. */
+  /** Whether `nodes()` was refreshed at or after the monotonic `time`. If not, triggers a refresh. */
   isListedSince(time: number): boolean {
     return this.#registration.isListedSince(time);
   }
 
-  /** Changes what the others see of this node, within a second. */
+  /** Updates this node's record. The change is published within a second. */
   update(changes: Partial<Pick<ClusterNode, "name" | "address" | "capacity" | "used">>): void {
     this.#registration.node = checkNode({ ...this.#registration.node, ...changes });
   }
 
   /**
-   * Publishes a name in the whole cluster. If several nodes try, one wins.
+   * Publishes a cluster-wide name. If several nodes race, exactly one wins.
    *
-   * @throws (rejects) NameTakenError if another ref has the name, and `replace` is not set; DirectoryUnavailableError.
+   * @throws (rejects) NameTakenError if the name is bound to another ref and `replace` is not set;
+   * DirectoryUnavailableError.
    */
   async publish(name: string, ref: string, { replace = false } = {}): Promise<void> {
     await this.#claim(objectField(checkObjectName(name)), name, ref, replace);
   }
 
   /**
-   * Claims the name of an actor for this node. If several nodes try, one wins. Returns false if another node has it.
+   * Claims an actor name for this node. Returns false if another node holds it; in a race, exactly one wins.
    *
    * @throws (rejects) DirectoryUnavailableError
    */
@@ -111,12 +112,12 @@ export class Directory {
     }
   }
 
-  /** Ends the claim of this node. The directory forgets it at once, or when it is back. */
+  /** Releases this node's claim on an actor name. If the directory is down, it is updated when it returns. */
   async releaseActor(name: string): Promise<void> {
     if (this.#entries.unpublish(actorField(name))) await this.#registration.settle();
   }
 
-  /** Returns the living node that has claimed the name of an actor. @throws (rejects) DirectoryUnavailableError */
+  /** Returns the live node that has claimed an actor name. @throws (rejects) DirectoryUnavailableError */
   nodeOfActor(name: string): Promise<string | undefined> {
     return this.#read(actorField(name));
   }
@@ -132,14 +133,17 @@ export class Directory {
     });
   }
 
-  /** Ends a name of this node. Returns false if this node has not published it. The directory forgets the name at once, or when it is back. */
+  /**
+   * Removes a name, or returns false if this node has not published it. If the directory is down, it is updated when it
+   * returns.
+   */
   async unpublish(name: string): Promise<boolean> {
     const wasHere = this.#entries.unpublish(objectField(name));
     await this.#registration.settle();
     return wasHere;
   }
 
-  /** Returns the text of the ref that a living node has published under the name. @throws (rejects) DirectoryUnavailableError */
+  /** Returns the ref string that a live node has published under `name`. @throws (rejects) DirectoryUnavailableError */
   async lookUp(name: string): Promise<string | undefined> {
     return await this.#read(objectField(checkObjectName(name)));
   }
@@ -150,7 +154,7 @@ export class Directory {
   }
 
   /**
-   * Waits until a name is published, and returns the text of its ref. The wait survives a short failure of the directory.
+   * Waits until a name is published and returns its ref string. Survives a brief directory outage.
    *
    * @throws (rejects) AbortedError; DirectoryUnavailableError.
    */
@@ -169,7 +173,7 @@ export class Directory {
     }
   }
 
-  /** Notes that this node has copies of these objects. The directory learns it soon, and again whenever it was empty. */
+  /** Records that this node holds copies of these objects. Written in the background, and again after data loss. */
   addCopies(ids: Iterable<string>): void {
     this.#entries.setCopies(ids, true);
     void this.#registration.settle();
@@ -180,13 +184,13 @@ export class Directory {
     void this.#registration.settle();
   }
 
-  /** Returns the living nodes that have a copy of the object. @throws (rejects) DirectoryUnavailableError */
+  /** Returns the live nodes that hold a copy of the object. @throws (rejects) DirectoryUnavailableError */
   async holders(id: string): Promise<ClusterNode[]> {
     const records = (await this.#registration.run(HOLDERS, [id])) as string[];
     return records.map(readNode).filter(node => node !== undefined);
   }
 
-  /** Leaves the cluster, with all names and copies of this node. */
+  /** Leaves the cluster, removing all of this node's names and copies from the directory. */
   async close(): Promise<void> {
     this.#publications.close();
     await this.#registration.close();
@@ -196,7 +200,7 @@ export class Directory {
     await this.close();
   }
 
-  /** Repeats a call until all nodes had time to write again what the directory had lost. */
+  /** Retries `call` while the directory is settling, that is, while nodes are rewriting the data it lost. */
   async #settled(call: () => Promise<unknown>): Promise<unknown> {
     for (;;) {
       const reply = await call();

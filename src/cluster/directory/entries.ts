@@ -3,7 +3,7 @@ import type { Script } from "./connection.ts";
 import { LIFE_MS } from "./members.ts";
 import { ADD, REMOVE, RESTORE } from "./scripts.ts";
 
-/** Fields in one command. A script can take about 8,000 arguments, and blocks the directory while it runs. */
+/** Maximum fields per command. A script takes at most about 8,000 arguments, and blocks Redis while it runs. */
 const BATCH = 500;
 
 /** Sends a script to the directory. */
@@ -17,27 +17,30 @@ interface Published {
 const COPY = "copy:";
 const copyField = (id: string) => `${COPY}${id}`;
 
-/** What this node has published, so that a directory that lost it gets it again. Each name is a field: see `fields.ts`. */
+/**
+ * The names and copies this node has published, kept so they can be rewritten after data loss. Names are stored as hash
+ * fields; see `fields.ts`.
+ */
 export class Entries {
   readonly #names = new Map<string, Published>();
   readonly #copies = new Set<string>();
-  /** The names with a call in progress, which decides about them. */
+  /** Number of `publish` calls in progress for each name. Syncing skips these names. */
   readonly #busy = new Map<string, number>();
-  /** The fields that the directory may have in another state than this node. */
-  readonly #doubtful = new Set<string>();
+  /** Fields whose state in the directory may differ from the local state. */
+  readonly #dirty = new Set<string>();
   readonly #onLost: (name: string) => void;
 
   constructor(onLost: (name: string) => void) {
     this.#onLost = onLost;
   }
 
-  /** Publishes a name by `work`. After a failure the directory may have it nevertheless, and loses it later. */
+  /** Publishes a name by running `work`. If that fails, the write may still have happened; a later sync undoes it. */
   async publish(name: string, ref: string, work: () => Promise<number>): Promise<void> {
     this.#busy.set(name, (this.#busy.get(name) ?? 0) + 1);
     try {
       this.#names.set(name, { ref, version: await work() });
     } catch (error) {
-      this.#doubtful.add(name);
+      this.#dirty.add(name);
       throw error;
     } finally {
       const others = this.#busy.get(name)! - 1;
@@ -48,14 +51,14 @@ export class Entries {
 
   /** Returns whether this node had published the name. */
   unpublish(name: string): boolean {
-    this.#doubtful.add(name);
+    this.#dirty.add(name);
     return this.#names.delete(name);
   }
 
-  /** Other nodes have taken names. Each entry is the version that this node had, a space, and the name. */
+  /** Drops names that other nodes have taken over. Each entry is "VERSION NAME", with the version this node had. */
   async lose(entries: readonly string[]): Promise<void> {
     if (entries.length === 0) return;
-    // The reply to a publish() of this node may have come at the same time. It counts first, and so does its caller.
+    // A reply to publish() may have arrived at the same time. Let it and its caller run first.
     await nextTurn();
     for (const entry of entries) {
       const space = entry.indexOf(" ");
@@ -63,8 +66,8 @@ export class Entries {
       const own = this.#names.get(name);
       if (own === undefined || own.version > Number(entry.slice(0, space))) continue;
       this.#names.delete(name);
-      // A write in between may have restored it.
-      this.#doubtful.add(name);
+      // A concurrent sync may have written the name back.
+      this.#dirty.add(name);
       queueMicrotask(() => this.#onLost(name));
     }
   }
@@ -73,17 +76,17 @@ export class Entries {
     for (const id of ids) {
       if (isHere) this.#copies.add(id);
       else this.#copies.delete(id);
-      this.#doubtful.add(copyField(id));
+      this.#dirty.add(copyField(id));
     }
   }
 
-  /** The directory may have lost everything. */
+  /** Marks every entry for rewriting, because the directory may have lost them all. */
   doubtAll(): void {
-    for (const name of this.#names.keys()) this.#doubtful.add(name);
-    for (const id of this.#copies) this.#doubtful.add(copyField(id));
+    for (const name of this.#names.keys()) this.#dirty.add(name);
+    for (const id of this.#copies) this.#dirty.add(copyField(id));
   }
 
-  /** Brings the directory to the state of this node. After a failure, a later call does the rest. */
+  /** Writes all dirty fields to the directory. After a failure, the next call writes the rest. */
   async settle(send: Send): Promise<void> {
     for (;;) {
       const fields = this.#nextBatch();
@@ -91,7 +94,7 @@ export class Entries {
       try {
         await this.#write(fields, send);
       } catch (error) {
-        for (const field of fields) this.#doubtful.add(field);
+        for (const field of fields) this.#dirty.add(field);
         throw error;
       }
     }
@@ -99,10 +102,10 @@ export class Entries {
 
   #nextBatch(): string[] {
     const fields: string[] = [];
-    for (const field of this.#doubtful) {
+    for (const field of this.#dirty) {
       if (fields.length === BATCH) break;
       if (this.#busy.has(field)) continue;
-      this.#doubtful.delete(field);
+      this.#dirty.delete(field);
       fields.push(field);
     }
     return fields;

@@ -4,70 +4,69 @@ import type { ClusterNode } from "./node.ts";
 
 export const { nodeLifeMs: LIFE_MS, renewalMs: RENEWAL_MS } = timeouts;
 
-/** Calls for the nodes that come and go. */
+/** Membership callbacks. */
 export interface MemberEvents {
   onJoined?: ((node: ClusterNode) => void) | undefined;
   onLeft?: ((node: ClusterNode) => void) | undefined;
-  /** This node is registered again. The others may have taken it for dead meanwhile. */
+  /** This node has re-registered. Other nodes may have considered it dead in the meantime. */
   onReturned?: (() => void) | undefined;
 }
 
-/** The other nodes of the cluster. A node only leaves while the directory answers without a gap. */
+/** Tracks the other nodes. A missing node counts as gone only once the directory has been reachable for `LIFE_MS`. */
 export class Members {
   readonly #nodes = new Map<string, ClusterNode>();
   readonly #events: MemberEvents;
-  #answered = Number.NEGATIVE_INFINITY;
-  /** Since when the directory has answered without a gap. */
-  #steady = 0;
+  #repliedAt = Number.NEGATIVE_INFINITY;
+  #steadySince = 0;
 
   constructor(events: MemberEvents) {
     this.#events = events;
   }
 
-  /** Since when the directory has answered without a gap, by the monotonic clock. */
+  /** Monotonic time since which the directory has been continuously reachable. */
   get steadySince(): number {
-    return this.#steady;
+    return this.#steadySince;
   }
 
   get all(): IterableIterator<ClusterNode> {
     return this.#nodes.values();
   }
 
-  /** The directory has lost entries, or was out of reach: the others need time to renew theirs. */
+  /** Call after the directory lost data or was unreachable, to give other nodes time to re-register. */
   interrupted(): void {
-    this.#answered = Number.NEGATIVE_INFINITY;
+    this.#repliedAt = Number.NEGATIVE_INFINITY;
   }
 
-  /** This node is registered again. */
+  /** Call when this node has re-registered. */
   returned(): void {
     const { onReturned } = this.#events;
     if (onReturned !== undefined) queueMicrotask(onReturned);
   }
 
-  /** Takes the list of a reply that came at `now` (monotonic, in milliseconds). */
+  /** Applies the node list from a reply received at `now` (monotonic milliseconds). */
   update(listed: readonly ClusterNode[], now: number): void {
-    if (now - this.#answered > DIRECTORY_OUTAGE_MS) this.#steady = now;
-    this.#answered = now;
+    if (now - this.#repliedAt > DIRECTORY_OUTAGE_MS) this.#steadySince = now;
+    this.#repliedAt = now;
     const missing = new Map(this.#nodes);
     const joined: ClusterNode[] = [];
     for (const node of listed) {
       const known = this.#nodes.get(node.id);
       this.#nodes.set(node.id, node);
-      // A server that has started again is another one to those that knew it.
+      // A restarted server has a new epoch, and is reported as leaving and then joining.
       if (known?.epoch === node.epoch) missing.delete(node.id);
       else joined.push(node);
     }
     for (const node of missing.values()) {
       const isReplaced = this.#nodes.get(node.id) !== node;
-      if (!isReplaced && now - this.#steady < LIFE_MS) continue;
+      if (!isReplaced && now - this.#steadySince < LIFE_MS) continue;
       if (!isReplaced) this.#nodes.delete(node.id);
-      this.#tell(this.#events.onLeft, node);
+      this.#notify(this.#events.onLeft, node);
     }
-    for (const node of joined) this.#tell(this.#events.onJoined, node);
+    for (const node of joined) this.#notify(this.#events.onJoined, node);
   }
 
-  /** An error of the listener belongs to the program, not to the renewal that calls it. */
-  #tell(listener: ((node: ClusterNode) => void) | undefined, node: ClusterNode): void {
+  /** Runs the listener in a microtask, so that an error in it does not fail the renewal. */
+  #notify(listener: ((node: ClusterNode) => void) | undefined, node: ClusterNode): void {
     if (listener !== undefined) queueMicrotask(() => listener(node));
   }
 }

@@ -1,26 +1,26 @@
 import { isCount } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 
-/** A node of the cluster, as it describes itself to the others. */
+/** A node's record in the cluster directory. */
 export interface ClusterNode {
-  /** 16 hex digits, which the node's store keeps for life. */
+  /** 16 hex digits, fixed for the lifetime of the node's store. */
   readonly id: string;
-  /** A random text for each start of the node's server. */
+  /** A random string that changes each time the node's server starts. */
   readonly epoch: string;
-  /** A name for people. */
+  /** Display name. */
   readonly name: string;
   /** The URL of the node's server: `http://host:port` or `https://host:port`. */
   readonly address: string;
-  /** The version of the protocol between nodes. */
+  /** Version of the node-to-node protocol. */
   readonly version: number;
   /** The size of the store in bytes. */
   readonly capacity: number;
-  /** The bytes of it that objects take. */
+  /** Bytes used by objects. */
   readonly used: number;
 }
 
-/** Returns the field of a node that is wrong, or undefined. */
-function wrongField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof ClusterNode | undefined {
+/** Returns the name of the first invalid field, if any. */
+function invalidField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof ClusterNode | undefined {
   const { id, epoch, name, address, version, capacity, used } = node;
   if (typeof id !== "string" || !/^[0-9a-f]{16}$/.test(id)) return "id";
   if (typeof epoch !== "string" || !/^[\w-]{8,64}$/.test(epoch)) return "epoch";
@@ -32,25 +32,25 @@ function wrongField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof Cl
   return undefined;
 }
 
-/** An address is a server's origin, so that no node can send another one to a path, or give it a password. */
+/** Addresses must be bare origins, so that a node cannot direct its peers to a path or supply credentials. */
 function isOrigin(address: string): boolean {
   if (address.length > 300 || !/^https?:/.test(address) || !URL.canParse(address)) return false;
   const { href, origin } = new URL(address);
   return href === `${origin}/`;
 }
 
-/** @throws InvalidArgumentError if the node cannot be described to others */
+/** @throws InvalidArgumentError if a field is invalid */
 export function checkNode(node: ClusterNode): ClusterNode {
-  const wrong = wrongField(node);
-  if (wrong === undefined) return node;
-  throw new InvalidArgumentError(`the node's ${wrong} is not valid: ${JSON.stringify(node[wrong])}`);
+  const invalid = invalidField(node);
+  if (invalid === undefined) return node;
+  throw new InvalidArgumentError(`the node's ${invalid} is not valid: ${JSON.stringify(node[invalid])}`);
 }
 
 export function writeNode({ id, epoch, name, address, version, capacity, used }: ClusterNode): string {
   return JSON.stringify({ id, epoch, name, address, version, capacity, used });
 }
 
-/** Reads what another node wrote. Returns undefined if it is no valid description: a later version may write another one. */
+/** Parses another node's record. Returns undefined if it is invalid, as one from a later version may be. */
 export function readNode(text: unknown): ClusterNode | undefined {
   let node: ClusterNode | null;
   try {
@@ -58,7 +58,7 @@ export function readNode(text: unknown): ClusterNode | undefined {
   } catch {
     return undefined;
   }
-  if (typeof node !== "object" || node === null || wrongField(node) !== undefined) return undefined;
+  if (typeof node !== "object" || node === null || invalidField(node) !== undefined) return undefined;
   const { id, epoch, name, address, version, capacity, used } = node;
   return { id, epoch, name, address, version, capacity, used };
 }

@@ -1,7 +1,7 @@
 import { SUBSCRIPTION_IDLE_TIMEOUT_MS } from "../timeouts.ts";
 import { Connection, type DirectoryAddress } from "./connection.ts";
 
-/** Tells when somebody publishes a name. It opens its own connection for the first waiter, and can miss messages. */
+/** Notifies waiters when a name is published. Connects on first use, and may miss notifications. */
 export class Publications {
   readonly #address: DirectoryAddress;
   readonly #channel: string;
@@ -14,7 +14,7 @@ export class Publications {
     this.#channel = channel;
   }
 
-  /** Calls `wake` when the name may have been published, until the returned function is called. */
+  /** Calls `wake` whenever the name may have been published. Returns a function that stops watching. */
   watch(name: string, wake: () => void): () => void {
     if (!this.#isClosed) this.#connection ??= this.#subscribe();
     const others = this.#waiting.get(name) ?? new Set();
@@ -35,7 +35,7 @@ export class Publications {
     for (const waiting of this.#waiting.values()) for (const wake of waiting) wake();
   }
 
-  /** Returns undefined if the directory is out of reach: the next waiter tries again. */
+  /** Returns undefined if the directory is unreachable; the next waiter retries. */
   async #subscribe(): Promise<Connection | undefined> {
     let connection: Connection | undefined;
     const forget = () => {
@@ -52,7 +52,7 @@ export class Publications {
       return undefined;
     }
     void connection.ended.then(forget);
-    // The messages until now are lost.
+    // Notifications sent before the subscription were missed.
     this.#wakeAll();
     return connection;
   }

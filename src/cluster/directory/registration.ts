@@ -14,7 +14,7 @@ import { LIFE_MS, type Members, RENEWAL_MS } from "./members.ts";
 import { type ClusterNode, readNode, writeNode } from "./node.ts";
 import { LEAVE, REGISTER, RENEW } from "./scripts.ts";
 
-/** Keeps the entry of this node in the directory: connects, registers, renews, and writes everything again where it was lost. */
+/** Maintains this node's directory entry: connects, registers, renews, and rewrites it after data loss. */
 export class Registration {
   readonly #address: DirectoryAddress;
   readonly #prefix: string;
@@ -22,24 +22,24 @@ export class Registration {
   readonly #entries: Entries;
   #node: ClusterNode;
   #connection: Connection | undefined;
-  /** Distinguishes registrations, so that a late command of an earlier one has no effect. */
+  /** Incremented on each registration, so that delayed commands from an earlier one have no effect. */
   #session = 0;
-  /** Resolves when this node is registered; undefined while it is. */
+  /** Resolves once this node is registered; undefined while it is registered. */
   #registered: PromiseWithResolvers<void> | undefined = Promise.withResolvers<void>();
-  /** The last reply of the directory, by the monotonic clock. */
-  #answered = now();
-  /** When the last list of nodes was asked for. */
+  /** Monotonic time of the directory's last reply. */
+  #repliedAt = now();
+  /** When the current node list was requested. */
   #listedAt = Number.NEGATIVE_INFINITY;
-  /** The length of the list of lost names at the last reply. */
+  /** Length of the `lost` list in the last reply. */
   #lostNames = 0;
-  /** The directory's count of changes at its last reply. A lower count shows that it started again from older data. */
+  /** `origin` and `version` from the last reply. A lower version later means the directory restarted from old data. */
   #origin = "";
   #version = 0;
-  /** The reason why this node is no longer in the cluster. */
-  #end: Error | undefined;
-  /** The last failure, which tells callers why they cannot go on. */
+  /** Set, with the reason, once this node has left the cluster. */
+  #closeReason: Error | undefined;
+  /** The most recent failure, thrown to callers that time out. */
   #failure: Error | undefined;
-  /** The end of the last write, because each waits for those before it. */
+  /** Tail of the write queue; writes run one at a time. */
   #settled = Promise.resolve();
   #wake = () => {};
 
@@ -55,7 +55,7 @@ export class Registration {
     return this.#node;
   }
 
-  /** The next renewal publishes it. */
+  /** The new record is published with the next renewal. */
   set node(node: ClusterNode) {
     this.#node = node;
   }
@@ -69,23 +69,23 @@ export class Registration {
     try {
       await this.#refresh();
     } catch (error) {
-      this.#end = error as Error;
+      this.#closeReason = error as Error;
       this.#connection?.close();
       throw error;
     }
-    void this.#keep();
+    void this.#renewLoop();
   }
 
   /**
-   * Runs a script. It survives a short failure of the directory, and waits for at most 2 s since the last reply.
+   * Runs a script, retrying through a brief outage for up to 2 s after the directory's last reply.
    *
-   * @throws DirectoryUnavailableError; NodeUnavailableError if the node's server has started again elsewhere
+   * @throws DirectoryUnavailableError; NodeUnavailableError if this node's server was restarted elsewhere
    */
   async run(script: Script, args: readonly string[]): Promise<unknown> {
     const start = now();
     for (;;) {
-      if (this.#end !== undefined) throw this.#end;
-      const left = (this.isAvailable ? start : this.#answered) + DIRECTORY_REPLY_TIMEOUT_MS - now();
+      if (this.#closeReason !== undefined) throw this.#closeReason;
+      const left = (this.isAvailable ? start : this.#repliedAt) + DIRECTORY_REPLY_TIMEOUT_MS - now();
       if (left <= 0) throw this.#failure ?? new DirectoryUnavailableError("the directory cannot be reached");
       if (!this.isAvailable) {
         await race(this.#registered?.promise ?? sleep(1), { timeoutMs: left });
@@ -103,14 +103,14 @@ export class Registration {
     }
   }
 
-  /** Whether the list of nodes is from that time or later. If not, the next renewal comes early. */
+  /** Whether the node list was requested at or after `time`. If not, triggers an early renewal. */
   isListedSince(time: number): boolean {
     if (this.#listedAt >= time) return true;
     if (this.isAvailable && now() - this.#listedAt > MIN_RENEWAL_INTERVAL_MS) this.#wake();
     return false;
   }
 
-  /** Writes what has changed. After a failure, the next renewal does it. */
+  /** Writes pending changes. If that fails, the next renewal retries. */
   settle(): Promise<void> {
     this.#settled = this.#settled.then(async () => {
       if (this.isAvailable) await this.#write().catch(() => {});
@@ -119,8 +119,8 @@ export class Registration {
   }
 
   async close(): Promise<void> {
-    if (this.#end !== undefined) return;
-    this.#end = new DirectoryUnavailableError("the connection to the directory was closed in this process");
+    if (this.#closeReason !== undefined) return;
+    this.#closeReason = new DirectoryUnavailableError("the connection to the directory was closed in this process");
     if (this.#connection?.isOpen) await this.#send(LEAVE, [], LEAVE_TIMEOUT_MS).catch(() => {});
     this.#connection?.close();
     this.#wake();
@@ -130,17 +130,17 @@ export class Registration {
     const fence = `${this.#node.epoch}/${this.#session}`;
     const own = [this.#prefix, this.#node.id, fence];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
-    // Every number is a version.
+    // Every numeric reply is a version.
     if (typeof reply === "number") this.#version = Math.max(this.#version, reply);
     return reply;
   }
 
   /** Renews the entry every second, until the node leaves the cluster. */
-  async #keep(): Promise<void> {
+  async #renewLoop(): Promise<void> {
     let waitMs = RENEWAL_MS;
-    while (this.#end === undefined) {
+    while (this.#closeReason === undefined) {
       await this.#pause(this.isAvailable ? waitMs : Math.min(waitMs, DIRECTORY_RETRY_MS));
-      if (this.#end !== undefined) break;
+      if (this.#closeReason !== undefined) break;
       const start = now();
       try {
         await this.#refresh();
@@ -182,40 +182,40 @@ export class Registration {
     const [records, lost, origin, version] = reply as [string[], string[], string, number];
     this.#origin = origin;
     this.#version = version;
-    this.#answered = now();
+    this.#repliedAt = now();
     this.#lostNames = lost.length;
     await this.#entries.lose(lost);
     const others = records.map(readNode).filter(node => node !== undefined && node.id !== this.#node.id);
-    this.#members.update(others as ClusterNode[], this.#answered);
+    this.#members.update(others as ClusterNode[], this.#repliedAt);
     this.#listedAt = start;
     void this.settle();
   }
 
-  /** Makes the entry of this node, and fills it. The directory may have lost it, or a late command may have changed it. */
+  /** Creates this node's entry and rewrites its fields, which may have been lost or changed by a delayed command. */
   async #register(): Promise<void> {
-    // The node may have left while it connected.
-    if (this.#end !== undefined) throw this.#end;
+    // The node may have left the cluster while connecting.
+    if (this.#closeReason !== undefined) throw this.#closeReason;
     const first = this.#session === 0 ? "1" : "0";
     this.#session++;
     const limits = [String(LIFE_MS), String(DIRECTORY_SETTLE_MS)];
     const seen = [this.#origin, String(this.#version)];
     const lost = await this.#send(REGISTER, [writeNode(this.#node), ...limits, first, ...seen]);
     if (lost === "REPLACED") {
-      this.#end = new NodeUnavailableError(`another server of node ${this.#node.id} has joined the cluster`);
-      throw this.#end;
+      this.#closeReason = new NodeUnavailableError(`another server of node ${this.#node.id} has joined the cluster`);
+      throw this.#closeReason;
     }
     this.#members.interrupted();
     this.#lostNames = (lost as string[]).length;
     await this.#entries.lose(lost as string[]);
     this.#entries.doubtAll();
     await this.#write();
-    this.#answered = now();
+    this.#repliedAt = now();
     this.#registered?.resolve();
     this.#registered = undefined;
     if (first === "0") this.#members.returned();
   }
 
-  /** Nothing is sent twice, because this node may have changed its mind between two attempts. */
+  /** Bypasses the retries of `run`, because the local state may change between two attempts. */
   #write(): Promise<void> {
     return this.#entries.settle(async (script, args) => {
       const reply = await this.#send(script, args);

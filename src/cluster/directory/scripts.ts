@@ -3,21 +3,22 @@ import { Script } from "./connection.ts";
 import { LIFE_MS } from "./members.ts";
 
 /**
- * The data of the directory, below the prefix of the cluster. Every key expires, unless a living node renews it.
+ * Keys in the directory, under the cluster's prefix. Every key expires unless a live node renews it.
  *
- * - `nodes`: the set of all ids
- * - `node:ID`: a hash for each node, with the fields `fence`, `record`, `name:NAME` ("version ref"), `actor:NAME` ("version node") and `copy:OBJECT`
- * - `lost:ID`: the names that the node has lost to others ("version name")
- * - `version`: the number of changes so far, which is also the version of a name. A change adds a name or takes something away
- * - `origin`: the fence of the node that found the directory empty. It distinguishes these versions from earlier ones
- * - `settling`: exists for a moment after the directory was empty or frozen, until all nodes have registered again
+ * - `nodes`: set of all node ids
+ * - `node:ID`: a hash per node, with the fields `fence`, `record`, `name:NAME` ("version ref"), `actor:NAME` ("version
+ * node") and `copy:OBJECT`
+ * - `lost:ID`: names that other nodes have taken over from this one ("version name")
+ * - `version`: change counter, also used as the version of a name. Adding a name or removing a field increments it
+ * - `origin`: fence of the node that found the directory empty; distinguishes this run of versions from earlier ones
+ * - `settling`: exists briefly after the directory was empty or frozen, while the nodes re-register
  *
- * The scripts get and return a name as its field, so they treat the names of objects and of actors alike.
+ * Scripts take and return names as hash fields, so they handle object and actor names alike.
  *
- * Keys also expire while the directory is frozen. Each renewal prolongs `nodes`, so its remaining life shows a time without any. A user
- * that may not call PTTL goes without this guard.
+ * Keys also expire while Redis is frozen. Every renewal extends `nodes`, so a low TTL on it reveals a period without
+ * renewals. This check is skipped for users who may not call PTTL.
  *
- * A command of an earlier start or connection may arrive late. Its fence is an old one then, and it changes nothing.
+ * A delayed command from an earlier start or connection carries a stale fence and has no effect.
  */
 const COMMON = `
 local prefix, id, fence = ARGV[1], ARGV[2], ARGV[3]
@@ -54,7 +55,7 @@ local function latest()
   return tonumber(redis.call('GET', versions) or 0)
 end
 
--- A full directory refuses to count, but still removes.
+-- Out of memory, INCR fails but deletions still work.
 local function count_change(life)
   redis.pcall('INCR', versions)
   redis.call('PEXPIRE', versions, life)
@@ -71,11 +72,11 @@ end
 const script = (text: string) => new Script(COMMON + text);
 
 /**
- * Arguments: record, life, time to settle, 1 for the first time, and the origin and version that the node has seen. Returns the names that
- * the node has lost since it heard of them, or REPLACED if the node's server has started again elsewhere.
+ * Arguments: record, TTL, settle time, 1 on first registration, and the last origin and version the node has seen.
+ * Returns the node's unacknowledged lost names, or REPLACED if its server was restarted elsewhere.
  *
- * A directory can start again from an older copy of its data, such as a replica or a saved file. It would have ended names, and the holders
- * of former times. So it is emptied, and all nodes write their part again.
+ * Redis may restart from older data, such as a replica or a snapshot, which would bring back removed names and former
+ * holders. In that case the directory is cleared and every node rewrites its entry.
  */
 export const REGISTER = script(`
 local record, life, settle, first, seen_origin, seen_version = ARGV[4], ARGV[5], ARGV[6], ARGV[7], ARGV[8], tonumber(ARGV[9])
@@ -104,11 +105,11 @@ return redis.call('LRANGE', lost, 0, -1)
 `);
 
 /**
- * Arguments: record, life, the number of lost names that the node knows already. Returns the records of all living nodes, the lost names,
- * the origin and the version. A node stays alive in a full directory, because nothing is written unless it has changed.
+ * Arguments: record, TTL, number of lost names to acknowledge. Returns the records of all live nodes, the lost names,
+ * the origin and the version. Works when Redis is out of memory, because only changes are written.
  *
- * Keys expire by the directory's time of day. After its clock is set back, a key that nobody renews would stay for that much longer. So
- * each renewal shortens such keys to one life. Redis 6 refuses the option LT, and keeps them.
+ * Keys expire by Redis's wall clock, so setting it back would prolong the keys of dead nodes. Each renewal therefore
+ * caps them at one TTL. Redis 6 lacks the LT option and leaves them as they are.
  */
 export const RENEW = script(`
 local record, life, known = ARGV[4], ARGV[5], tonumber(ARGV[6])
@@ -127,7 +128,7 @@ end
 return { records, redis.call('LRANGE', lost, 0, -1), redis.call('GET', origin) or '', latest() }
 `);
 
-/** Deletes the node at once. */
+/** Removes the node immediately. */
 export const LEAVE = script(`
 if not is_current() then return 'STALE' end
 redis.call('DEL', own, lost)
@@ -136,7 +137,7 @@ if redis.call('EXISTS', nodes) == 0 then redis.call('DEL', versions, settling, o
 return 'OK'
 `);
 
-/** Arguments: name, ref, life, 1 to replace. Returns the version, or the holder and its ref if the name is taken. */
+/** Arguments: name, ref, TTL, 1 to replace. Returns the version, or the holder and its ref if the name is taken. */
 export const PUBLISH = script(`
 local name, ref, life, replace = ARGV[4], ARGV[5], ARGV[6], ARGV[7]
 if not is_current() then return 'STALE' end
@@ -153,8 +154,9 @@ return version
 `);
 
 /**
- * Arguments: life, then name, version and ref of each name that the node had. Another holder keeps the name, because the node counted as
- * dead. Only while the directory settles does the later version win. Returns the names that others hold, as `lost` has them.
+ * Republishes a node's names. Arguments: TTL, then name, version and ref for each. A name that another node took while
+ * this one counted as dead stays with that node, except while settling, when the higher version wins. Returns the names
+ * held by others, in the format of `lost`.
  */
 export const RESTORE = script(`
 if not is_current() then return 'STALE' end
@@ -178,7 +180,7 @@ end
 return refused
 `);
 
-/** Argument: name. Returns the ref in a list; nil if no living node has published the name. */
+/** Argument: name. Returns the ref in a list, or nil if no live node has published the name. */
 export const LOOK_UP = script(`
 if not is_current() then return 'STALE' end
 local holder, _, ref = holder_of(living(), ARGV[4])
@@ -187,21 +189,21 @@ if redis.call('EXISTS', settling) == 1 then return 'SETTLING' end
 return false
 `);
 
-/** Arguments: the fields of the node to set. */
+/** Arguments: the fields to set in the node's hash. */
 export const ADD = script(`
 if not is_current() then return 'STALE' end
 for i = 4, #ARGV do redis.call('HSET', own, ARGV[i], '1') end
 return 'OK'
 `);
 
-/** Arguments: life, then the fields of the node to delete. Returns the version. */
+/** Arguments: TTL, then the fields to delete from the node's hash. Returns the version. */
 export const REMOVE = script(`
 if not is_current() then return 'STALE' end
 for i = 5, #ARGV do redis.call('HDEL', own, ARGV[i]) end
 return count_change(ARGV[4])
 `);
 
-/** Argument: an object's id. Returns the records of the living nodes with a copy. */
+/** Argument: object id. Returns the records of the live nodes that hold a copy. */
 export const HOLDERS = script(`
 if not is_current() then return 'STALE' end
 local records = {}

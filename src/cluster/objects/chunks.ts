@@ -1,6 +1,6 @@
 import { CHUNK_BYTES } from "../../native/layout.ts";
 
-/** Cuts a payload, which consists of several parts, into chunks. Only those that cross a border between parts are copied. */
+/** Splits a multi-part payload into chunks. Only chunks that span two or more parts are copied. */
 export function* chunksOf(parts: readonly Uint8Array[], from = 0, size = CHUNK_BYTES): Generator<Uint8Array, void> {
   let part = 0;
   let at = from;

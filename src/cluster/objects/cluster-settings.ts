@@ -1,15 +1,15 @@
-/** How the server of a store takes part in a cluster. */
+/** A server's cluster configuration. */
 export interface ClusterSettings {
   /** The address of the directory: `redis://user:password@host:port/database`. */
   readonly directory: string;
   /** The cluster's name. Several clusters may share a directory. */
   readonly cluster: string;
-  /** A name for people. */
+  /** This node's display name. */
   readonly name: string;
-  /** The URL of this node's server for other nodes. */
+  /** The URL at which peers reach this node. */
   readonly address: string;
-  /** The nodes of a cluster share it. */
+  /** Shared by all nodes of the cluster. */
   readonly secret: string;
-  /** Certificates of other nodes that no authority has signed, in PEM. */
+  /** Additional trusted certificates in PEM, for peers with self-signed ones. */
   readonly authority?: string;
 }

@@ -3,8 +3,8 @@ import type { NodeAccess } from "../../store/node/node-access.ts";
 import { REF_WORDS } from "./messages.ts";
 import { joinWords } from "./ref-key.ts";
 
-/** From this size on, the directory knows of a copy. */
-const COPY_BYTES = 1 << 20;
+/** Only copies of at least this size are listed in the directory. */
+const MIN_LISTED_BYTES = 1 << 20;
 
 /** The part of the directory that lists copies. */
 export interface CopyList {
@@ -12,7 +12,7 @@ export interface CopyList {
   dropCopies(ids: Iterable<string>): void;
 }
 
-/** The large objects of other nodes that this node can serve in their place. */
+/** Local copies of large remote objects, which this node can serve on behalf of their home nodes. */
 export class Copies {
   readonly #access: NodeAccess;
   readonly #list: CopyList;
@@ -23,9 +23,9 @@ export class Copies {
     this.#list = list;
   }
 
-  /** `words`: slot and id in this store. Small objects are left out. */
+  /** `words` holds the local slot and the id. Small objects are ignored. */
   add(words: Uint32Array, bytes: number): void {
-    if (bytes < COPY_BYTES) return;
+    if (bytes < MIN_LISTED_BYTES) return;
     const id = idText({ a: words[1]!, b: words[2]!, c: words[3]!, d: words[4]! });
     this.#copies.set(id, words);
     this.#list.addCopies([id]);
@@ -35,7 +35,7 @@ export class Copies {
     return this.#copies.has(id);
   }
 
-  /** Withdraws the copies that have left the store. */
+  /** Unlists copies that are no longer in the store. */
   update(): void {
     if (this.#copies.size === 0) return;
     const ids = [...this.#copies.keys()];

@@ -7,42 +7,42 @@ import { EXPORT_PIN_POLL_MS, EXPORT_PIN_RENEWAL_MS, EXPORT_PIN_TTL_MS } from "..
 import { REF_WORDS, type ReferencesRequest } from "./messages.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 
-/** Objects that one call of `update` looks at, so that the event loop is not blocked. */
-const STEP = 50_000;
+/** Objects scanned per `update` call, to avoid blocking the event loop. */
+const SCAN_BATCH = 50_000;
 
 type PinName = readonly [number, number, number];
 
-/** What another node has of an object. */
+/** A peer's interest in a local object. */
 interface Interest {
   readonly node: string;
-  /** The number of the request that said so. */
+  /** Sequence number of the request that declared it. */
   readonly at: number;
-  /** The node needs the object. Otherwise it has a copy in its cache, and wants to know when the object is freed. */
+  /** True if the peer needs the object. False if it only caches a copy and wants to know when the object is freed. */
   readonly keeps: boolean;
 }
 
 interface Exported {
   readonly words: Uint32Array;
-  /** One for each node. A Map for each object would cost more than its pull. */
+  /** One per peer. An array, because allocating a Map per object would cost more than fetching the object. */
   interests: readonly Interest[];
-  /** While a node needs the object. */
+  /** Set while some peer needs the object. */
   pin: PinName | undefined;
   pinnedAt: number;
 }
 
-/** The objects of this node that other nodes know. Those that a node needs have one pin each, which keeps them. */
+/** Local objects that peers know about. Each one that a peer needs is held by a single pin. */
 export class ExportedObjects {
   readonly #access: NodeAccess;
   readonly #objects = new Map<string, Exported>();
   readonly #restoring = new Set<string>();
-  /** The next call of `update` begins with the first object. */
+  /** Whether the next `update` starts a new scan. */
   #isStart = true;
-  /** When it last did, and the count of that time. */
+  /** Time and `freedTotal` at the start of the last scan. */
   #startedAt = 0;
   #freedTotal = -1;
-  /** The numbers of the last whole lists. A node no longer needs what only an older request says. */
-  readonly #wholes = new Map<string, number>();
-  /** Where the next call of `update` continues. */
+  /** Sequence number of each peer's last full list. References from older requests are obsolete. */
+  readonly #fullListAt = new Map<string, number>();
+  /** Position of the scan in progress. */
   #entries = this.#objects.entries();
 
   constructor(access: NodeAccess) {
@@ -53,18 +53,18 @@ export class ExportedObjects {
     return this.#objects.size;
   }
 
-  /** How many objects other nodes need. */
+  /** Number of objects that peers need. */
   get needed(): number {
     return this.#objects.values().reduce((sum, { pin }) => sum + Number(pin !== undefined), 0);
   }
 
-  /** The nodes that need an object, which has a pin for them. */
+  /** The peers for which an object is pinned. */
   neededBy(ref: ObjectRef): string[] {
     const object = this.#objects.get(refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]));
     return object?.pin === undefined ? [] : object.interests.flatMap(({ node, keeps }) => (keeps ? [node] : []));
   }
 
-  /** How many objects each node knows. */
+  /** Number of objects that each peer references or caches. */
   counts(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const { interests } of this.#objects.values())
@@ -72,7 +72,7 @@ export class ExportedObjects {
     return counts;
   }
 
-  /** Notes that a node needs objects, five words each, or has copies of them. Those that are lost are left out. */
+  /** Records that a peer needs `refs` (five words each) or, if `keeps` is false, caches them. Skips lost objects. */
   add(node: string, at: number, refs: Uint32Array, keeps = true): void {
     const alone = [{ node, at, keeps }];
     for (let i = 0; i < refs.length; i += REF_WORDS) {
@@ -83,23 +83,23 @@ export class ExportedObjects {
         pin: undefined,
         pinnedAt: 0,
       };
-      if ((interestOf(object, node)?.at ?? this.#wholes.get(node) ?? -1) > at) continue;
+      if ((interestOf(object, node)?.at ?? this.#fullListAt.get(node) ?? -1) > at) continue;
       object.interests = object.interests.length === 0 ? alone : [...withoutNode(object, node), ...alone];
       const code = this.#pinIfNeeded(object);
       if (code !== Code.LOST) this.#objects.set(key, object);
       else this.#objects.delete(key);
-      // The next update tries again, or tells the node that the object was freed.
+      // Force a scan, which retries the pin or tells the peer that the object was freed.
       if (code !== 0) this.#freedTotal = -1;
     }
   }
 
-  /** Applies a node's changes. Requests may overtake each other, so an older one never undoes a newer one. */
+  /** Applies a peer's changes. Requests can arrive out of order, so an older one must never undo a newer one. */
   apply(node: string, { at, whole, add, cache, drop, free }: ReferencesRequest): void {
     this.add(node, at, add);
     this.add(node, at, cache, false);
-    if (whole && at > (this.#wholes.get(node) ?? -1)) {
-      this.#wholes.set(node, at);
-      // Copies may be of objects that were freed while the node was away.
+    if (whole && at > (this.#fullListAt.get(node) ?? -1)) {
+      this.#fullListAt.set(node, at);
+      // Force a scan: objects that the peer has cached may have been freed while it was away.
       this.#freedTotal = -1;
       this.#dropOthers(node, at, [add, cache]);
     }
@@ -108,8 +108,8 @@ export class ExportedObjects {
   }
 
   /**
-   * Runs the restore of a spilled object. If its file is damaged, the object leaves the store in spite of its pin, which
-   * `update` must not report as a free: readers would get the wrong error, and other nodes would free their intact copies.
+   * Wraps the restore of a spilled object. If its file is damaged, the object disappears despite its pin. `update` must
+   * not report that as a free: readers would get the wrong error, and peers would free their intact copies.
    */
   async restoring(ref: ObjectRef, restore: () => Promise<unknown>): Promise<void> {
     const key = refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]);
@@ -124,15 +124,15 @@ export class ExportedObjects {
     }
   }
 
-  /** The node has ended: nothing is kept for it any more. */
+  /** Drops all references of a peer that is gone. */
   forget(node: string): void {
-    this.#wholes.delete(node);
+    this.#fullListAt.delete(node);
     for (const key of [...this.#objects.keys()]) this.#drop(key, node, Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Replaces old pins, and returns freed objects by the nodes that know them. One call looks at a part of all objects. `freedTotal`: a count
-   * that grows with each freed object of the store.
+   * Scans the next batch of objects, renewing old pins. Returns the freed objects, grouped by the peers to notify.
+   * `freedTotal` is the store's count of freed objects.
    */
   update(freedTotal: number): Map<string, Uint32Array> {
     if (this.#isStart) {
@@ -148,16 +148,16 @@ export class ExportedObjects {
     for (const [i, [key, object]] of objects.entries()) {
       if (this.#objects.get(key) !== object) continue;
       if (states[i] === Code.LOST && this.#restoring.has(key)) {
-        // The next update checks it again.
+        // Check it again in the next scan.
         this.#freedTotal = -1;
       } else if (states[i] === Code.FREED || states[i] === Code.LOST) {
         this.#objects.delete(key);
-        // An evicted object only left this cache. Copies elsewhere are as good as before. A pinned one can only have been freed.
+        // Eviction is local, so copies on peers stay valid. But a pinned object cannot be evicted: it was freed.
         const isPinned = object.pin !== undefined && now() - object.pinnedAt < EXPORT_PIN_TTL_MS;
         if (states[i] === Code.FREED || isPinned)
           for (const { node } of object.interests) push(freed, node, object.words);
       } else if (object.pin === undefined) {
-        // An object that had no bytes yet, or no space for a pin.
+        // Pinning failed earlier, because the object was not sealed yet or there was no room for a pin.
         if (this.#pinIfNeeded(object) !== 0) this.#freedTotal = -1;
       } else if (now() - object.pinnedAt > EXPORT_PIN_RENEWAL_MS) {
         this.#renew(object);
@@ -166,7 +166,7 @@ export class ExportedObjects {
     return new Map([...freed].map(([node, list]) => [node, joinWords(list, REF_WORDS)]));
   }
 
-  // Returns 0, or why there is no pin.
+  // Returns 0, or the error code if pinning failed.
   #pinIfNeeded(object: Exported): number {
     const isNeeded = object.interests.some(({ keeps }) => keeps);
     if (isNeeded && object.pin === undefined) return this.#renew(object);
@@ -204,7 +204,7 @@ export class ExportedObjects {
   #nextObjects(): [string, Exported][] {
     const objects: [string, Exported][] = [];
     this.#isStart = false;
-    while (objects.length < STEP) {
+    while (objects.length < SCAN_BATCH) {
       const { value, done } = this.#entries.next();
       if (done) {
         this.#isStart = true;

@@ -32,43 +32,43 @@ import {
 } from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
-import type { Report } from "./report.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** The share of the store that objects on their way may take. */
+/** Fraction of the store's capacity that in-flight fetches may use. */
 const FETCH_SHARE = 0.5;
 
-/** Objects that one message asks for. */
+/** Maximum objects requested per message. */
 const BATCH = 256;
 
-/** Messages to one node that have no answer yet. */
-const MESSAGES = 4;
+/** Maximum unanswered messages per peer. */
+const MAX_MESSAGES = 4;
 
-/** The payloads in answers that wait for space or for their turn. No further objects are asked for beyond that. */
-const MOST_PAYLOAD_BYTES = 32 << 20;
+/**
+ * Limit on inline payloads that are received but not yet stored. No more objects are requested while it is exceeded.
+ */
+const MAX_PAYLOAD_BYTES = 32 << 20;
 
-/** Notices about objects whose answers are still on their way. */
-const MOST_READY = 10_000;
+/** Limit on ready notices remembered for objects whose replies are still in flight. */
+const MAX_READY_NOTICES = 10_000;
 
-/** Nobody wants the object any more, or it is here already. */
+/** Codes meaning that the object is no longer wanted, or is already here. */
 const ENDED: ReadonlySet<number> = new Set([Code.FREED, Code.LOST, Code.ALREADY_SEALED]);
 
-/** From this size on, any node that has the object may send it. */
+/** Objects of at least this size are downloaded from a random holder, to spread the load. */
 const SPREAD_BYTES = 4 << 20;
 
 type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
-interface Wanted extends FetchRequest {
+interface PendingFetch extends FetchRequest {
   readonly home: string;
-  /** How often the request has been postponed. */
+  /** Number of times the request has been postponed. */
   retries: number;
-  /** Since when no node that has the object answers. */
+  /** Since when none of the object's holders has responded. */
   silentSince?: number | undefined;
-  /** Why its home has given no answer. */
+  /** The error from the last failed request to the home node. */
   silence?: NodeUnavailableError;
 }
 
-/** What the fetcher does at the moment. */
 export interface FetcherStats {
   readonly waiting: number;
   readonly running: number;
@@ -78,7 +78,10 @@ export interface FetcherStats {
   readonly failed: number;
 }
 
-/** Fetches the objects of other nodes for which processes of this node wait. */
+/** Writes an error to the server's log. */
+export type ErrorLog = (event: string, reason: unknown) => void;
+
+/** Fetches the remote objects that local processes are waiting for. */
 export class Fetcher {
   readonly #access: NodeAccess;
   readonly #peers: Peers;
@@ -86,11 +89,11 @@ export class Fetcher {
   readonly #transfers: Budget;
   readonly #traffic: Traffic;
   readonly #stop = new AbortController();
-  readonly #queues = new Map<string, Wanted[]>();
+  readonly #queues = new Map<string, PendingFetch[]>();
   readonly #messages = new Map<string, number>();
-  /** Objects that are asked for again after a pause. These functions ask at once. */
-  readonly #later = new Map<string, () => void>();
-  /** Objects that got ready before their answer was here. */
+  /** Objects waiting for a retry. Calling the function retries immediately. */
+  readonly #retries = new Map<string, () => void>();
+  /** Objects whose ready notice arrived before the reply to their request. */
   readonly #ready = new Set<string>();
   readonly #copies: Copies;
   readonly #capacity: () => number;
@@ -100,12 +103,12 @@ export class Fetcher {
   #fetchedBytes = 0;
   #failed = 0;
 
-  readonly #log: Report;
+  readonly #log: ErrorLog;
 
-  /** Gives an object that is lost a value that says why. False if it has none. */
+  /** Hook that may fill a lost object with a descriptive error. Returns false if it has none. */
   explainLoss: (words: ArrayLike<number>) => boolean = () => false;
 
-  /** `capacity`: returns that of the store, which may grow. */
+  /** `capacity` is a function because the store can grow. */
   constructor(
     access: NodeAccess,
     peers: Peers,
@@ -113,7 +116,7 @@ export class Fetcher {
     copies: Copies,
     traffic: Traffic,
     capacity: () => number,
-    log: Report,
+    log: ErrorLog,
   ) {
     this.#copies = copies;
     this.#traffic = traffic;
@@ -146,13 +149,13 @@ export class Fetcher {
       } catch (error) {
         if (signal.aborted) return;
         if (error instanceof StoreDestroyedError) throw error;
-        this.#log("requests for objects cannot be read", error);
+        this.#log("reading fetch requests failed", error);
         await sleep(FETCH_BACKOFF_MS.max);
         continue;
       }
       let home = "";
       for (const [i, { words, remote, priority }] of requests.entries()) {
-        // Objects of one home often follow each other.
+        // Consecutive objects usually share a home node.
         const before = requests[i - 1]?.remote;
         if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = nodeText(remote[5]!, remote[6]!);
         this.#enqueue({ words, remote, priority, home, retries: 0 });
@@ -160,39 +163,39 @@ export class Fetcher {
     }
   }
 
-  /** Asks again at once for objects that are ready now. `refs`: five words each. */
+  /** Immediately retries objects that have become available. `refs` has five words per object. */
   retry(refs: Uint32Array): void {
-    if (this.#ready.size > MOST_READY) this.#ready.clear();
+    if (this.#ready.size > MAX_READY_NOTICES) this.#ready.clear();
     for (let at = 0; at < refs.length; at += REF_WORDS) {
       const key = refKey(refs, at);
-      const ask = this.#later.get(key);
+      const ask = this.#retries.get(key);
       if (ask === undefined) this.#ready.add(key);
       else ask();
     }
   }
 
-  /** Ends all transfers. Their drafts are aborted when it resolves. */
+  /** Aborts all transfers. Resolves once their drafts are discarded. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await this.#running.wait();
   }
 
-  #enqueue(wanted: Wanted): void {
+  #enqueue(wanted: PendingFetch): void {
     const queue = this.#queues.get(wanted.home);
     if (queue !== undefined) {
-      // The queue goes on by itself: in this turn, or when an answer or space arrives.
+      // An existing queue is already scheduled: in this tick, or when a reply arrives or space is freed.
       queue.push(wanted);
       return;
     }
     this.#queues.set(wanted.home, [wanted]);
-    // Requests of the same turn share a message.
+    // Batch the requests of one tick into one message.
     queueMicrotask(() => this.#next(wanted.home));
   }
 
   #next(home: string): void {
     const queue = this.#queues.get(home);
     const messages = this.#messages.get(home) ?? 0;
-    const isBusy = messages >= MESSAGES || this.#payloadBytes >= MOST_PAYLOAD_BYTES;
+    const isBusy = messages >= MAX_MESSAGES || this.#payloadBytes >= MAX_PAYLOAD_BYTES;
     if (queue === undefined || queue.length === 0 || isBusy || this.#stop.signal.aborted) return;
     queue.sort((x, y) => y.priority - x.priority);
     const batch = queue.splice(0, BATCH);
@@ -206,36 +209,36 @@ export class Fetcher {
     this.#next(home);
   }
 
-  // Asks the home about its objects. The message ends here, but the objects may take longer.
-  async #ask(home: string, batch: readonly Wanted[]): Promise<void> {
+  // Requests a batch from its home node. Resolves on the reply; large objects continue downloading afterwards.
+  async #ask(home: string, batch: readonly PendingFetch[]): Promise<void> {
     let answers: PackedAnswers;
     const since = now();
     try {
       answers = await this.#describe(home, home, batch);
     } catch (error) {
       if (!(error instanceof NodeUnavailableError || error instanceof AbortedError))
-        this.#log(`node ${home} gives no valid answer`, error);
+        this.#log(`invalid reply from node ${home}`, error);
       for (const wanted of batch) {
         wanted.silentSince ??= since;
-        void this.#settle(wanted, this.#askOthers(wanted));
+        void this.#settle(wanted, this.#tryOtherHolders(wanted));
       }
       return;
     }
     const left = this.#fillSmall(home, batch, answers);
     if (left.length === 0) return;
     const unpacked = unpackAnswers(answers);
-    for (const i of left) void this.#settle(batch[i]!, this.#take(batch[i]!, unpacked[i]!, home));
+    for (const i of left) void this.#settle(batch[i]!, this.#handleAnswer(batch[i]!, unpacked[i]!, home));
   }
 
-  /** The answer about one object; undefined if the node gives none. */
-  #describeOne(node: string, wanted: Wanted): Promise<ObjectAnswer | undefined> {
+  /** Requests one object's description. Resolves to undefined if the request fails. */
+  #describeOne(node: string, wanted: PendingFetch): Promise<ObjectAnswer | undefined> {
     return this.#describe(node, wanted.home, [wanted]).then(
       answers => unpackAnswers(answers)[0],
       () => undefined,
     );
   }
 
-  async #describe(node: string, home: string, batch: readonly Wanted[]): Promise<PackedAnswers> {
+  async #describe(node: string, home: string, batch: readonly PendingFetch[]): Promise<PackedAnswers> {
     const isHome = node === home;
     const refs = joinWords(
       batch.map(({ remote }) => remote),
@@ -248,22 +251,23 @@ export class Fetcher {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);
       const checked = checkObjectAnswers(answers, batch.length);
       if (isHome) this.#held.told(home, at, refs);
-      // The node that answers has noted which of its objects the values contain.
+      // The replying node has recorded our references to its objects that these values contain.
       for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
           this.#held.told(node, at, refsOf(node, answer.references));
       }
       return checked;
     } catch (error) {
-      // The node may have got the message nevertheless.
+      // The node may still have received the message, so resend the full reference list.
       this.#held.reset(node);
       if (isHome && error instanceof NodeUnavailableError) for (const wanted of batch) wanted.silence = error;
       throw error;
     }
   }
 
-  // Most objects are small, and need neither space nor time that others wait for. Returns the places of those that take the usual way.
-  #fillSmall(home: string, batch: readonly Wanted[], { small, payload }: PackedAnswers): number[] {
+  // Fast path that stores small objects directly, without admission. Returns the indexes of those that need the general
+  // path.
+  #fillSmall(home: string, batch: readonly PendingFetch[], { small, payload }: PackedAnswers): number[] {
     const refs = joinWords(
       batch.map(({ words }) => words),
       REF_WORDS,
@@ -282,7 +286,7 @@ export class Fetcher {
     return left;
   }
 
-  async #settle(wanted: Wanted, work: Promise<void>): Promise<void> {
+  async #settle(wanted: PendingFetch, work: Promise<void>): Promise<void> {
     try {
       await work;
     } catch (error) {
@@ -292,23 +296,23 @@ export class Fetcher {
     }
   }
 
-  // Tells those who wait why the object does not arrive.
-  #fail(wanted: Wanted, error: unknown): void {
-    // The next server continues.
+  // Reports the failure to the processes waiting for the object.
+  #fail(wanted: PendingFetch, error: unknown): void {
+    // On shutdown, leave the request for the next server.
     if (this.#stop.signal.aborted) return;
     this.#failed++;
     const code = codeOf(error);
     if (code !== Code.FREED && code !== Code.LOST) {
-      // Somebody who needs the object would get the failure instead of another attempt.
+      // Don't record a failed prefetch: a later reader would get this error instead of a fresh attempt.
       if (wanted.priority < 2) return;
-      this.#log("an object cannot be fetched", error);
+      this.#log("fetching an object failed", error);
     }
-    // Another request for the object may have succeeded. Only its home can end it then.
+    // Another request may have fetched the object. In that case only a free on its home node applies.
     if (code !== Code.FREED && !this.#access.isPromised(wanted.words)) return;
     if (code !== Code.LOST || !this.explainLoss(wanted.words)) this.#access.fail(wanted.words, code);
   }
 
-  async #take(wanted: Wanted, answer: ObjectAnswer, source: string): Promise<void> {
+  async #handleAnswer(wanted: PendingFetch, answer: ObjectAnswer, source: string): Promise<void> {
     wanted.silentSince = undefined;
     if (answer.state !== "sealed") return await this.#miss(wanted, answer);
     const { references, payload } = answer;
@@ -319,26 +323,26 @@ export class Fetcher {
         this.#access.holding(references, children => this.#receive(wanted, answer, children, source)),
       );
     } finally {
-      const wasFull = this.#payloadBytes >= MOST_PAYLOAD_BYTES;
+      const wasFull = this.#payloadBytes >= MAX_PAYLOAD_BYTES;
       this.#payloadBytes -= bytes;
       if (wasFull) for (const home of [...this.#queues.keys()]) this.#next(home);
     }
   }
 
-  async #miss(wanted: Wanted, answer: Exclude<ObjectAnswer, Sealed>): Promise<void> {
+  async #miss(wanted: PendingFetch, answer: Exclude<ObjectAnswer, Sealed>): Promise<void> {
     if (answer.state === "failed") throw new NodeUnavailableError(`the object's node cannot read it: ${answer.reason}`);
     if (answer.state === "freed") throw new FreedError("the object was freed on its node");
-    if (answer.state === "lost") await this.#askOthers(wanted, true);
-    else this.#askLater(wanted, FETCH_BACKOFF_MS.max);
+    if (answer.state === "lost") await this.#tryOtherHolders(wanted, true);
+    else this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
   }
 
-  // Waits for space in turns, so that a large object does not stop the small ones.
-  async #receive(wanted: Wanted, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
+  // Waits for space in short turns, so that a large object does not block small ones.
+  async #receive(wanted: PendingFetch, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
     const { inband, buffers } = answer;
     const bytes = buffers.reduce((sum, length) => sum + length, inband);
     const end = now() + timeouts.fetchSpaceMs;
     for (;;) {
-      // What nobody waits for takes only free space.
+      // A prefetch only uses space that is free now.
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
       const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#stop.signal };
       try {
@@ -347,11 +351,12 @@ export class Fetcher {
           await this.#complete(object, wanted, answer, bytes, source);
         });
       } catch (error) {
-        // Nobody wants it any more, or it is here already.
+        // The object is no longer wanted, or is already here.
         if (!this.#access.isPromised(wanted.words)) return;
-        // An earlier request for it still has a draft, which may fail. Or an object in it has ended since the answer.
+        // Either an earlier request still has a draft, which may yet fail, or a contained object is gone since the
+        // reply.
         if (error instanceof NotSealedError || error instanceof FreedError || error instanceof ObjectLostError)
-          return this.#askLater(wanted, FETCH_BACKOFF_MS.max);
+          return this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
         if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
       }
     }
@@ -359,7 +364,7 @@ export class Fetcher {
 
   async #complete(
     object: ArrivingObject,
-    wanted: Wanted,
+    wanted: PendingFetch,
     answer: Sealed,
     bytes: number,
     source: string,
@@ -372,7 +377,7 @@ export class Fetcher {
         this.#traffic.addReceived(source, bytes);
       }
     } catch (error) {
-      // First the reason: those who wait would ask again at once.
+      // Record the failure before aborting, or waiters would immediately request the object again.
       this.#fail(wanted, error);
       object.abort();
       return;
@@ -380,7 +385,7 @@ export class Fetcher {
     try {
       object.seal();
     } catch {
-      // The object has ended, or one in it. Those who still wait ask again.
+      // The object, or one it contains, is gone. Remaining waiters will request it again.
       object.abort();
       return;
     }
@@ -389,13 +394,13 @@ export class Fetcher {
     this.#copies.add(wanted.words, bytes);
   }
 
-  // Continues with the next node that has the object where one fails, and with the same ones after a pause.
-  async #fill(object: ArrivingObject, wanted: Wanted, bytes: number, source: string): Promise<void> {
+  // Downloads the payload. If a holder fails, resumes from the next; after trying all, pauses and starts over.
+  async #fill(object: ArrivingObject, wanted: PendingFetch, bytes: number, source: string): Promise<void> {
     const { signal } = this.#stop;
     const id = idOf(wanted);
     const destinations = object.destinations();
     let from = 0;
-    // A node whose object many others want at once has copies elsewhere soon.
+    // A popular object soon has copies on other nodes, so pick a source at random.
     const sources = [source, ...(bytes >= SPREAD_BYTES ? await this.#peers.holders(id) : [])];
     let next = sources[Math.floor(Math.random() * sources.length)];
     for (;;) {
@@ -415,60 +420,60 @@ export class Fetcher {
       if (from === before) await sleep(SILENT_NODE_RETRY_MS);
       const answer = await this.#describeOne(wanted.home, wanted);
       if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
-      if (answer?.state === "lost" && tried.size === 1) throw new ObjectLostError("the object has left its node");
+      if (answer?.state === "lost" && tried.size === 1) throw new ObjectLostError("the object is no longer on its node");
       next = wanted.home;
     }
   }
 
-  // The home does not have the object any more, or does not answer.
-  async #askOthers(wanted: Wanted, isLost = false): Promise<void> {
+  // Tries other holders, because the home node has lost the object or does not respond.
+  async #tryOtherHolders(wanted: PendingFetch, isLost = false): Promise<void> {
     const { home } = wanted;
-    // One lost connection is no reason to ask the directory.
+    // Retry the home node once before querying the directory.
     if (!isLost && wanted.retries === 0 && this.#peers.isAlive(home)) {
-      this.#askLater(wanted, FETCH_BACKOFF_MS.initial);
+      this.#retryLater(wanted, FETCH_BACKOFF_MS.initial);
       return;
     }
     for (const node of await this.#peers.holders(idOf(wanted))) {
       const answer = await this.#describeOne(node, wanted);
-      if (answer?.state === "sealed") return await this.#take(wanted, answer, node);
+      if (answer?.state === "sealed") return await this.#handleAnswer(wanted, answer, node);
     }
-    if (isLost) throw new ObjectLostError("the object has left its node");
+    if (isLost) throw new ObjectLostError("the object is no longer on its node");
     this.#checkHome(wanted);
-    this.#askLater(wanted, SILENT_NODE_RETRY_MS);
+    this.#retryLater(wanted, SILENT_NODE_RETRY_MS);
   }
 
-  /** Returns if the home may answer later. @throws ObjectLostError, NodeUnavailableError */
-  #checkHome(wanted: Wanted): void {
+  /** Throws unless the home node may still respond later. @throws ObjectLostError, NodeUnavailableError */
+  #checkHome(wanted: PendingFetch): void {
     this.#stop.signal.throwIfAborted();
     wanted.silentSince ??= now();
     if (this.#peers.hasEnded(wanted.home, wanted.silentSince))
-      throw new ObjectLostError("the object's node has ended, and no other node has a copy");
+      throw new ObjectLostError("the object's node is gone, and no other node has a copy");
     if (now() - wanted.silentSince >= timeouts.fetchSilenceMs)
       throw wanted.silence ?? new NodeUnavailableError("the object's node does not answer");
   }
 
-  #askLater(wanted: Wanted, longestMs: number): void {
+  #retryLater(wanted: PendingFetch, maxPauseMs: number): void {
     const key = refKey(wanted.words);
-    // Another request for it waits already.
-    if (this.#later.has(key)) return;
+    // A retry is already scheduled.
+    if (this.#retries.has(key)) return;
     const delayMs = backoffDelay(FETCH_BACKOFF_MS, wanted.retries++);
-    const pauseMs = this.#ready.delete(key) ? 0 : Math.min(longestMs, delayMs);
+    const pauseMs = this.#ready.delete(key) ? 0 : Math.min(maxPauseMs, delayMs);
     const again = () => {
       timer.cancel();
-      this.#later.delete(key);
+      this.#retries.delete(key);
       if (!this.#stop.signal.aborted && this.#access.isPromised(wanted.words)) this.#enqueue(wanted);
     };
     const timer = startTimeout(again, pauseMs);
-    this.#later.set(key, again);
+    this.#retries.set(key, again);
   }
 }
 
-function idOf({ remote }: Wanted): string {
+function idOf({ remote }: PendingFetch): string {
   const [, a, b, c, d] = remote;
   return idText({ a: a!, b: b!, c: c!, d: d! });
 }
 
-/** The slots are those of another node. */
+/** Zeroes the slots, which are only meaningful on the home node. */
 function withoutSlots(refs: Uint32Array): Uint32Array {
   const found = refs.slice();
   for (let i = 0; i < found.length; i += REF_WORDS) found[i] = 0;

@@ -1,7 +1,7 @@
 import { FREED_NOTICE_TIMEOUT_MS } from "../timeouts.ts";
 import type { Peers } from "./peers.ts";
 
-/** Tells other nodes which of their copies were freed at home, until they have heard it. */
+/** Notifies peers that objects they know about were freed here, retrying until the notice is delivered. */
 export class FreedNotices {
   readonly #peers: Peers;
   readonly #waiting = new Map<string, Uint32Array[]>();
@@ -18,14 +18,14 @@ export class FreedNotices {
     else waiting.push(refs);
   }
 
-  /** Sends what waits. It does not wait for slow nodes. */
+  /** Starts sending the queued notices, without waiting for replies. */
   send(): void {
     for (const [node, lists] of this.#waiting) {
       if (!this.#busy.has(node) && this.#peers.isAlive(node)) void this.#send(node, lists);
     }
   }
 
-  /** The node has ended for good. */
+  /** Drops the notices for a peer that is permanently gone. */
   forget(node: string): void {
     this.#waiting.delete(node);
   }

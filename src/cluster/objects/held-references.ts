@@ -11,35 +11,35 @@ import { joinWords, refKey } from "./ref-key.ts";
 
 const NONE = new Uint32Array(0);
 
-/** A ref of this store to an object of another node. */
+/** A local reference to a remote object. */
 interface Held {
-  /** Slot at its home, and id. */
+  /** The slot on the home node, and the id. */
   readonly words: Uint32Array;
-  /** The number of the request that told its home. */
+  /** Sequence number of the request that reported it to the home node. */
   readonly at: number;
-  /** Something here needs it. Otherwise it is a copy in the cache. */
+  /** True if something here needs the object; false if it is only a cached copy. */
   readonly kept: boolean;
 }
 
 type HeldByKey = Map<string, Held>;
 
-/** A home while the store's refs are listed. */
+/** Per-home state during a scan of the store's remote refs. */
 interface ListedHome {
   readonly low: number;
   readonly high: number;
   readonly found: HeldByKey;
-  /** The refs that it knows. */
+  /** The refs already reported to this home node. */
   readonly known: HeldByKey | undefined;
 }
 
-/** What this node has told a home. */
+/** What this node has reported to a home node. */
 interface Home {
   readonly refs: HeldByKey;
-  /** The number of the last request with the whole list: the home ignores older ones. */
+  /** Sequence number of the last full list. The home node ignores older requests. */
   wholeAt: number;
-  /** A request is on its way. */
+  /** A request is in flight. */
   isBusy: boolean;
-  /** An update left this home out, because it was busy. */
+  /** An update skipped this home node because it was busy. */
   isLate: boolean;
   /** The earliest time of the next attempt after a failure. */
   retryAt: number;
@@ -47,18 +47,18 @@ interface Home {
   failures: number;
 }
 
-/** Tells other nodes which of their objects this one needs, and which it only has copies of. */
+/** Reports to other nodes which of their objects this node needs, and which it only caches. */
 export class HeldReferences {
   readonly #access: NodeAccess;
   readonly #peers: Peers;
   readonly #homes = new Map<string, Home>();
-  /** Homes that must get the whole list. */
+  /** Home nodes that must be sent the full list. */
   readonly #resets = new Set<string>();
-  /** Refs that are about to get entries in the store, seven words each. */
+  /** Refs about to be added to the store, seven words each. */
   readonly #arriving = new Set<Uint32Array>();
   #requests = firstRequest();
   #changes = -1;
-  /** The homes may know something else than the store has, although nothing changes there. */
+  /** Forces the next update: what was reported may differ from the store, even if the store has not changed. */
   #isStale = false;
 
   constructor(access: NodeAccess, peers: Peers) {
@@ -66,12 +66,12 @@ export class HeldReferences {
     this.#peers = peers;
   }
 
-  /** The number of this node's next request to other nodes. It tells them which of two requests is the newer one. */
+  /** Returns the next request sequence number, which lets peers order this node's requests. */
   next(): number {
     return ++this.#requests;
   }
 
-  /** Notes refs (five words each) of which the home has heard by the request with this number. */
+  /** Records that request number `at` has reported `refs` (five words each) to their home node. */
   told(home: string, at: number, refs: Uint32Array): void {
     const known = this.#homeOf(home);
     this.#isStale = true;
@@ -83,8 +83,8 @@ export class HeldReferences {
   }
 
   /**
-   * Tells the homes of `remotes` (seven words each) that this node needs them. Then `work` makes their entries in the store. A home that
-   * cannot be reached hears of them later; until then, the container that has them keeps them.
+   * Tells the home nodes of `remotes` (seven words each) that this node needs them, then runs `work` to add them to the
+   * store. An unreachable home is told later; until then, the containing object keeps them alive.
    */
   async during<R>(remotes: Uint32Array, work: () => Promise<R>): Promise<R> {
     if (remotes.length === 0) return await work();
@@ -98,23 +98,23 @@ export class HeldReferences {
     }
   }
 
-  /** The home may have forgotten what it knew, or missed a request: it gets the whole list. */
+  /** Schedules a full list for a home node that may have lost its state or missed a request. */
   reset(home: string): void {
     this.#resets.add(home);
   }
 
-  /** The home has ended for good. */
+  /** Drops the state for a home node that is permanently gone. */
   forget(home: string): void {
     this.#homes.delete(home);
     this.#resets.delete(home);
   }
 
-  /** Compares the store with what its homes know, and sends them the difference. It does not wait for slow homes. */
+  /** Sends each home node the changes since the last report, without waiting for replies. */
   async update(): Promise<void> {
     const changes = this.#access.remoteChanges;
     if (changes === this.#changes && !this.#isStale && !this.#resets.values().some(home => this.#isReady(home))) return;
     this.#isStale = false;
-    // Refs that arrive while the list is read have greater numbers, so that nobody takes them for dropped.
+    // Refs that arrive during the scan get higher sequence numbers, so they are not mistaken for dropped ones.
     const at = this.next();
     const found = await this.#list(at);
     this.#changes = changes;
@@ -135,7 +135,7 @@ export class HeldReferences {
     let home: ListedHome | undefined;
     const note = (refs: Uint32Array, start: number, kept: boolean) => {
       const [low, high] = [refs[start + 5]!, refs[start + 6]!];
-      // Objects of one home often follow each other.
+      // Consecutive objects usually share a home node.
       if (home === undefined || low !== home.low || high !== home.high) home = this.#listedHome(low, high, found);
       const key = refKey(refs, start);
       const known = home.known?.get(key);
@@ -162,7 +162,7 @@ export class HeldReferences {
     const known = this.#homeOf(home);
     const { refs } = known;
     const isWhole = this.#resets.delete(home);
-    // Refs that came while the list was read belong to it, too.
+    // A full list must include the refs that arrived during the scan.
     if (isWhole) for (const [key, ref] of refs) if (ref.at > at && !found.has(key)) found.set(key, ref);
     const changed = [...found].filter(([key, { kept }]) => {
       const old = refs.get(key);
@@ -172,7 +172,7 @@ export class HeldReferences {
     if (!isWhole && changed.length === 0 && gone.length === 0) return;
     const states = this.#access.states(new Int32Array(wordsOf(gone)));
     const isFreed = (_: unknown, i: number) => states[i] === Code.FREED;
-    // From now on, nobody may rely on what the home is about to forget.
+    // Record drops before sending, so that nothing relies on a reference that the home node is about to release.
     for (const [key] of gone) refs.delete(key);
     for (const [key, ref] of changed) if (!ref.kept) refs.set(key, ref);
     known.isBusy = true;
@@ -188,7 +188,7 @@ export class HeldReferences {
       for (const [key, ref] of changed) if ((refs.get(key)?.at ?? 0) < at) refs.set(key, ref);
       known.failures = 0;
     } catch {
-      // The home may have got the request or not. Frees would be lost with the list.
+      // The request may or may not have arrived. Restore the freed refs, since a full list would not repeat the frees.
       for (const [key, ref] of gone.filter(isFreed)) if (!refs.has(key)) refs.set(key, ref);
       this.#resets.add(home);
       known.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, known.failures++);
@@ -210,7 +210,7 @@ export class HeldReferences {
       if (list === undefined) added.set(home, [words]);
       else list.push(words);
     }
-    const telling = [...added].map(async ([home, list]) => {
+    const requests = [...added].map(async ([home, list]) => {
       const refs = joinWords(list, REF_WORDS);
       const at = this.next();
       try {
@@ -220,10 +220,10 @@ export class HeldReferences {
         this.reset(home);
       }
     });
-    await Promise.all(telling);
+    await Promise.all(requests);
   }
 
-  // An update that has read the store's list before must not take them for dropped.
+  // Bumps the refs' sequence numbers, so that an update that scanned the store earlier does not drop them.
   #renew(remotes: Uint32Array): void {
     const at = this.next();
     this.#isStale = true;
@@ -252,13 +252,13 @@ export class HeldReferences {
       failures: 0,
     };
     this.#homes.set(home, none);
-    // An earlier server of this store may have told the home other refs.
+    // A previous server of this store may have reported other refs, so start with a full list.
     this.#resets.add(home);
     return none;
   }
 }
 
-/** The numbers of a server are greater than those of its predecessor. They count from the start of the machine, so no clock matters. */
+/** Starts sequence numbers at the machine's uptime, so they exceed a previous server's regardless of the wall clock. */
 function firstRequest(): number {
   return Math.round(Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]) * 1e6);
 }

@@ -8,19 +8,22 @@ import { ClusterProtocolError } from "./protocol-error.ts";
 
 export const PRESENCE_PATH = "/v1/cluster/presence";
 
-/** An object's state on a node. "unlisted": it has the bytes, and the directory does not know. "other": a promise, a listed copy, or silence. */
+/**
+ * An object's state on a node. "unlisted": held, but not listed in the directory. "ended": freed or lost. "other": a
+ * promise, a listed copy, or no reply.
+ */
 export type Presence = "unlisted" | "ended" | "other";
 
-/** Answers another node's question about one object. @throws ClusterProtocolError */
+/** Handles a peer's presence query for one object. @throws ClusterProtocolError */
 export function presenceOf(access: NodeAccess, copies: Copies, body: unknown): Presence {
   const { refs } = checkRefsMessage(body);
-  if (refs.length !== REF_WORDS) throw new ClusterProtocolError("refs is not one ref");
+  if (refs.length !== REF_WORDS) throw new ClusterProtocolError("refs must hold exactly one ref");
   const [state] = access.states(Int32Array.from(refs));
   if (state === Code.FREED || state === Code.LOST) return "ended";
   return state === 0 && !copies.has(idText(access.refOf(refs))) ? "unlisted" : "other";
 }
 
-/** Asks a node about an object. The directory lists only large copies, so that small pulls cost it nothing. */
+/** Asks a node directly, because the directory lists only large copies, to keep small fetches cheap. */
 export function askPresence(peers: Peers, node: string, refs: Uint32Array): Promise<unknown> {
   return peers.send(node, PRESENCE_PATH, { refs }).catch((): Presence => "other");
 }

@@ -11,8 +11,8 @@ import { HOLDER_LOOKUP_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.t
 import type { Download, Peers } from "./peers.ts";
 import { streamedDownload } from "./streamed-download.ts";
 
-/** Nodes that were looked for in vain and are remembered. */
-const MOST_UNKNOWN = 1000;
+/** Maximum number of unknown node ids remembered. */
+const MAX_UNKNOWN_NODES = 1000;
 
 /** The path of an object's payload. */
 function pathOf({ id, slot, from }: Download): string {
@@ -24,9 +24,9 @@ export class NetworkPeers implements Peers {
   readonly #access: NodeAccess;
   readonly #options: LinkOptions;
   readonly #links = new Map<string, { epoch: string; client: LinkClient }>();
-  /** When nodes left, by the clock that never goes back. */
+  /** Monotonic time at which each node left. */
   readonly #left = new Map<string, number>();
-  /** Nodes that the directory has never listed, and when they were first looked for. */
+  /** When each node that the directory has never listed was first looked up. */
   readonly #unknown = new Map<string, number>();
   #directory: Directory | undefined;
 
@@ -55,20 +55,20 @@ export class NetworkPeers implements Peers {
   }
 
   hasEnded(node: string, since: number): boolean {
-    // The node may have returned after the last renewal.
+    // Require a fresh list: the node may have returned since the last renewal.
     if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
     const time = now();
-    // A node that has just joined is not in this node's list yet.
+    // A node that has just joined may not be listed until the next renewal.
     const left = this.#left.get(node) ?? this.#firstMiss(node, time) + RENEWAL_MS;
-    // After a failure of the directory, all nodes may still be about to register.
+    // After a directory outage, give all nodes time to re-register.
     return time - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
   }
 
-  /** When the node was first looked for in vain. */
+  /** Returns the time of the first failed lookup of a node. */
   #firstMiss(node: string, time: number): number {
     const since = this.#unknown.get(node) ?? time;
-    // Refs can name any number of nodes that never were.
-    if (this.#unknown.size >= MOST_UNKNOWN) this.#unknown.clear();
+    // Bound the map: refs can name any number of nonexistent nodes.
+    if (this.#unknown.size >= MAX_UNKNOWN_NODES) this.#unknown.clear();
     this.#unknown.set(node, since);
     return since;
   }
@@ -82,7 +82,7 @@ export class NetworkPeers implements Peers {
     const link = this.#linkTo(node);
     const { timeoutMs = PEER_REQUEST_TIMEOUT_MS, signal } = options;
     const onTimeout = () => {
-      // The connection may be dead, although nobody has ended it.
+      // The connection may be dead without having been closed, so replace it.
       if (this.#links.get(node)?.client === link) this.#links.delete(node);
       link.close();
       throw new NodeUnavailableError(`the node ${node} does not answer in time`);
@@ -112,7 +112,7 @@ export class NetworkPeers implements Peers {
 
   async holders(id: string): Promise<string[]> {
     try {
-      // Without the directory, the home is the better choice.
+      // If the directory is slow, report no copies and let the caller use the home node.
       const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDER_LOOKUP_TIMEOUT_MS })) ?? [];
       return nodes.map(node => node.id).filter(node => node !== this.#access.number);
     } catch {
@@ -120,7 +120,6 @@ export class NetworkPeers implements Peers {
     }
   }
 
-  /** Ends the connections to other nodes. */
   close(): void {
     for (const { client } of this.#links.values()) client.close();
     this.#links.clear();

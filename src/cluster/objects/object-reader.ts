@@ -9,33 +9,36 @@ import { SPILL_VERIFICATION_TTL_MS, SPILLED_DESCRIBE_TIMEOUT_MS } from "../timeo
 import type { ExportedObjects } from "./exported-objects.ts";
 import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "./messages.ts";
 
-/** The packed objects of one answer. Further ones get a record each. */
+/** Maximum bytes of packed objects per reply. Further objects get a record each. */
 const PACKED_BYTES = 1 << 20;
 
-/** An answer ends after so many refs and buffers. Millions would block both servers until they count as dead. */
-const MOST_PARTS = 32_768;
+/** Maximum refs and buffers per reply. Millions would block both servers long enough to be considered dead. */
+const MAX_PARTS = 32_768;
 
-/** An object with more refs is refused. They take both servers about 5 µs each, during which the directory hears nothing of them. */
-const MOST_REFERENCES = 262_144;
+/** Objects with more refs are refused. Each ref blocks both servers for about 5 µs, delaying directory renewals. */
+const MAX_REFERENCES = 262_144;
 
 /** An object's encoded value and buffers: in memory, or in a file that has been verified. */
 export type Payload = Uint8Array[] | SpilledFile;
 
-/** Reads this node's objects for other nodes. Those on disk stay there, so they push no others out. */
+/** Reads local objects for peers. Spilled objects are read from disk without restoring them, so nothing is evicted. */
 export class ObjectReader {
   readonly #store: Store;
   readonly #exported: ExportedObjects;
   readonly #gathered = new Uint8Array(PACKED_BYTES);
-  /** Whether spilled objects are intact, by their places. */
+  /** Cached verification results, by object id and file position. */
   readonly #verified = new Map<string, Promise<boolean>>();
 
-  /** `store` must be one of `openMessages`. */
+  /** `store` must have been opened with `openMessages`. */
   constructor(store: Store, exported: ExportedObjects) {
     this.#exported = exported;
     this.#store = store;
   }
 
-  /** Describes objects, five words each. Small ones are complete. Those beyond the limit of an answer are "unsealed", so the asker asks again. */
+  /**
+   * Describes the objects in `refs` (five words each), inlining small ones. Objects beyond a reply's limits are
+   * reported as "unsealed", which makes the peer retry.
+   */
   async describe(refs: Uint32Array): Promise<PackedAnswers> {
     const access = this.#store.internals.node;
     const small = new Int32Array(refs.length / REF_WORDS);
@@ -46,18 +49,20 @@ export class ObjectReader {
     }
     const payload = this.#gathered.slice(0, bytes);
     const objects: ObjectAnswer[] = [];
-    const end = now() + SPILLED_DESCRIBE_TIMEOUT_MS;
+    const deadline = now() + SPILLED_DESCRIBE_TIMEOUT_MS;
     let parts = 0;
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
-        parts < MOST_PARTS ? await this.#describe(access.refOf(refs, i * REF_WORDS), end) : { state: "unsealed" };
+        parts < MAX_PARTS ? await this.#describe(access.refOf(refs, i * REF_WORDS), deadline) : { state: "unsealed" };
       if (answer.state === "sealed") parts += answer.buffers.length + answer.references.length / REMOTE_WORDS;
       objects.push(answer);
     }
     return { small, payload, objects };
   }
 
-  /** Calls `work` with an object's payload, which stays until its promise is fulfilled. @throws FreedError, ObjectLostError */
+  /**
+   * Calls `work` with an object's payload, which stays valid until `work` settles. @throws FreedError, ObjectLostError
+   */
   async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>): Promise<void> {
     const isOnDisk = this.#store.internals.server.objectInfo(ref)?.state === "spilled";
     const file = isOnDisk ? await this.#openOrRestore(ref) : undefined;
@@ -68,14 +73,14 @@ export class ObjectReader {
     });
   }
 
-  async #describe(ref: ObjectRef, end: number): Promise<ObjectAnswer> {
+  async #describe(ref: ObjectRef, deadline: number): Promise<ObjectAnswer> {
     try {
       const info = this.#store.internals.server.objectInfo(ref);
-      if (info !== undefined && info.references > MOST_REFERENCES)
-        return { state: "failed", reason: `it has over ${MOST_REFERENCES} refs: split it into several containers` };
+      if (info !== undefined && info.references > MAX_REFERENCES)
+        return { state: "failed", reason: `it has over ${MAX_REFERENCES} refs: split it into several containers` };
       if (info?.state !== "spilled") return this.#describeLeased(ref);
-      // The asker asks again for what is not read from disk in time.
-      const answer = now() < end ? await race(this.#describeSpilled(ref), { timeoutMs: end - now() }) : undefined;
+      // If the disk read is too slow, report "unsealed" so that the peer retries.
+      const answer = now() < deadline ? await race(this.#describeSpilled(ref), { timeoutMs: deadline - now() }) : undefined;
       return answer ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };
@@ -106,12 +111,13 @@ export class ObjectReader {
     }
   }
 
-  // Undefined: the object is in memory now. The restore of a damaged object marks it as lost, and throws.
+  // Opens the spill file, or else restores the object and returns undefined. Restoring a damaged object marks it as
+  // lost and throws.
   async #openOrRestore(ref: ObjectRef): Promise<SpilledFile | undefined> {
     const file = await this.#store.internals.node.openSpilled(ref);
     if (file !== undefined && (await this.#isIntact(ref, file))) return file;
     await file?.close();
-    // A lease of an object on disk would block the event loop while it is read.
+    // Restore asynchronously: leasing a spilled object would block the event loop during the read.
     await this.#exported.restoring(ref, () => this.#store.get(ref));
     return undefined;
   }

@@ -1,6 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { nextTurn, startTimeout } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { flushHeaders, plainEndpointsOf } from "../../engine/response-socket.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../native/layout.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
@@ -12,7 +13,7 @@ import type { Traffic } from "./traffic.ts";
 
 const SUM_BYTES = 8;
 
-/** From this size on, a thread of the core sends a payload. */
+/** Payloads of at least this size are sent by a thread in the core. */
 const THREAD_BYTES = 2 * CHUNK_BYTES;
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -30,7 +31,7 @@ export class PayloadSender {
     this.#traffic = traffic;
   }
 
-  /** Resolves when the system no longer reads the object's memory. @throws FreedError, ObjectLostError */
+  /** Resolves once the kernel no longer references the object's memory. @throws FreedError, ObjectLostError */
   send(node: string, response: ServerResponse, ref: ObjectRef, from: number): Promise<void> {
     return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), async payload => {
       const isInMemory = Array.isArray(payload);
@@ -47,12 +48,12 @@ export class PayloadSender {
       const { socket } = response.req;
       const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, payload, from, sums));
       if (!isSent) await this.#write(node, response, chunksOf(payload, from), from, sums);
-      // The connection's queues refer to the object's pages. The server closes it when it has been idle for too long.
+      // The socket's queues still reference the object's pages, so wait for it to close, at the latest on idle timeout.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     });
   }
 
-  // False: the payload must be written in another way.
+  // Returns false if the core cannot use this socket, in which case the caller must write the payload.
   async #sendByThread(
     node: string,
     response: ServerResponse,
@@ -60,24 +61,20 @@ export class PayloadSender {
     offset: number,
     { words: sums }: ObjectSums,
   ): Promise<boolean> {
-    const { remoteAddress: host, remotePort: port, localPort: ownPort } = response.socket ?? {};
-    // For a plain socket, `encrypted` is false in Bun 1.4 and undefined in Bun 1.5.
-    const isPlain = (response.socket as { encrypted?: boolean } | null)?.encrypted !== true;
-    if (host === undefined || port === undefined || ownPort === undefined || !isPlain) return false;
+    const endpoints = plainEndpointsOf(response);
+    if (endpoints === undefined) return false;
     const closing = new AbortController();
     const closed = new Promise<void>(resolve => response.once("close", resolve));
     response.once("close", () => closing.abort());
-    response.flushHeaders();
-    // The head leaves this process at the end of a turn of the event loop.
-    await nextTurn();
+    await flushHeaders(response);
     try {
       closing.signal.throwIfAborted();
-      const transfer = { host, port, ownPort, parts, sums, offset, idleMs: UPLOAD_STALL_TIMEOUT_MS };
+      const transfer = { ...endpoints, parts, sums, offset, idleMs: UPLOAD_STALL_TIMEOUT_MS };
       const progress = (bytes: number) => this.#traffic.addSent(node, bytes);
       if (!(await this.#access.upload(transfer, closing.signal, progress))) return false;
       response.end(new Uint8Array(sums.slice(-1).buffer));
     } catch {
-      // The other node continues with the next holder.
+      // The peer resumes from another holder.
       response.destroy();
     }
     await closed;
@@ -103,9 +100,9 @@ export class PayloadSender {
     let number = from / CHUNK_BYTES;
     try {
       for await (const chunk of chunks) {
-        // While the other node keeps up, nothing else here returns to the event loop.
+        // Yield explicitly: with a fast peer, nothing else in this loop returns to the event loop.
         if (number > from / CHUNK_BYTES) await nextTurn();
-        // The system sends the last chunk while this one is read and summed.
+        // Read and checksum this chunk while the kernel is still sending the previous one.
         const sum = sums.get(number++, () => this.#access.checksum(chunk));
         while (isFull && !isClosed) await change();
         if (isClosed) break;
@@ -117,7 +114,7 @@ export class PayloadSender {
       }
       response.end();
     } catch {
-      // The other node continues with the next holder.
+      // The peer resumes from another holder.
       response.destroy();
     }
     while (!isClosed) await change();

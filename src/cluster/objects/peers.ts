@@ -1,33 +1,33 @@
 import type { Destination } from "../../native/receive.ts";
 
-/** Where a download begins and goes. */
+/** Source and destination of a payload download. */
 export interface Download {
-  /** The object's slot on the node that is asked; 0: not known. */
+  /** The object's slot on the source node, or 0 if unknown. */
   readonly slot: number;
-  /** Its id as 32 hexadecimal digits. */
+  /** The object id, as 32 hexadecimal digits. */
   readonly id: string;
   readonly destinations: readonly Destination[];
-  /** Bytes that are there already, a multiple of CHUNK_BYTES. */
+  /** Offset to resume from, a multiple of CHUNK_BYTES. */
   readonly from: number;
   /** Bytes of the whole payload. */
   readonly bytes: number;
 }
 
-/** The other nodes of a cluster, as the parts of a node use them. Nodes are named by their numbers in refs. */
+/** Access to the other nodes of the cluster, identified by node id. */
 export interface Peers {
   /** Whether the directory lists the node. */
   isAlive(node: string): boolean;
-  /** Whether the node has left for good, by a list of the directory from `since` or later. False while nobody can tell. */
+  /** Whether the node is permanently gone, according to a node list from `since` or later. False if still unknown. */
   hasEnded(node: string, since: number): boolean;
-  /** Sends a message, and returns the answer. @throws NodeUnavailableError */
+  /** Sends a message and returns the reply. @throws NodeUnavailableError */
   send(
     node: string,
     path: string,
     body: unknown,
     options?: { timeoutMs?: number; signal?: AbortSignal },
   ): Promise<unknown>;
-  /** Receives an object's payload in place. Returns how many of its bytes are there and right: less than all if the node failed. */
+  /** Downloads a payload into its destinations. Returns the verified length, which falls short if the node failed. */
   download(node: string, download: Download, signal: AbortSignal): Promise<number>;
-  /** The living nodes that have a copy of an object, besides its home. */
+  /** The live nodes, other than its home, that hold a copy of an object. */
   holders(id: string): Promise<string[]>;
 }

@@ -4,7 +4,7 @@ import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { PUBLISHED_OBJECT_POLL_MS } from "../timeouts.ts";
 
-/** The part of the directory that this needs. */
+/** The directory operations that PublishedNames uses. */
 export interface NameList {
   unpublish(name: string): Promise<boolean>;
   /** Whether another node has a copy of the object. */
@@ -13,10 +13,10 @@ export interface NameList {
 
 interface Named {
   readonly ref: ObjectRef;
-  nextLook: number;
+  nextCheckAt: number;
 }
 
-/** The names that this node has published for its own objects. They end with the objects. */
+/** Names published for this node's objects. A name is removed once its object is gone. */
 export class PublishedNames {
   readonly #store: Store;
   readonly #list: NameList;
@@ -30,20 +30,20 @@ export class PublishedNames {
 
   add(name: string, ref: ObjectRef): void {
     this.#endedTotal = -1;
-    this.#names.set(name, { ref, nextLook: 0 });
+    this.#names.set(name, { ref, nextCheckAt: 0 });
   }
 
   delete(name: string): void {
     this.#names.delete(name);
   }
 
-  /** A program of this node may publish a name again after its object has ended. */
+  /** Unpublishes `name` if its object is gone, so that it can be reused without waiting for the next update. */
   async beforePublish(name: string): Promise<void> {
     const named = this.#names.get(name);
     if (named !== undefined && this.#ended([named])[0] !== undefined) await this.#list.unpublish(name);
   }
 
-  /** Ends the names of objects that have ended. `endedTotal`: a count that grows with each freed or evicted object of the store. */
+  /** Unpublishes names whose objects are gone. `endedTotal` is the store's count of freed and evicted objects. */
   update(endedTotal: number): void {
     if (this.#names.size === 0 || endedTotal === this.#endedTotal) return;
     this.#endedTotal = endedTotal;
@@ -55,15 +55,15 @@ export class PublishedNames {
   async #end(name: string, named: Named, code: number): Promise<void> {
     if (code === Code.LOST) {
       this.#endedTotal = -1;
-      if (now() < named.nextLook) return;
-      named.nextLook = now() + PUBLISHED_OBJECT_POLL_MS;
+      if (now() < named.nextCheckAt) return;
+      named.nextCheckAt = now() + PUBLISHED_OBJECT_POLL_MS;
       if (await this.#list.hasCopy(idText(named.ref))) return;
     }
-    // The name may have a new object by now.
+    // The name may have been rebound in the meantime.
     if (this.#names.get(name) === named) await this.#list.unpublish(name);
   }
 
-  // FREED or LOST for each object that has ended.
+  // Returns FREED or LOST for each object that is gone, and undefined for the others.
   #ended(named: readonly Named[]): (number | undefined)[] {
     const words = named.flatMap(({ ref: { slot, a, b, c, d } }) => [slot, a, b, c, d]);
     const states = this.#store.internals.node.states(Int32Array.from(words));

@@ -5,10 +5,10 @@ import { REF_WORDS } from "./messages.ts";
 import type { Peers } from "./peers.ts";
 import { joinWords, refKey } from "./ref-key.ts";
 
-/** The objects that one node waits for. It asks for others again after a pause. */
-const MOST_WAITING = 10_000;
+/** Maximum objects watched per peer. For the rest, the peer relies on its retries. */
+const MAX_WAITING = 10_000;
 
-/** Tells other nodes when objects are there for which they have asked too early. */
+/** Notifies peers when objects that they requested too early become available. */
 export class ReadyNotices {
   readonly #store: Store;
   readonly #peers: Peers;
@@ -24,7 +24,7 @@ export class ReadyNotices {
   add(node: string, refs: readonly Uint32Array[]): void {
     const waiting = this.#waiting.get(node) ?? new Set();
     this.#waiting.set(node, waiting);
-    const added = refs.filter(words => waiting.size < MOST_WAITING && !waiting.has(refKey(words)));
+    const added = refs.filter(words => waiting.size < MAX_WAITING && !waiting.has(refKey(words)));
     for (const words of added) waiting.add(refKey(words));
     if (added.length > 0) void this.#wait(node, added);
   }
@@ -37,11 +37,11 @@ export class ReadyNotices {
     const { signal } = this.#stop;
     const waiting = this.#waiting.get(node)!;
     const words = new Map(refs.map(ref => [this.#store.internals.node.refOf(ref), ref]));
-    const end = now() + READY_WATCH_TIMEOUT_MS;
+    const deadline = now() + READY_WATCH_TIMEOUT_MS;
     let pending = [...words.keys()];
     try {
       while (pending.length > 0 && this.#peers.isAlive(node)) {
-        const timeoutMs = Math.max(0, end - now());
+        const timeoutMs = Math.max(0, deadline - now());
         const found = await this.#store.wait(pending, { count: 1, timeoutMs, signal });
         if (found.ready.length === 0) break;
         pending = found.pending;
@@ -51,7 +51,7 @@ export class ReadyNotices {
         await this.#peers.send(node, "/v1/cluster/ready", message, { timeoutMs: READY_NOTICE_TIMEOUT_MS, signal });
       }
     } catch {
-      // The other node asks again.
+      // Best effort: the peer retries by itself.
     }
     for (const ref of pending) waiting.delete(refKey(words.get(ref)!));
   }

@@ -1,4 +1,4 @@
-/** Returns an id as a short text, for maps of many objects. `at`: the place of the slot before it. */
+/** Packs an object id into a short string for use as a map key. `at` is the index of the ref's first word, its slot. */
 export function refKey(words: ArrayLike<number>, at = 0): string {
   const [a, b, c, d] = [words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!];
   return String.fromCharCode(a & 0xffff, a >>> 16, b & 0xffff, b >>> 16, c & 0xffff, c >>> 16, d & 0xffff, d >>> 16);
@@ -8,7 +8,7 @@ export function refKey(words: ArrayLike<number>, at = 0): string {
 export function joinWords(parts: readonly ArrayLike<number>[], size: number): Uint32Array {
   const words = new Uint32Array(parts.length * size);
   let at = 0;
-  // A call of `set` for each part would take longer than the copy.
+  // A plain loop is faster than calling `set` for such short parts.
   for (const part of parts) for (let i = 0; i < size; i++) words[at++] = part[i]!;
   return words;
 }

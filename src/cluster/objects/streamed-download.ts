@@ -6,7 +6,7 @@ import { DOWNLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
 
 const SUM_BYTES = 8;
 
-/** Fills destinations one after another, from an offset on. */
+/** Writes sequentially across several destinations, starting at an offset. */
 class Filler {
   readonly #views: Uint8Array[];
   #at = 0;
@@ -33,8 +33,8 @@ class Filler {
 }
 
 /**
- * Receives a payload over TLS, which the core's threads cannot speak. Returns how many of its bytes are there and right. `open` sends the
- * request.
+ * Downloads a payload over TLS, which the core's threads don't support. `open` sends the request. Returns the number of
+ * bytes received and verified.
  */
 export async function streamedDownload(
   access: NodeAccess,
@@ -71,7 +71,7 @@ export async function streamedDownload(
       }
     }
   } catch {
-    // The next node continues where this one failed.
+    // The caller resumes from another holder.
   } finally {
     timer.cancel();
   }

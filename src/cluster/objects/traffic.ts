@@ -1,10 +1,10 @@
-/** Bytes of objects between this node and others, since its server started. */
+/** Object bytes exchanged with peers since the server started. */
 export interface TrafficBytes {
   readonly sentBytes: number;
   readonly receivedBytes: number;
 }
 
-/** Counts the bytes of objects by node. */
+/** Counts transferred object bytes per peer. */
 export class Traffic {
   readonly #nodes = new Map<string, { sentBytes: number; receivedBytes: number }>();
 

@@ -12,7 +12,7 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/scheduler/job.ts";
 import { isPlain } from "../../tasks/scheduler/job-queue.ts";
 import type { NodeService } from "../node-service.ts";
-import type { Report } from "../objects/report.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
 import { NODE_POLL_MS, PEER_RETRY_MS } from "../timeouts.ts";
 import { bestNodeFor, bytesHere, decidingRefs } from "./locality.ts";
 import type { ModuleTexts } from "./module-texts.ts";
@@ -22,52 +22,52 @@ import { RemoteExecutor } from "./remote-executor.ts";
 import { Sequencer } from "./sequencer.ts";
 import { ASK_LOAD, checkNumbers, checkRequest, TaskPath, type TaskRequests } from "./task-messages.ts";
 
-/** The tasks of a store that is a node of a cluster. They run where their parameters are, or where workers are idle. */
+/** Places tasks across the cluster: on the node that holds their arguments, or on one with idle workers. */
 export class ClusterTasks implements Placement {
   readonly #node: NodeService;
   readonly #store: Store;
   readonly #host: TaskHost;
   readonly #texts: ModuleTexts;
-  readonly #away: RemoteDispatcher;
-  readonly #guests: RemoteExecutor;
-  readonly #look: Timeout;
+  readonly #dispatcher: RemoteDispatcher;
+  readonly #executor: RemoteExecutor;
+  readonly #timer: Timeout;
   readonly #offers: Offers;
-  /** The jobs that wait for their places, by program. Another node may have to answer first. */
-  readonly #lines = new Map<number, Sequencer>();
-  /** Counts the jobs that this node cannot run, so that the others take turns. */
+  /** Keeps each client's jobs in order while they await placement, which may need a reply from a peer. */
+  readonly #sequencers = new Map<number, Sequencer>();
+  /** Round-robin counter for jobs that this node cannot run. */
   #turn = 0;
   #isStopped = false;
 
-  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: Report) {
+  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: ErrorLog) {
     this.#node = node;
     this.#store = store;
     this.#host = host;
     this.#texts = texts;
-    this.#away = new RemoteDispatcher(node, store, host, texts, log, job => void this.#place(job, node.number));
-    this.#guests = new RemoteExecutor(node, store, host, rules, texts, log);
-    this.#offers = new Offers(node, host.scheduler, this.#away, this.#guests);
+    this.#dispatcher = new RemoteDispatcher(node, store, host, texts, log, job => void this.#place(job, node.number));
+    this.#executor = new RemoteExecutor(node, store, host, rules, texts, log);
+    this.#offers = new Offers(node, host.scheduler, this.#dispatcher, this.#executor);
     node.onActorLost = name => host.loseActorName(name);
-    this.#look = startInterval(() => {
-      const living = new Set(node.others);
-      this.#guests.removeOthers(living);
-      this.#offers.update(living);
-      this.#away.absent.update(living, job => void this.#place(job, node.number));
-      // A node that does not answer is asked again.
-      this.#away.update(living).catch(() => undefined);
+    this.#timer = startInterval(() => {
+      const live = new Set(node.others);
+      this.#executor.removeOthers(live);
+      this.#offers.update(live);
+      this.#dispatcher.absent.update(live, job => void this.#place(job, node.number));
+      // A peer that does not reply is polled again next time.
+      this.#dispatcher.update(live).catch(() => undefined);
     }, NODE_POLL_MS);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#offers.stop();
-    this.#guests.stop();
-    this.#look.cancel();
+    this.#executor.stop();
+    this.#timer.cancel();
     this.#texts.clear();
   }
 
   /** See `RemoteExecutor.settled`. */
   settled(end: number): Promise<void> {
-    return this.#guests.settled(end);
+    return this.#executor.settled(end);
   }
 
   get node(): string {
@@ -87,7 +87,7 @@ export class ClusterTasks implements Placement {
         const [number] = checkNumbers(await this.#node.ask(node, TaskPath.FIND_ACTOR, [name]));
         return number === undefined ? undefined : { number, node };
       }
-      // The node has just joined. This one learns its address with the next renewal.
+      // The node has just joined; its address arrives with the next directory renewal.
       await sleep(PEER_RETRY_MS);
     }
   }
@@ -101,11 +101,11 @@ export class ClusterTasks implements Placement {
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    this.#away.callActor(actor, method, args, result);
+    this.#dispatcher.callActor(actor, method, args, result);
   }
 
   cancelCall(result: ObjectRef): void {
-    this.#away.cancelCall(result);
+    this.#dispatcher.cancelCall(result);
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
@@ -127,7 +127,7 @@ export class ClusterTasks implements Placement {
     void this.#openGate(node, gate, goesOn);
   }
 
-  // The generator would wait for ever if this message got lost.
+  // Retries, because the generator would wait forever if this message were lost.
   async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
     while (!this.#isStopped && this.#node.others.includes(node)) {
       const isOpen = await this.#node.ask(node, TaskPath.GATE, { gate, goesOn }).then(
@@ -146,66 +146,66 @@ export class ClusterTasks implements Placement {
 
   readonly #handlers: Handlers<TaskRequests, [peer: string], unknown> = {
     [TaskPath.IDLE]: message => {
-      const load = this.#guests.isOpen ? this.#offers.ownLoad : NO_LOAD;
+      const load = this.#executor.isOpen ? this.#offers.ownLoad : NO_LOAD;
       return message === ASK_LOAD ? load : load.idle;
     },
     [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.server.parse(ref))),
-    [TaskPath.RUN]: (calls, peer) => this.#guests.run(peer, calls),
+    [TaskPath.RUN]: (calls, peer) => this.#executor.run(peer, calls),
     [TaskPath.DONE]: (calls, peer) => {
-      this.#away.finish(peer, calls);
+      this.#dispatcher.finish(peer, calls);
       this.#offers.onDone(peer);
     },
-    [TaskPath.STATES]: (calls, peer) => this.#guests.states(peer, calls),
-    [TaskPath.CANCEL]: (calls, peer) => this.#guests.cancel(peer, calls),
-    [TaskPath.ENDED]: (clients, peer) => this.#guests.endPrograms(peer, clients),
+    [TaskPath.STATES]: (calls, peer) => this.#executor.states(peer, calls),
+    [TaskPath.CANCEL]: (calls, peer) => this.#executor.cancel(peer, calls),
+    [TaskPath.ENDED]: (clients, peer) => this.#executor.endPrograms(peer, clients),
     [TaskPath.GATE]: ({ gate, goesOn }) => openGate(this.#store, ObjectRef.parse(gate), goesOn),
     [TaskPath.FIND_ACTOR]: names => names.flatMap(name => this.#host.findOwnActor(name)?.number ?? []),
-    [TaskPath.CALL_ACTOR]: (calls, peer) => this.#guests.callActors(peer, calls),
+    [TaskPath.CALL_ACTOR]: (calls, peer) => this.#executor.callActors(peer, calls),
     [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
     [TaskPath.KEEP]: refs => refs.some(ref => this.#host.keeps(ObjectRef.parse(ref))),
   };
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     const { scheduler } = this.#host;
-    // Later calls with its results wait for the job, so it must be known before its place is.
+    // Register the job before placing it, because later calls that use its results wait for it.
     const job = scheduler.addAway(call, owner, parent);
     const ends = decidingRefs(call)
-      .filter(ref => this.#isOpen(ref))
-      .map(ref => this.#away.callEnded(ref) ?? scheduler.ended(ref));
-    if (ends.length === 0) void this.#placeInTurn(job, owner);
-    else void Promise.all(ends).then(() => this.#placeInTurn(job, owner));
+      .filter(ref => this.#isPending(ref))
+      .map(ref => this.#dispatcher.callEnded(ref) ?? scheduler.ended(ref));
+    if (ends.length === 0) void this.#placeInOrder(job, owner);
+    else void Promise.all(ends).then(() => this.#placeInOrder(job, owner));
   }
 
   isPlacing(owner: number): boolean {
-    return this.#lines.has(owner);
+    return this.#sequencers.has(owner);
   }
 
-  async #placeInTurn(job: Job, owner: number): Promise<void> {
-    const inTurn = this.#lineOf(owner).join();
+  async #placeInOrder(job: Job, owner: number): Promise<void> {
+    const inOrder = this.#sequencerOf(owner).join();
     const best = await bestNodeFor(job.call, this.#store, this.#node).catch(() => this.#node.number);
-    inTurn(() => void this.#place(job, best));
+    inOrder(() => void this.#place(job, best));
   }
 
-  // Tries the best node first, and others only if this one lacks what the job needs.
+  // Tries the best node, and the others only if this node lacks the resources for the job.
   async #place(job: Job, best: string): Promise<void> {
     const { scheduler } = this.#host;
-    const { absent } = this.#away;
+    const { absent } = this.#dispatcher;
     const canRun = scheduler.canRun(job.call);
-    const others = canRun ? [best] : [best, ...this.#inTurn().filter(node => node !== best)];
-    const isPossible = (node: string) => this.#node.others.includes(node) && this.#away.isPossible(node, job);
+    const others = canRun ? [best] : [best, ...this.#rotatedPeers().filter(node => node !== best)];
+    const isPossible = (node: string) => this.#node.others.includes(node) && this.#dispatcher.isPossible(node, job);
     for (const node of others) {
       if (job.state !== "away" || job.isCancelled) break;
       if (!isPossible(node) || absent.has(node)) continue;
       if (isPlain(job) && job.call.near === undefined) return this.#offers.add(job, node);
-      if ((await this.#away.send(node, [job])).length === 0) return;
+      if ((await this.#dispatcher.send(node, [job])).length === 0) return;
     }
     if (!canRun && !job.isCancelled && others.some(node => isPossible(node) && absent.has(node)))
       return absent.postpone(job);
-    scheduler.keep(job, { refusal: canRun ? "" : noNodeFor(job, this.#away.refusalOf(job)) });
+    scheduler.keep(job, { refusal: canRun ? "" : noNodeFor(job, this.#dispatcher.refusalOf(job)) });
     this.onWaiting();
   }
 
-  #inTurn(): string[] {
+  #rotatedPeers(): string[] {
     const { others } = this.#node;
     const first = this.#turn++ % Math.max(1, others.length);
     return [...others.slice(first), ...others.slice(0, first)];
@@ -215,27 +215,27 @@ export class ClusterTasks implements Placement {
     this.#offers.onWaiting();
   }
 
-  // Nobody knows where a result will be before its task has ended.
-  #isOpen(ref: ObjectRef): boolean {
+  // Whether `ref` is a pending result, whose location is unknown until its task finishes.
+  #isPending(ref: ObjectRef): boolean {
     return (
       this.#store.internals.originOf(ref)?.node === this.#node.number &&
       this.#store.internals.node.isPromised(wordsOf(ref))
     );
   }
 
-  #lineOf(owner: number): Sequencer {
-    const line = this.#lines.get(owner) ?? new Sequencer(() => this.#lines.delete(owner));
-    this.#lines.set(owner, line);
-    return line;
+  #sequencerOf(owner: number): Sequencer {
+    const sequencer = this.#sequencers.get(owner) ?? new Sequencer(() => this.#sequencers.delete(owner));
+    this.#sequencers.set(owner, sequencer);
+    return sequencer;
   }
 }
 
-/** The error of a job that needs more than this node has. `refusals`: why other nodes do not run its module. */
+/** Error message for a job that no node has the resources for. `refusals` says why peers rejected its module. */
 function noNodeFor({ call: { task, options } }: Job, refusals: string): string {
   const { cpus = 1, resources = {} } = options;
   const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);
   const needs = [...(cpus > 1 ? [`${cpus} workers`] : []), ...amounts].join(" and ");
-  if (refusals !== "") return `${refusals} Task "${task}" needs ${needs}, which no other living node has.`;
-  const advice = "Look at `plasmid nodes`: a node leaves that list when it ends or loses the directory.";
-  return `Task "${task}" needs ${needs}, which no living node has. ${advice}`;
+  if (refusals !== "") return `${refusals} Task "${task}" needs ${needs}, which no other live node has.`;
+  const advice = "Check `plasmid nodes`: a node drops off that list when it stops or cannot reach the directory.";
+  return `Task "${task}" needs ${needs}, which no live node has. ${advice}`;
 }

@@ -4,15 +4,15 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { NodeService } from "../node-service.ts";
 import { checkNumbers, TaskPath } from "./task-messages.ts";
 
-/** A shorter list of parameters costs no more than the message about its call. */
+/** Argument lists up to this size don't affect placement: sending them costs no more than the call message. */
 const SHORT_LIST_BYTES = 4096;
 
-/** The refs that decide about the place of a call. */
+/** The refs that determine where a call runs. */
 export function decidingRefs({ needs = [], near }: TaskCall): readonly ObjectRef[] {
   return near === undefined ? needs : [near];
 }
 
-/** The size of an object; 0 if this node does not have its bytes. */
+/** An object's size, or 0 if this node does not hold its data. */
 export function bytesHere(store: Store, ref: ObjectRef): number {
   try {
     const info = store.internals.server.objectInfo(ref);
@@ -22,16 +22,16 @@ export function bytesHere(store: Store, ref: ObjectRef): number {
   }
 }
 
-/** The node that has most bytes of a call's parameters. @throws (rejects) if another node does not tell its sizes */
+/** Returns the node that holds the most bytes of a call's arguments. @throws (rejects) if a size query fails */
 export async function bestNodeFor(call: TaskCall, store: Store, node: NodeService): Promise<string> {
   const own = node.number;
   const listBytes = bytesHere(store, call.args);
-  let most = { node: own, bytes: listBytes > SHORT_LIST_BYTES ? listBytes : 0 };
+  let best = { node: own, bytes: listBytes > SHORT_LIST_BYTES ? listBytes : 0 };
   const elsewhere = new Map<string, ObjectRef[]>();
   for (const ref of decidingRefs(call)) {
     const home = store.internals.originOf(ref)?.node ?? own;
     const here = bytesHere(store, ref);
-    if (home === own || here > 0) most.bytes += here;
+    if (home === own || here > 0) best.bytes += here;
     else elsewhere.set(home, [...(elsewhere.get(home) ?? []), ref]);
   }
   if (call.near !== undefined) return [...elsewhere.keys()][0] ?? own;
@@ -39,8 +39,8 @@ export async function bestNodeFor(call: TaskCall, store: Store, node: NodeServic
     [...elsewhere].map(async ([other, refs]) => {
       const sizes = checkNumbers(await node.ask(other, TaskPath.BYTES, refs.map(String)));
       const bytes = sizes.reduce((sum, size) => sum + size, 0);
-      if (bytes > most.bytes) most = { node: other, bytes };
+      if (bytes > best.bytes) best = { node: other, bytes };
     }),
   );
-  return most.node;
+  return best.node;
 }

@@ -13,23 +13,23 @@ import { dirname, join, resolve } from "node:path";
 import { now } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 
-/** The name of this package in imports. A bundle leaves it out: a worker has one copy, which knows the tasks. */
+/** This package's import name. It is external to bundles, so that tasks register with the worker's single copy. */
 const PACKAGE = "plasmid-store";
 
-const FOLDER = /^plasmid-modules-(\d+)-/;
+const BUNDLE_DIRECTORY = /^plasmid-modules-(\d+)-/;
 
 const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
 
-/** Finds the name of the package to which a file belongs. */
+/** Extracts the package name from a path under node_modules. */
 const PACKAGE_OF = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//s;
 
-/** A module finds its tasks by its own path, so it keeps that in a bundle. */
+/** Tasks are identified by their module's path, so preserve `import.meta.path` when bundling. */
 function withOwnPath(text: string, path: string): string {
   const meta = `({ __proto__: import.meta, path: ${JSON.stringify(path)} },`;
   return text.replace(/\(\s*import\.meta\s*,/g, meta);
 }
 
-/** Stacks name the files of a bundle as its source map does. Relative paths would lead into the folder of bundles. */
+/** Makes source map paths absolute. In stack traces, relative ones would point into the bundle directory. */
 function withFullSources(bundle: string): string {
   const at = bundle.lastIndexOf(SOURCE_MAP) + SOURCE_MAP.length;
   const map = JSON.parse(Buffer.from(bundle.slice(at), "base64").toString()) as { sources: string[] };
@@ -37,121 +37,124 @@ function withFullSources(bundle: string): string {
   return `${bundle.slice(0, at)}${Buffer.from(JSON.stringify(map)).toString("base64")}\n`;
 }
 
-/** The bundle of another node, which workers can import when it has arrived. */
+/** A bundle from another node. Workers can import `path` once `arrived` resolves. */
 export interface BundleFile {
   readonly path: string;
   readonly arrived: Promise<void>;
 }
 
-/** The versions of modules, and bundles for nodes that do not have them. */
+/** Computes module versions, and builds and stores bundles for nodes that lack a module. */
 export class ModuleTexts {
   readonly #versions = new Map<string, { readonly version: string; readonly at: number }>();
   readonly #bundles = new Map<string, Promise<string>>();
-  /** The bundles of other nodes as files, by module and version. */
+  /** Bundles received from other nodes, by version and module. */
   readonly #files = new Map<string, BundleFile>();
-  /** The last hash of each file that a version has included. */
+  /** The last seen hash of each scanned file, for detecting edits. */
   readonly #hashes = new Map<string, number | bigint>();
   #edits = 0;
-  #folder: string | undefined;
+  #directory: string | undefined;
 
-  /** A hash of the texts of a module and of its own imports; an empty text without the module. */
+  /** Returns a hash of a module's source and its relative imports, or "" if the module does not exist. */
   versionOf(module: string): string {
     const known = this.#versions.get(module);
     if (known !== undefined && now() - known.at < timeouts.moduleVersionMs) return known.version;
-    const texts = textsOf(module);
-    for (const [path, text] of texts) {
+    const sources = readSources(module);
+    for (const [path, text] of sources) {
       const hash = Bun.hash(text);
       if ((this.#hashes.get(path) ?? hash) !== hash) this.#edits++;
       this.#hashes.set(path, hash);
     }
-    const version = versionOf(texts);
-    // Timed from the end of the scan: after one that outlasts the interval, every call would otherwise scan again.
+    const version = versionOf(sources);
+    // Timestamp the end of the scan. Otherwise a scan slower than the cache lifetime would rerun on every call.
     this.#versions.set(module, { version, at: now() });
     return version;
   }
 
-  /** Looks at a module, and returns the number of edits in all modules so far. A module may import a file that a worker has from another one. */
+  /**
+   * Rescans a module and returns the number of edits seen in all modules. The count is global because modules can share
+   * imports that a worker has already loaded.
+   */
   editsWith(module: string): number {
     this.versionOf(module);
     return this.#edits;
   }
 
-  /** The text of a module with all that it imports. @throws (rejects) with the names of packages and files that cannot be bundled */
+  /** Bundles a module with its imports. @throws (rejects) naming the packages or files that cannot be bundled */
   bundleOf(module: string, version: string): Promise<string> {
     const key = `${version} ${module}`;
     let bundle = this.#bundles.get(key);
     if (bundle === undefined) {
       bundle = build(module);
       this.#bundles.set(key, bundle);
-      // The installation of a missing package does not change the version.
+      // Don't cache failures: installing a missing package does not change the version.
       bundle.catch(() => this.#bundles.delete(key));
     }
     return bundle;
   }
 
-  /** The file with the bundle that another node has sent. */
+  /** Returns a bundle that another node has already sent. */
   fileOf(module: string, version: string): BundleFile | undefined {
     return this.#files.get(`${version} ${module}`);
   }
 
-  /** Writes a bundle to a file that workers can import. `packageFolder`: the package that they use. */
-  keep(module: string, version: string, fetch: () => Promise<string>, packageFolder: string): BundleFile {
-    if (this.#folder === undefined) {
-      removeLeftFolders();
-      this.#folder = mkdtempSync(join(tmpdir(), `plasmid-modules-${process.pid}-`));
-      mkdirSync(join(this.#folder, "node_modules"));
-      symlinkSync(packageFolder, join(this.#folder, "node_modules", PACKAGE));
+  /** Fetches a bundle into a file that workers can import. `packageDirectory` is the copy of this package they use. */
+  keep(module: string, version: string, fetch: () => Promise<string>, packageDirectory: string): BundleFile {
+    if (this.#directory === undefined) {
+      removeStaleDirectories();
+      this.#directory = mkdtempSync(join(tmpdir(), `plasmid-modules-${process.pid}-`));
+      mkdirSync(join(this.#directory, "node_modules"));
+      symlinkSync(packageDirectory, join(this.#directory, "node_modules", PACKAGE));
     }
     const key = `${version} ${module}`;
-    const path = join(this.#folder, `${Bun.SHA256.hash(key, "hex")}.js`);
+    const path = join(this.#directory, `${Bun.SHA256.hash(key, "hex")}.js`);
     const file = { path, arrived: fetch().then(bundle => writeFileSync(path, bundle, { mode: 0o600 })) };
     this.#files.set(key, file);
-    // The next call brings it again.
+    // On failure, the next call fetches it again.
     file.arrived.catch(() => this.#files.delete(key));
     return file;
   }
 
   clear(): void {
-    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
-    this.#folder = undefined;
+    if (this.#directory !== undefined) rmSync(this.#directory, { recursive: true, force: true });
+    this.#directory = undefined;
     this.#files.clear();
   }
 }
 
-/** Removes the folders of killed servers. */
-function removeLeftFolders(): void {
+/** Removes bundle directories left behind by killed servers. */
+function removeStaleDirectories(): void {
   for (const name of readdirSync(tmpdir())) {
-    const pid = FOLDER.exec(name)?.[1];
+    const pid = BUNDLE_DIRECTORY.exec(name)?.[1];
     if (pid !== undefined && !existsSync(`/proc/${pid}`))
       rmSync(join(tmpdir(), name), { recursive: true, force: true });
   }
 }
 
-/** The texts of a module and of its own imports; none without the module. */
-function textsOf(module: string): Map<string, string> {
-  const texts = new Map<string, string>();
+/** Reads a module and its relative imports, by path. Empty if the module does not exist. */
+function readSources(module: string): Map<string, string> {
+  const sources = new Map<string, string>();
   const open = [module];
   for (let path = open.pop(); path !== undefined; path = open.pop()) {
-    if (texts.has(path)) continue;
+    if (sources.has(path)) continue;
     try {
       const text = readFileSync(path, "utf8");
-      texts.set(path, text);
+      sources.set(path, text);
       open.push(...importsOf(path, text));
     } catch {
       if (path === module) return new Map();
     }
   }
-  return texts;
+  return sources;
 }
 
-function versionOf(texts: ReadonlyMap<string, string>): string {
-  if (texts.size === 0) return "";
+function versionOf(sources: ReadonlyMap<string, string>): string {
+  if (sources.size === 0) return "";
   const hasher = new Bun.CryptoHasher("sha256");
-  for (const [path, text] of [...texts].sort(([a], [b]) => (a < b ? -1 : 1))) hasher.update(`${path}\n${text}\n`);
+  for (const [path, text] of [...sources].sort(([a], [b]) => (a < b ? -1 : 1))) hasher.update(`${path}\n${text}\n`);
   return hasher.digest("hex");
 }
 
-/** The modules beside this one that it imports. Packages belong to the installation. */
+/** Resolves a module's relative imports. Packages are considered part of the installation. */
 function importsOf(path: string, text: string): string[] {
   const loader = /\.([cm]?[jt]sx?)$/.exec(path)?.[1]?.replace(/^[cm]/, "");
   if (loader === undefined) return [];
@@ -180,23 +183,23 @@ async function build(module: string): Promise<string> {
       },
     ],
   });
-  if (natives.size > 0) throw new Error(`${module} needs native code, which cannot travel: ${[...natives].join(", ")}`);
+  if (natives.size > 0) throw new Error(`${module} needs native code, which cannot be sent to another node: ${[...natives].join(", ")}`);
   if (!success) throw new Error(`${module} cannot be bundled: ${logs.map(({ message }) => message).join("; ")}`);
   const assets = outputs.filter(({ kind }) => kind === "asset").map(({ path }) => path);
   if (assets.length === 0) return withFullSources(await outputs[0]!.text());
-  throw new Error(`${module} needs files that cannot travel as code: ${assets.join(", ")}`);
+  throw new Error(`${module} needs files that cannot be bundled: ${assets.join(", ")}`);
 }
 
-/** The folder of the package that has this file. */
+/** Returns the root directory of the copy of this package that contains `file`. */
 export function packageFolderOf(file: string): string {
-  let folder = dirname(file);
-  while (dirname(folder) !== folder) {
+  let directory = dirname(file);
+  while (dirname(directory) !== directory) {
     try {
-      if (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")).name === PACKAGE) return folder;
+      if (JSON.parse(readFileSync(join(directory, "package.json"), "utf8")).name === PACKAGE) return directory;
     } catch {
-      // The manifest is in a folder above.
+      // No readable package.json here; try the parent.
     }
-    folder = dirname(folder);
+    directory = dirname(directory);
   }
-  return folder;
+  return directory;
 }

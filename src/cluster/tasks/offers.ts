@@ -8,24 +8,24 @@ import type { RemoteDispatcher } from "./remote-dispatcher.ts";
 import type { RemoteExecutor } from "./remote-executor.ts";
 import { ASK_LOAD, checkLoad, type Load, TaskPath } from "./task-messages.ts";
 
-/** A node that finishes its jobs within this time gets more at once, because the messages take longer than the jobs. */
+/** A node that finishes its jobs within this time gets larger batches, since messaging costs more than the jobs. */
 const QUICK_MS = 20;
-const MOST_AHEAD = 64;
+const MAX_AHEAD = 64;
 
-/** The load of a node that takes no tasks. */
+/** The load reported by a node that accepts no tasks. */
 export const NO_LOAD: Load = { workers: 0, free: 0, idle: 0 };
 
-/** A node, and the jobs whose parameters it has. */
+/** A node, and the jobs that prefer it because it holds their arguments. */
 class Target {
-  /** In order. Cancelled ones leave when their turn comes. */
+  /** In submission order. Cancelled jobs are removed when they reach the front. */
   readonly jobs = new Set<Job>();
-  /** Since when it has had no worker for them. */
+  /** Since when the node has had no free worker for these jobs. */
   fullSince = Number.POSITIVE_INFINITY;
-  /** The jobs that it gets for each free worker. */
+  /** Jobs sent per free worker. */
   ahead = 1;
-  /** When it got jobs for all of its free workers last. */
+  /** When the node was last sent jobs for all of its free workers. */
   filledAt = Number.NEGATIVE_INFINITY;
-  /** Ends the pause before the next look at it. */
+  /** Triggers the next poll of this node immediately. */
   wake: () => void = () => undefined;
 
   take(count: number, isPossible: (job: Job) => boolean = () => true): Job[] {
@@ -40,13 +40,16 @@ class Target {
   }
 }
 
-/** Gives jobs to nodes as their workers become free. A job stays here until then, because it cannot leave the queue of another node. */
+/**
+ * Hands jobs to nodes as their workers become free. Jobs wait here until then, because a job queued on another node
+ * cannot be taken back.
+ */
 export class Offers {
   readonly #node: NodeService;
   readonly #scheduler: Scheduler;
-  readonly #away: RemoteDispatcher;
-  readonly #guests: RemoteExecutor;
-  /** The nodes that are looked at, as long as any job waits. */
+  readonly #dispatcher: RemoteDispatcher;
+  readonly #executor: RemoteExecutor;
+  /** The nodes being polled. Polling continues while any job is waiting. */
   readonly #targets = new Map<string, Target>();
   readonly #workers = new Map<string, number>();
   #timer: Timeout | undefined;
@@ -54,20 +57,20 @@ export class Offers {
   #isQueueDue = false;
   #isStopped = false;
 
-  constructor(node: NodeService, scheduler: Scheduler, away: RemoteDispatcher, guests: RemoteExecutor) {
+  constructor(node: NodeService, scheduler: Scheduler, dispatcher: RemoteDispatcher, executor: RemoteExecutor) {
     this.#node = node;
     this.#scheduler = scheduler;
-    this.#away = away;
-    this.#guests = guests;
+    this.#dispatcher = dispatcher;
+    this.#executor = executor;
   }
 
-  /** The workers of all other nodes. */
+  /** Total workers on all other nodes. */
   get otherWorkers(): number {
     return this.#workers.values().reduce((sum, count) => sum + count, 0);
   }
 
   get ownLoad(): Load {
-    const { arriving } = this.#guests;
+    const { arriving } = this.#executor;
     const [free, idle] = [0, OFFER_DELAY_MS].map(ms => Math.max(0, this.#scheduler.idleFor(ms) - arriving));
     return { workers: this.#scheduler.workers.size, free: free!, idle: idle! };
   }
@@ -76,7 +79,7 @@ export class Offers {
     this.#isStopped = true;
   }
 
-  /** Takes a job whose parameters are on another node. */
+  /** Queues a job for the node that holds its arguments. */
   add(job: Job, node: string): void {
     const target = this.#targetOf(node);
     target.jobs.add(job);
@@ -84,7 +87,7 @@ export class Offers {
     this.onWaiting();
   }
 
-  /** Jobs may wait that other nodes could run. */
+  /** Call when jobs may be waiting that other nodes could run. */
   onWaiting(): void {
     this.#timer ??= startTimeout(() => {
       this.#timer = undefined;
@@ -93,7 +96,7 @@ export class Offers {
     }, OFFER_DELAY_MS).unref();
   }
 
-  /** A node has finished jobs of this one. */
+  /** Call when a peer has finished jobs from this node. */
   onDone(node: string): void {
     const target = this.#targets.get(node);
     if (target === undefined) return;
@@ -101,10 +104,10 @@ export class Offers {
     else startTimeout(() => target.wake(), OFFER_DELAY_MS).unref();
   }
 
-  /** Takes note of nodes that have come or left. */
-  update(living: ReadonlySet<string>): void {
-    for (const node of this.#workers.keys()) if (!living.has(node)) this.#workers.delete(node);
-    for (const node of living) if (!this.#workers.has(node)) void this.#loadOf(node);
+  /** Updates the worker counts for nodes that have joined or left. */
+  update(live: ReadonlySet<string>): void {
+    for (const node of this.#workers.keys()) if (!live.has(node)) this.#workers.delete(node);
+    for (const node of live) if (!this.#workers.has(node)) void this.#loadOf(node);
     this.onWaiting();
   }
 
@@ -121,7 +124,7 @@ export class Offers {
     return target;
   }
 
-  // Each node has its own loop, so that one that does not answer delays no other.
+  // One loop per node, so that an unresponsive node does not delay the others.
   async #serve(node: string, target: Target): Promise<void> {
     const isOwn = node === this.#node.number;
     while (!this.#isStopped && this.#hasJobs && (isOwn || this.#node.others.includes(node))) {
@@ -131,22 +134,22 @@ export class Offers {
       const jobs = this.#takeOwn(node, target, load);
       jobs.push(...this.#takeOthers(node, load.idle - jobs.length));
       const queued = isOwn ? [] : this.#takeQueued(node, load.idle - jobs.length);
-      if (isOwn) this.#keep(jobs);
+      if (isOwn) this.#runLocally(jobs);
       else await this.#send(node, jobs, queued);
       await race(promise, { timeoutMs: isOwn ? OFFER_DELAY_MS : PEER_RETRY_MS });
     }
     this.#targets.delete(node);
-    this.#keep(target.take(Number.POSITIVE_INFINITY));
+    this.#runLocally(target.take(Number.POSITIVE_INFINITY));
   }
 
-  // The jobs whose parameters the node has.
+  // Takes jobs that prefer this node.
   #takeOwn(node: string, target: Target, { workers, free }: Load): Job[] {
-    // They would wait as long as all other workers are busy.
-    if (workers === 0) this.#keep(target.take(Number.POSITIVE_INFINITY));
+    // The node accepts no tasks. Run its jobs locally, or they would wait for as long as all other workers are busy.
+    if (workers === 0) this.#runLocally(target.take(Number.POSITIVE_INFINITY));
     const time = now();
-    if (free > 0) target.ahead = time - target.filledAt < QUICK_MS ? Math.min(MOST_AHEAD, target.ahead * 2) : 1;
+    if (free > 0) target.ahead = time - target.filledAt < QUICK_MS ? Math.min(MAX_AHEAD, target.ahead * 2) : 1;
     const isOverdue = time - target.fullSince > FREE_WORKER_TIMEOUT_MS;
-    const turns = isOverdue ? workers - this.#away.jobCountOf(node) : 0;
+    const turns = isOverdue ? workers - this.#dispatcher.jobCountOf(node) : 0;
     const jobs = target.take(Math.max(free * target.ahead, turns));
     if (target.jobs.size === 0) return jobs;
     if (free > 0) target.filledAt = time;
@@ -154,7 +157,7 @@ export class Offers {
     return jobs;
   }
 
-  // Jobs that wait for other nodes.
+  // Takes jobs that are waiting for other, busy nodes.
   #takeOthers(node: string, count: number): Job[] {
     const isPossible = (job: Job) => node === this.#node.number || this.#canSend(node, job);
     const jobs: Job[] = [];
@@ -168,19 +171,19 @@ export class Offers {
     return this.#isQueueDue ? this.#scheduler.takeAway(count, job => this.#canSend(node, job)) : [];
   }
 
-  // The node of a guest expects its result here.
+  // A job received from a peer is not forwarded, because that peer expects the result on this node.
   #canSend(node: string, job: Job): boolean {
-    return this.#away.isPossible(node, job) && !this.#guests.has(job);
+    return this.#dispatcher.isPossible(node, job) && !this.#executor.has(job);
   }
 
-  // Jobs of the queue that the node does not take get their places back, ahead of later ones.
+  // Queued jobs that the node rejects go back to the front of the local queue.
   async #send(node: string, jobs: readonly Job[], queued: readonly Job[]): Promise<void> {
-    const back = new Set(await this.#away.send(node, [...jobs, ...queued]));
-    for (const job of queued.toReversed()) if (back.delete(job)) this.#scheduler.keep(job, { isFirst: true });
-    this.#keep([...back]);
+    const rejected = new Set(await this.#dispatcher.send(node, [...jobs, ...queued]));
+    for (const job of queued.toReversed()) if (rejected.delete(job)) this.#scheduler.keep(job, { isFirst: true });
+    this.#runLocally([...rejected]);
   }
 
-  #keep(jobs: readonly Job[]): void {
+  #runLocally(jobs: readonly Job[]): void {
     for (const job of jobs) this.#scheduler.keep(job);
     if (jobs.length > 0) this.onWaiting();
   }
@@ -191,7 +194,7 @@ export class Offers {
       .ask(node, TaskPath.IDLE, ASK_LOAD)
       .then(checkLoad)
       .catch(() => NO_LOAD);
-    // Nobody asks again when an absent node is back.
+    // Keep an absent node's last worker count, since it is not refreshed when the node returns.
     if (load.workers > 0 || !this.#workers.has(node)) this.#workers.set(node, load.workers);
     return load;
   }

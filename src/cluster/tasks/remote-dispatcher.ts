@@ -11,7 +11,7 @@ import { rejectResults } from "../../tasks/protocol/reject-results.ts";
 import type { Job } from "../../tasks/scheduler/job.ts";
 import type { NodeService } from "../node-service.ts";
 import { refKey } from "../objects/ref-key.ts";
-import type { Report } from "../objects/report.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
 import { MODULE_REFUSAL_TTL_MS } from "../timeouts.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import type { ModuleTexts } from "./module-texts.ts";
@@ -27,75 +27,80 @@ import {
   TaskPath,
 } from "./task-messages.ts";
 
-/** A call that another node has. */
-interface Away {
+/** A call dispatched to another node. */
+interface RemoteCall {
   readonly node: string;
   readonly task: string;
   readonly results: readonly ObjectRef[];
-  /** The first cell of a generator's values. It is there before the task is done. */
+  /** The first cell of a generator's output, which is available before the task finishes. */
   readonly firstCell: ObjectRef | undefined;
-  /** The host's number for the program of a task. */
+  /** The host's id for the client that submitted the task. */
   readonly program?: number;
-  /** The module for the node, which must stay until it has arrived there. */
+  /** Holds the module's bundle until the node has fetched it. */
   bundle?: ObjectRef;
-  /** The node has the call, or may have it. */
+  /** The node has received the call, or may have. */
   isSent: boolean;
-  /** How often it was cancelled. */
+  /** Number of times the call was cancelled. */
   cancels: number;
-  /** The node has yet to hear of that: the message must not overtake the call, or it got lost. */
+  /** A cancellation is still to be sent, because it must not overtake the call or because sending it failed. */
   isCancelDue: boolean;
-  /** It has its results on that node. */
+  /** Called when the results are ready on the remote node. */
   readonly finish: (hasFailed: boolean) => void;
-  /** The node does not have it any more. */
+  /** Called when the remote node has lost the call. */
   readonly lose: (why: string) => void;
 }
 
-/** The results on other nodes whose tasks are known, so that an error can name them. */
-const MOST_KNOWN = 10_000;
+/** Number of remote results whose task is remembered, so that an error can name it if the result is lost. */
+const MAX_RESULT_ORIGINS = 10_000;
 
-/** The numbers of jobs are smaller. */
+/** Actor calls are numbered from here, above all job numbers. */
 const FIRST_ACTOR_CALL = 2 ** 40;
 
-/** Gives tasks of this node to others, calls their actors, and takes the results. */
+/** Sends this node's tasks and actor calls to other nodes, and collects the results. */
 export class RemoteDispatcher {
   readonly absent: AbsentNodes;
   readonly #node: NodeService;
   readonly #store: Store;
   readonly #host: TaskHost;
   readonly #texts: ModuleTexts;
-  readonly #log: Report;
-  /** This host since its start. */
+  readonly #log: ErrorLog;
+  /** Identifies this run of the server. */
   readonly #epoch = crypto.randomUUID();
-  readonly #away = new Map<number, Away>();
-  /** The programs whose tasks other nodes have got. Those nodes end the named actors of a program when they hear of its end. */
-  readonly #programs = new RetryOutbox((node, parts) =>
+  readonly #remoteCalls = new Map<number, RemoteCall>();
+  /** Clients that have sent tasks to each peer. Peers are told when one disconnects, and stop its named actors. */
+  readonly #clients = new RetryOutbox((node, parts) =>
     this.#node.ask(node, TaskPath.ENDED, { epoch: this.#epoch, parts }),
   );
-  /** The tasks that have failed with their node, which may still run them. The second cancellation ends a worker. */
+  /**
+   * Tasks failed because their node was lost, though it may still be running them. Cancelling twice kills the worker.
+   */
   readonly #orphans = new RetryOutbox((node, parts) =>
     this.#node.ask(node, TaskPath.CANCEL, { epoch: this.#epoch, parts: [...parts, ...parts] }),
   );
   readonly #bundles: StoredBundles;
-  /** The messages with bundles that a node has not answered. Later calls must not overtake them, and keep their order by sharing one promise. */
+  /**
+   * Unanswered messages with bundles, by node. Later calls must not overtake them, and stay in order by awaiting the
+   * same promise.
+   */
   readonly #resending = new Map<string, { count: number; readonly end: PromiseWithResolvers<void> }>();
   readonly #placeAgain: (job: Job) => void;
-  /** Why nodes do not run a module, by module and node. */
+  /** Reasons why nodes have refused a module, by module and node. */
   readonly #refused = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
-  /** Calls of actors that are not sent yet, by node. */
+  /** Actor calls not yet sent, by node. */
   readonly #unsent = new Map<string, SentActorCall[]>();
   #actorCalls = 0;
-  /** The calls of actors that are not done, by their results. */
-  readonly #calls = new Map<string, { readonly number: number; readonly ended: Promise<void> }>();
-  /** The task and the node of each result, the oldest first. */
-  readonly #known = new Map<string, { task: string; node: string }>();
+  /** Unfinished actor calls, by result ref. */
+  readonly #pendingActorCalls = new Map<string, { readonly number: number; readonly ended: Promise<void> }>();
+  /** The task and node of each remote result, oldest first. */
+  readonly #resultOrigins = new Map<string, { task: string; node: string }>();
 
-  /** `placeAgain` takes a job that is to run again after the end of its node. */
+  /** `placeAgain` receives jobs to retry after their node was lost. */
   constructor(
     node: NodeService,
     store: Store,
     host: TaskHost,
     texts: ModuleTexts,
-    log: Report,
+    log: ErrorLog,
     placeAgain: (job: Job) => void,
   ) {
     this.#placeAgain = placeAgain;
@@ -109,22 +114,22 @@ export class RemoteDispatcher {
     node.explainLosses(words => this.#explainLoss(words));
   }
 
-  /** Whether the node may run tasks of this module. */
+  /** Whether the node is eligible to run the job's module. */
   isPossible(node: string, { call }: Pick<Job, "call">): boolean {
-    // The module of this node, if there is one, is not the version in the bundle.
+    // The job runs from a peer's bundle; this node's own copy of the module, if any, is a different version.
     if (call.file !== undefined) return false;
     return (this.#refused.get(call.module)?.get(node)?.until ?? 0) <= now();
   }
 
-  /** The jobs that a node has, without generators, which mostly wait for their readers. */
+  /** Number of jobs dispatched to a node, excluding generators, which mostly wait for their consumers. */
   jobCountOf(node: string): number {
     let count = 0;
-    for (const [number, away] of this.#away)
-      if (away.node === node && number < FIRST_ACTOR_CALL && away.firstCell === undefined) count++;
+    for (const [number, remote] of this.#remoteCalls)
+      if (remote.node === node && number < FIRST_ACTOR_CALL && remote.firstCell === undefined) count++;
     return count;
   }
 
-  /** Why other nodes do not run the module of a job; an empty text if none has refused it. */
+  /** Explains why peers have refused the job's module, or returns "" if none has. */
   refusalOf(job: Job): string {
     const refusals = [...(this.#refused.get(job.call.module) ?? [])].filter(([node]) => !this.isPossible(node, job));
     return refusals.map(([node, { why }]) => `Node ${this.#node.nameOf(node)} cannot run it: ${why}.`).join(" ");
@@ -135,26 +140,26 @@ export class RemoteDispatcher {
     this.#refused.set(module, nodes.set(node, { why, until: now() + MODULE_REFUSAL_TTL_MS }));
   }
 
-  /** Sends jobs that the scheduler has given away. Returns those that the node does not take. */
+  /** Sends jobs that the scheduler has released for remote execution. Returns those that the node rejects. */
   async send(node: string, jobs: readonly Job[]): Promise<Job[]> {
     for (const job of jobs) this.#add(node, job);
     if (this.#resending.has(node)) await this.#resending.get(node)!.end.promise;
     const parts = jobs.map(job => this.#sentCall(job));
     const { unknown, left } = await this.#offer(node, jobs, parts);
-    const back = new Set([...left, ...(await this.#resend(node, unknown))]);
-    return jobs.filter(job => back.has(job));
+    const rejected = new Set([...left, ...(await this.#resend(node, unknown))]);
+    return jobs.filter(job => rejected.has(job));
   }
 
-  /** Calls an actor of another node. */
+  /** Calls an actor on another node. */
   callActor({ number: actor, node }: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
     const number = FIRST_ACTOR_CALL + ++this.#actorCalls;
     const key = refKey(wordsOf(result));
     const { promise: ended, resolve } = Promise.withResolvers<void>();
-    this.#calls.set(key, { number, ended });
+    this.#pendingActorCalls.set(key, { number, ended });
     const finish = () => {
-      // The parameters had to stay until the actor had them.
+      // The arguments had to be held until the actor received them.
       for (const ref of [args, result]) this.#host.release(ref);
-      this.#calls.delete(key);
+      this.#pendingActorCalls.delete(key);
       resolve();
     };
     const lose = (why: string) => {
@@ -162,7 +167,7 @@ export class RemoteDispatcher {
       rejectResults(this.#store, [result], new Failure({ kind: "actor", message, task: method, pid: 0 }));
       finish();
     };
-    this.#away.set(number, {
+    this.#remoteCalls.set(number, {
       node: node!,
       task: method,
       results: [result],
@@ -183,39 +188,39 @@ export class RemoteDispatcher {
     queueMicrotask(() => void this.#sendActorCalls(node!));
   }
 
-  /** Cancels the call of an actor with this result, if there is one. */
+  /** Cancels the actor call that produces `result`, if there is one. */
   cancelCall(result: ObjectRef): void {
-    const call = this.#calls.get(refKey(wordsOf(result)));
+    const call = this.#pendingActorCalls.get(refKey(wordsOf(result)));
     if (call !== undefined) this.#cancel(call.number);
   }
 
-  /** Resolves when the call of an actor with this result has ended; undefined if there is none. */
+  /** Resolves when the actor call that produces `result` finishes. Undefined if there is no such call. */
   callEnded(result: ObjectRef): Promise<void> | undefined {
-    return this.#calls.get(refKey(wordsOf(result)))?.ended;
+    return this.#pendingActorCalls.get(refKey(wordsOf(result)))?.ended;
   }
 
-  /** The results of some calls are on the node that ran them, and are fetched when somebody reads them. */
+  /** Handles a peer's report of finished calls. Their results stay on that node and are fetched on demand. */
   finish(node: string, { epoch, parts, lines = [] }: DoneCalls): void {
     if (epoch !== this.#epoch) return;
     for (const { program, printed, isError } of lines) this.#host.print(program, { printed, isError });
     for (const { number, slots, hasFailed } of parts) this.#finish(node, number, slots, hasFailed === true);
   }
 
-  /** Looks for calls whose node has left, has started again, or could not tell their end. */
-  async update(living: ReadonlySet<string>): Promise<void> {
+  /** Detects calls whose node has left or restarted, or whose completion message was lost. */
+  async update(live: ReadonlySet<string>): Promise<void> {
     const numbers = new Map<string, number[]>();
-    // The end of a program must not overtake its calls.
+    // A client's disconnect notice must not overtake its calls.
     const busy = new Set<number | undefined>();
-    for (const [number, { node, program, isSent }] of this.#away) {
+    for (const [number, { node, program, isSent }] of this.#remoteCalls) {
       busy.add(program);
       if (!isSent) continue;
-      if (!living.has(node)) this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
+      if (!live.has(node)) this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
       else if (numbers.has(node)) numbers.get(node)!.push(number);
       else numbers.set(node, [number]);
       this.#sendCancel(number);
     }
-    this.#programs.update(living, program => !busy.has(program) && this.#host.hasEnded(program));
-    this.#orphans.update(living);
+    this.#clients.update(live, program => !busy.has(program) && this.#host.hasEnded(program));
+    this.#orphans.update(live);
     await Promise.all(
       [...numbers].map(async ([node, parts]) => {
         const states = checkStates(await this.#node.ask(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
@@ -229,8 +234,8 @@ export class RemoteDispatcher {
 
   #add(node: string, job: Job): void {
     const { number, call, owner: program } = job;
-    this.#programs.add(node, program);
-    this.#away.set(number, {
+    this.#clients.add(node, program);
+    this.#remoteCalls.set(number, {
       node,
       program,
       task: call.task,
@@ -250,54 +255,54 @@ export class RemoteDispatcher {
   }
 
   #cancel(number: number): void {
-    const away = this.#away.get(number);
-    if (away === undefined) return;
-    away.cancels++;
-    away.isCancelDue = true;
+    const remote = this.#remoteCalls.get(number);
+    if (remote === undefined) return;
+    remote.cancels++;
+    remote.isCancelDue = true;
     this.#sendCancel(number);
   }
 
   #sendCancel(number: number): void {
-    const away = this.#away.get(number);
-    if (!away?.isSent || !away.isCancelDue) return;
-    away.isCancelDue = false;
-    const message = { epoch: this.#epoch, parts: Array(away.cancels).fill(number) };
-    this.#node.ask(away.node, TaskPath.CANCEL, message).catch(() => (away.isCancelDue = true));
+    const remote = this.#remoteCalls.get(number);
+    if (!remote?.isSent || !remote.isCancelDue) return;
+    remote.isCancelDue = false;
+    const message = { epoch: this.#epoch, parts: Array(remote.cancels).fill(number) };
+    this.#node.ask(remote.node, TaskPath.CANCEL, message).catch(() => (remote.isCancelDue = true));
   }
 
   #sent(numbers: readonly number[]): void {
     for (const number of numbers) {
-      const away = this.#away.get(number);
-      if (away === undefined || away.isSent) continue;
-      away.isSent = true;
+      const remote = this.#remoteCalls.get(number);
+      if (remote === undefined || remote.isSent) continue;
+      remote.isSent = true;
       this.#sendCancel(number);
-      if (away.firstCell !== undefined)
-        this.#store.internals.node.redirect(wordsOf(away.firstCell), { node: away.node, slot: 0 });
+      if (remote.firstCell !== undefined)
+        this.#store.internals.node.redirect(wordsOf(remote.firstCell), { node: remote.node, slot: 0 });
     }
   }
 
   #finish(node: string, number: number, slots: readonly number[], hasFailed: boolean): void {
-    const away = this.#away.get(number);
-    if (away?.node !== node) return;
-    this.#away.delete(number);
-    for (const [i, result] of away.results.entries()) {
+    const remote = this.#remoteCalls.get(number);
+    if (remote?.node !== node) return;
+    this.#remoteCalls.delete(number);
+    for (const [i, result] of remote.results.entries()) {
       const words = wordsOf(result);
       if (this.#store.internals.node.redirect(words, { node, slot: slots[i] ?? 0 }))
-        this.#known.set(refKey(words), { task: away.task, node });
+        this.#resultOrigins.set(refKey(words), { task: remote.task, node });
     }
-    for (const key of this.#known.keys()) {
-      if (this.#known.size <= MOST_KNOWN) break;
-      this.#known.delete(key);
+    for (const key of this.#resultOrigins.keys()) {
+      if (this.#resultOrigins.size <= MAX_RESULT_ORIGINS) break;
+      this.#resultOrigins.delete(key);
     }
-    away.finish(hasFailed);
+    remote.finish(hasFailed);
   }
 
   #explainLoss(words: ArrayLike<number>): boolean {
-    const known = this.#known.get(refKey(words));
-    if (known === undefined) return false;
-    const { task, node } = known;
-    const message = `the result of task "${task}" was only on node ${this.#node.nameOf(node)}, which has ended`;
-    // Now this process is to make the object.
+    const origin = this.#resultOrigins.get(refKey(words));
+    if (origin === undefined) return false;
+    const { task, node } = origin;
+    const message = `the result of task "${task}" was only on node ${this.#node.nameOf(node)}, which is gone`;
+    // Make the promise local again, so that this process can fill it with the error.
     if (!this.#store.internals.node.redirect(words)) return false;
     rejectResults(
       this.#store,
@@ -308,9 +313,9 @@ export class RemoteDispatcher {
   }
 
   #lose(number: number, why: string): void {
-    const away = this.#away.get(number);
-    this.#away.delete(number);
-    away?.lose(why);
+    const remote = this.#remoteCalls.get(number);
+    this.#remoteCalls.delete(number);
+    remote?.lose(why);
   }
 
   async #offer(
@@ -325,7 +330,7 @@ export class RemoteDispatcher {
     if (replies.includes("absent")) this.absent.add(node);
     for (const [i, job] of jobs.entries())
       if (replies[i] === "refused")
-        this.#refuse(node, job, "it lacks this version of the code, and has no --allow-code");
+        this.#refuse(node, job, "it lacks this version of the code, and was started without --allow-code");
     this.#forget(left);
     return { unknown, left };
   }
@@ -335,8 +340,8 @@ export class RemoteDispatcher {
     try {
       return checkReplies(await this.#node.ask(node, TaskPath.RUN, { epoch: this.#epoch, parts }));
     } catch (error) {
-      this.#log("another node does not answer to the tasks of this one", error);
-      // The node may have got them. `update` asks it.
+      this.#log("sending tasks to another node failed", error);
+      // The node may still have received the calls. `update` will query their states.
       return parts.map(() => "taken");
     }
   }
@@ -355,7 +360,7 @@ export class RemoteDispatcher {
     return await sending;
   }
 
-  // A module that cannot travel runs at home.
+  // Jobs whose module cannot be bundled are returned, to run locally.
   async #sendBundles(node: string, jobs: readonly Job[]): Promise<Job[]> {
     const parts: SentCall[] = [];
     const [bundled, staying]: [Job[], Job[]] = [[], []];
@@ -363,12 +368,12 @@ export class RemoteDispatcher {
       const call = this.#sentCall(job);
       try {
         const bundle = await this.#bundles.refOf(call.module, call.version);
-        const away = this.#away.get(job.number);
-        if (away !== undefined) away.bundle = bundle;
+        const remote = this.#remoteCalls.get(job.number);
+        if (remote !== undefined) remote.bundle = bundle;
         parts.push({ ...call, bundleRef: String(bundle) });
         bundled.push(job);
       } catch (error) {
-        this.#log("a module cannot be sent to another node", error);
+        this.#log("sending a module to another node failed", error);
         this.#refuse(node, job, (error as Error).message);
         staying.push(job);
       }
@@ -380,12 +385,12 @@ export class RemoteDispatcher {
 
   #forget(jobs: readonly Job[]): void {
     for (const job of jobs) {
-      this.#away.delete(job.number);
+      this.#remoteCalls.delete(job.number);
       job.cancelAway = undefined;
     }
   }
 
-  // One message at a time, because two could overtake each other.
+  // Sends one message at a time, to keep the calls in order.
   async #sendActorCalls(node: string): Promise<void> {
     const unsent = this.#unsent.get(node)!;
     while (unsent.length > 0) {

@@ -15,7 +15,7 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/scheduler/job.ts";
 import { LIFE_MS } from "../directory/members.ts";
 import type { NodeService } from "../node-service.ts";
-import type { Report } from "../objects/report.ts";
+import type { ErrorLog } from "../objects/fetcher.ts";
 import {
   ARGUMENT_ARRIVAL_MS,
   CALL_DEDUPLICATION_MS,
@@ -37,37 +37,37 @@ import type {
 } from "./task-messages.ts";
 import { checkStrings, TaskPath } from "./task-messages.ts";
 
-interface GuestCall {
-  /** The results, until the other node knows of them. */
+interface IncomingCall {
+  /** Holds the results until the peer has referenced them. */
   results: readonly ObjectRef[];
-  /** It is no call of an actor, so its node may send it again. */
+  /** True for a task, which the peer may resubmit; false for an actor call. */
   readonly isTask: boolean;
-  /** Undefined until the call has ended. */
+  /** Undefined until the call has finished. */
   end: DoneCall | undefined;
-  /** Ends the wait for the parameters. Undefined when the host has the call. */
+  /** Aborts the wait for the arguments. Undefined once the call is handed to the host. */
   arrival: AbortController | undefined;
-  /** How often it was cancelled. The second time ends its worker. */
+  /** Number of times the call was cancelled. The second cancellation kills its worker. */
   cancels: number;
 }
 
-/** A program of another node. */
-interface GuestProgram {
-  /** The host's number for it. */
+/** A client on another node. */
+interface RemoteClient {
+  /** The local host's id for the client. */
   readonly owner: number;
-  /** Its tasks whose lists of parameters are on their way. */
-  readonly line: Sequencer;
+  /** Keeps the client's tasks in order while their argument lists are being fetched. */
+  readonly sequencer: Sequencer;
 }
 
-/** Another node, since its last start. */
-interface Guest {
+/** State for one peer, discarded when it restarts. */
+interface PeerState {
   readonly epoch: string;
-  readonly programs: Map<number, GuestProgram>;
-  readonly calls: Map<number, GuestCall>;
-  /** The next message for the node. */
-  news: { readonly parts: DoneCall[]; readonly lines: SentLines[] } | undefined;
-  /** Settles when the actor of the last call has got it. */
+  readonly programs: Map<number, RemoteClient>;
+  readonly calls: Map<number, IncomingCall>;
+  /** Results and console output queued for the next message to the peer. */
+  outbox: { readonly parts: DoneCall[]; readonly lines: SentLines[] } | undefined;
+  /** Settles when the most recent actor call has been handed to its actor. */
   lastCall: Promise<void>;
-  /** Until then it may be missing in this node's list, because it has just joined. */
+  /** Grace period for a peer that has just joined and may not be in the node list yet. */
   newUntil: number;
 }
 
@@ -78,17 +78,17 @@ export class RemoteExecutor {
   readonly #host: TaskHost;
   readonly #rules: ModuleRules;
   readonly #texts: ModuleTexts;
-  readonly #log: Report;
-  readonly #guests = new Map<string, Guest>();
+  readonly #log: ErrorLog;
+  readonly #peers = new Map<string, PeerState>();
   readonly #numbers = new WeakMap<TaskCall, number>();
-  /** Since when calls wait for their parameters. */
-  readonly #arriving = new Map<GuestCall, number>();
-  /** The messages about results that other nodes have not answered. */
-  readonly #telling = new WaitGroup();
+  /** When each call started waiting for its arguments. */
+  readonly #arriving = new Map<IncomingCall, number>();
+  /** Number of result reports not yet acknowledged. */
+  readonly #pendingReports = new WaitGroup();
   #isStopped = false;
-  #toldAt = Number.NEGATIVE_INFINITY;
+  #reportedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: Report) {
+  constructor(node: NodeService, store: Store, host: TaskHost, rules: ModuleRules, texts: ModuleTexts, log: ErrorLog) {
     this.#node = node;
     this.#store = store;
     this.#host = host;
@@ -97,17 +97,19 @@ export class RemoteExecutor {
     this.#log = log;
   }
 
-  /** Whether this node takes tasks. Without the directory it soon counts as dead, and its tasks run again elsewhere. */
+  /**
+   * Whether this node accepts tasks. Without the directory it will soon count as dead and its tasks rerun elsewhere.
+   */
   get isOpen(): boolean {
     return !this.#isStopped && this.#node.isDirectoryAvailable;
   }
 
-  /** Takes no further tasks. */
+  /** Stops accepting tasks. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** The calls that are about to need a worker, also those of this node. */
+  /** Number of calls, remote or local, that will need a worker soon. */
   get arriving(): number {
     const time = now();
     return this.#arriving
@@ -118,46 +120,46 @@ export class RemoteExecutor {
       );
   }
 
-  /** Whether another node has sent this job. */
+  /** Whether the job came from another node. */
   has({ call }: Job): boolean {
     return this.#numbers.has(call);
   }
 
-  /** Takes the calls that this node can run. */
+  /** Accepts the calls that this node can run, and returns a reply for each. */
   run(peer: string, { epoch, parts }: CallsOf<SentCall>): Reply[] {
-    const guest = this.#guestOf(peer, epoch);
+    const state = this.#stateOf(peer, epoch);
     return parts.map(call => {
-      // A message comes again if its answer was lost.
-      if (guest.calls.has(call.number)) return "taken";
+      // The peer resends a message if the reply was lost.
+      if (state.calls.has(call.number)) return "taken";
       if (!this.isOpen) return "absent";
       const file = this.#fileOf(call);
       if (typeof file === "string") return file;
-      return this.#start(peer, guest, call, file);
+      return this.#start(peer, state, call, file);
     });
   }
 
-  /** Calls actors of this node. The calls of a node keep their order, although their parameters may arrive in another one. */
+  /** Calls local actors. A peer's calls run in order, even if their arguments arrive out of order. */
   callActors(peer: string, { epoch, parts }: CallsOf<SentActorCall>): void {
-    const guest = this.#guestOf(peer, epoch);
-    for (const call of parts) if (!guest.calls.has(call.number)) this.#callActor(peer, guest, call);
+    const state = this.#stateOf(peer, epoch);
+    for (const call of parts) if (!state.calls.has(call.number)) this.#callActor(peer, state, call);
   }
 
   states(peer: string, { epoch, parts }: CallsOf<number>): CallState[] {
-    const guest = this.#guests.get(peer);
+    const state = this.#peers.get(peer);
     return parts.map(number => {
-      const call = guest?.epoch === epoch ? guest.calls.get(number) : undefined;
+      const call = state?.epoch === epoch ? state.calls.get(number) : undefined;
       if (call === undefined) return "unknown";
       if (call.end === undefined) return "running";
-      this.#told(guest!, [number]);
+      this.#onReported(state!, [number]);
       return call.end;
     });
   }
 
   cancel(peer: string, { epoch, parts }: CallsOf<number>): void {
-    const guest = this.#guests.get(peer);
+    const state = this.#peers.get(peer);
     const counts = new Map<number, number>();
-    for (const number of guest?.epoch === epoch ? parts : []) {
-      const call = guest!.calls.get(number);
+    for (const number of state?.epoch === epoch ? parts : []) {
+      const call = state!.calls.get(number);
       const count = (counts.get(number) ?? 0) + 1;
       counts.set(number, count);
       if (call === undefined || call.end !== undefined || count <= call.cancels) continue;
@@ -167,35 +169,37 @@ export class RemoteExecutor {
     }
   }
 
-  /** Ends the tasks and named actors of programs of another node. */
+  /** Cancels the tasks and stops the named actors of a peer's disconnected clients. */
   endPrograms(peer: string, { epoch, parts }: CallsOf<number>): void {
-    const guest = this.#guests.get(peer);
-    for (const number of guest?.epoch === epoch ? parts : []) {
-      const program = guest!.programs.get(number);
-      guest!.programs.delete(number);
+    const state = this.#peers.get(peer);
+    for (const number of state?.epoch === epoch ? parts : []) {
+      const program = state!.programs.get(number);
+      state!.programs.delete(number);
       if (program !== undefined) this.#host.disconnect(program.owner);
     }
   }
 
-  /** Resolves when other nodes had the time to ask for the last results, or at `end`. This node may stop then. */
+  /**
+   * Resolves once peers have had time to request the latest results, or at the deadline `end`. Await before stopping.
+   */
   async settled(end: number): Promise<void> {
     for (;;) {
-      await this.#telling.wait(end - now());
-      const leftMs = Math.min(end, this.#toldAt + RESULT_FETCH_WINDOW_MS) - now();
+      await this.#pendingReports.wait(end - now());
+      const leftMs = Math.min(end, this.#reportedAt + RESULT_FETCH_WINDOW_MS) - now();
       if (leftMs <= 0) return;
       await sleep(leftMs);
     }
   }
 
-  /** Ends the tasks of nodes that have left. */
-  removeOthers(living: ReadonlySet<string>): void {
-    for (const [peer, guest] of [...this.#guests]) {
-      if (living.has(peer)) guest.newUntil = 0;
-      else if (now() >= guest.newUntil) this.#remove(peer);
+  /** Cancels the tasks of peers that have left. */
+  removeOthers(live: ReadonlySet<string>): void {
+    for (const [peer, state] of [...this.#peers]) {
+      if (live.has(peer)) state.newUntil = 0;
+      else if (now() >= state.newUntil) this.#remove(peer);
     }
   }
 
-  // The bundle to import; undefined for the module itself.
+  // Returns the bundle to import, undefined to use the local module, or a reply that rejects the call.
   #fileOf({ module, version, task, code, bundleRef }: SentCall): Reply | BundleFile | undefined {
     try {
       this.#rules.check({ module, task, code });
@@ -205,7 +209,7 @@ export class RemoteExecutor {
         return undefined;
       }
     } catch {
-      // A bundle may do.
+      // The local module is not allowed, but a bundle may be.
     }
     if (code || !this.#rules.allowsCode) return "refused";
     const known = this.#texts.fileOf(module, version);
@@ -214,7 +218,7 @@ export class RemoteExecutor {
     return this.#texts.keep(module, version, fetch, packageFolderOf(workerProgramFile(this.#host.program)));
   }
 
-  #start(peer: string, guest: Guest, sent: SentCall, bundle: BundleFile | undefined): Reply {
+  #start(peer: string, state: PeerState, sent: SentCall, bundle: BundleFile | undefined): Reply {
     const { number, module, task, code, each, stream, options } = sent;
     const flags = { ...(code && { code }), ...(each && { each }), ...(bundle !== undefined && { file: bundle.path }) };
     if (!this.#host.scheduler.canRun({ task, options })) return "lacking";
@@ -232,24 +236,24 @@ export class RemoteExecutor {
       options,
     };
     const arrival = new AbortController();
-    const entry: GuestCall = { results, isTask: true, end: undefined, arrival, cancels: 0 };
-    guest.calls.set(number, entry);
+    const entry: IncomingCall = { results, isTask: true, end: undefined, arrival, cancels: 0 };
+    state.calls.set(number, entry);
     this.#numbers.set(call, number);
-    // By then, the other node has told that its reader needs the first value.
+    // After KEEP_MS the peer has referenced the generator's first value, so stop holding it.
     if (stream) startTimeout(() => (entry.results = call.results), RESULT_HOLD_MS).unref();
-    const { owner, line } = this.#programOf(peer, guest, sent.program ?? 0);
+    const { owner, sequencer } = this.#clientOf(peer, state, sent.program ?? 0);
     this.#arriving.set(entry, now());
     const arrived = () => {
       this.#arriving.delete(entry);
-      // The list keeps their objects.
+      // The argument list now holds these objects.
       for (const ref of needs) this.#host.release(ref);
     };
     const fail = (error: unknown) => {
       arrived();
       this.#host.release(args);
-      if (isCutOff(error)) return this.#giveUp(guest, number);
+      if (isCutOff(error)) return this.#giveUp(state, number);
       rejectResults(this.#store, results, failureOfArrival(task, arrival, error));
-      this.#done(peer, guest, number, true);
+      this.#done(peer, state, number, true);
     };
     const begin = () => {
       try {
@@ -261,14 +265,15 @@ export class RemoteExecutor {
         fail(error);
       }
     };
-    // The parameters arrive before the task takes a worker. Others pass it only while it waits for the objects of its refs.
+    // Fetch the arguments before the task takes a worker. Later tasks can overtake it only while it waits for objects
+    // that its arguments refer to.
     const missing = needs.filter(ref => !this.#store.contains(ref));
     const objects = missing.length === 0 ? undefined : this.#store.wait(missing, { signal: arrival.signal });
     objects?.catch(() => undefined);
-    const inTurn = line.join();
+    const inOrder = sequencer.join();
     Promise.all([this.#awaitList(args, arrival.signal), bundle?.arrived]).then(
-      () => inTurn(objects === undefined ? begin : () => void objects.then(begin, fail)),
-      error => inTurn(() => fail(error)),
+      () => inOrder(objects === undefined ? begin : () => void objects.then(begin, fail)),
+      error => inOrder(() => fail(error)),
     );
     return "taken";
   }
@@ -277,26 +282,27 @@ export class RemoteExecutor {
     await this.#store.wait([args], { signal });
     if (this.#store.contains(args)) return;
     const reason = await this.#store.get(args, { signal }).catch((error: unknown) => error);
-    // The worker reports other reasons.
+    // Other errors are reported by the worker.
     if (isCutOff(reason)) throw reason;
   }
 
-  // Its node hears that the task is unknown here, and decides about another run. A failure here would hide the result of that one.
-  #giveUp(guest: Guest, number: number): void {
-    const results = guest.calls.get(number)?.results ?? [];
-    guest.calls.delete(number);
+  // Forgets the call, so that the peer sees "unknown" and decides whether to retry. Storing a failure here would shadow
+  // the retry's result.
+  #giveUp(state: PeerState, number: number): void {
+    const results = state.calls.get(number)?.results ?? [];
+    state.calls.delete(number);
     const { node } = this.#store.internals;
     for (const words of results.map(wordsOf)) if (node.isPromised(words)) node.fail(words, Code.LOST);
   }
 
-  #callActor(peer: string, guest: Guest, { number, actor, method, args, result }: SentActorCall): void {
+  #callActor(peer: string, state: PeerState, { number, actor, method, args, result }: SentActorCall): void {
     const promised = this.#promise(result);
     const arrival = new AbortController();
-    const entry: GuestCall = { results: [promised], isTask: false, end: undefined, arrival, cancels: 0 };
-    guest.calls.set(number, entry);
+    const entry: IncomingCall = { results: [promised], isTask: false, end: undefined, arrival, cancels: 0 };
+    state.calls.set(number, entry);
     const given = this.#store.parse(args);
     const arrived = this.#store.wait([given], { signal: arrival.signal });
-    // The error waits for the turn of the call.
+    // The rejection is handled later, when it is this call's turn.
     arrived.catch(() => undefined);
     const call = async () => {
       await arrived;
@@ -304,16 +310,16 @@ export class RemoteExecutor {
       entry.arrival = undefined;
       this.#host.callActor({ number: actor }, method, given, this.#store.internals.refs.promise(wordsOf(promised)));
     };
-    guest.lastCall = guest.lastCall
+    state.lastCall = state.lastCall
       .then(call)
       .catch(error => rejectResults(this.#store, [promised], failureOfArrival(method, arrival, error)));
     this.#store
       .wait([promised])
-      .then(() => this.#done(peer, guest, number))
-      .catch(error => this.#log("the end of an actor's call is unknown", error));
+      .then(() => this.#done(peer, state, number))
+      .catch(error => this.#log("waiting for an actor call failed", error));
   }
 
-  // A result keeps its id here. Somebody of this node may wait for it already.
+  // Creates a local promise with the result's original id. A local process may already be waiting for it.
   #promise(text: string): ObjectRef {
     const { a, b, c, d } = ObjectRef.parse(text);
     const result = this.#store.internals.refs.promise([0, a, b, c, d]);
@@ -322,94 +328,93 @@ export class RemoteExecutor {
     return result;
   }
 
-  #guestOf(peer: string, epoch: string): Guest {
-    const known = this.#guests.get(peer);
+  #stateOf(peer: string, epoch: string): PeerState {
+    const known = this.#peers.get(peer);
     if (known?.epoch === epoch) return known;
     if (known !== undefined) this.#remove(peer);
     const newUntil = this.#node.others.includes(peer) ? 0 : now() + LIFE_MS;
-    const guest = {
+    const state = {
       epoch,
       programs: new Map(),
       calls: new Map(),
-      news: undefined,
+      outbox: undefined,
       lastCall: Promise.resolve(),
       newUntil,
     };
-    this.#guests.set(peer, guest);
-    return guest;
+    this.#peers.set(peer, state);
+    return state;
   }
 
-  #programOf(peer: string, guest: Guest, number: number): GuestProgram {
-    const known = guest.programs.get(number);
+  #clientOf(peer: string, state: PeerState, number: number): RemoteClient {
+    const known = state.programs.get(number);
     if (known !== undefined) return known;
     const owner = this.#host.connect({
-      send: message => "printed" in message && this.#newsFor(peer, guest).lines.push({ ...message, program: number }),
-      onEnd: job => this.#ended(peer, guest, job),
+      send: message => "printed" in message && this.#outboxFor(peer, state).lines.push({ ...message, program: number }),
+      onEnd: job => this.#ended(peer, state, job),
     });
-    const program = { owner, line: new Sequencer() };
-    guest.programs.set(number, program);
+    const program = { owner, sequencer: new Sequencer() };
+    state.programs.set(number, program);
     return program;
   }
 
   #remove(peer: string): void {
-    const guest = this.#guests.get(peer)!;
-    this.#guests.delete(peer);
-    for (const [number, { arrival, isTask, end }] of guest.calls) {
-      if (isTask && end === undefined) this.#giveUp(guest, number);
+    const state = this.#peers.get(peer)!;
+    this.#peers.delete(peer);
+    for (const [number, { arrival, isTask, end }] of state.calls) {
+      if (isTask && end === undefined) this.#giveUp(state, number);
       arrival?.abort();
     }
-    for (const { owner } of guest.programs.values()) this.#host.disconnect(owner);
+    for (const { owner } of state.programs.values()) this.#host.disconnect(owner);
   }
 
-  #ended(peer: string, guest: Guest, { call, hasFailed }: Job): void {
+  #ended(peer: string, state: PeerState, { call, hasFailed }: Job): void {
     const number = this.#numbers.get(call);
     this.#host.release(call.args);
-    if (number !== undefined) this.#done(peer, guest, number, hasFailed);
+    if (number !== undefined) this.#done(peer, state, number, hasFailed);
   }
 
-  #done(peer: string, guest: Guest, number: number, hasFailed = false): void {
-    const call = guest.calls.get(number);
+  #done(peer: string, state: PeerState, number: number, hasFailed = false): void {
+    const call = state.calls.get(number);
     if (call === undefined || call.end !== undefined) return;
     call.end = { number, slots: call.results.map(({ slot }) => slot >>> 0), ...(hasFailed && { hasFailed }) };
-    this.#newsFor(peer, guest).parts.push(call.end);
+    this.#outboxFor(peer, state).parts.push(call.end);
   }
 
-  // News of the same turn share a message, so lines never arrive after the result of their task.
-  #newsFor(peer: string, guest: Guest): NonNullable<Guest["news"]> {
-    if (guest.news !== undefined) return guest.news;
-    guest.news = { parts: [], lines: [] };
-    this.#telling.add();
-    inNextTurn(() => void this.#tell(peer, guest).finally(() => this.#telling.done()));
-    return guest.news;
+  // Batches one tick's output and results into one message, so that output never arrives after its task's result.
+  #outboxFor(peer: string, state: PeerState): NonNullable<PeerState["outbox"]> {
+    if (state.outbox !== undefined) return state.outbox;
+    state.outbox = { parts: [], lines: [] };
+    this.#pendingReports.add();
+    inNextTurn(() => void this.#report(peer, state).finally(() => this.#pendingReports.done()));
+    return state.outbox;
   }
 
-  // A node that does not get this asks for the states of its calls.
-  async #tell(peer: string, guest: Guest): Promise<void> {
-    const { parts, lines } = guest.news!;
-    guest.news = undefined;
+  async #report(peer: string, state: PeerState): Promise<void> {
+    const { parts, lines } = state.outbox!;
+    state.outbox = undefined;
     try {
-      await this.#node.ask(peer, TaskPath.DONE, { epoch: guest.epoch, parts, lines } satisfies DoneCalls);
-      this.#told(
-        guest,
+      await this.#node.ask(peer, TaskPath.DONE, { epoch: state.epoch, parts, lines } satisfies DoneCalls);
+      this.#onReported(
+        state,
         parts.map(({ number }) => number),
       );
     } catch {
-      // See above.
+      // The peer recovers a lost report by polling the states of its calls.
     }
   }
 
-  #told(guest: Guest, numbers: readonly number[]): void {
-    this.#toldAt = now();
-    this.#release(guest, numbers, RESULT_HOLD_MS);
+  #onReported(state: PeerState, numbers: readonly number[]): void {
+    this.#reportedAt = now();
+    this.#release(state, numbers, RESULT_HOLD_MS);
     startTimeout(() => {
-      for (const number of numbers) guest.calls.delete(number);
+      for (const number of numbers) state.calls.delete(number);
     }, CALL_DEDUPLICATION_MS).unref();
   }
 
-  // Lets go of results that the other node keeps by now. After a while, it does not need the others.
-  #release(guest: Guest, numbers: readonly number[], leftMs: number): void {
+  // Releases results once the peer has referenced them, and the rest when `leftMs` runs out.
+  #release(state: PeerState, numbers: readonly number[], leftMs: number): void {
     const left = numbers.filter(number => {
-      const call = guest.calls.get(number);
+      const call = state.calls.get(number);
       const isKept = leftMs > 0 && call?.results.some(ref => !this.#node.isNeeded(ref));
       if (call === undefined || isKept) return isKept;
       for (const result of call.results) this.#host.release(result);
@@ -417,7 +422,7 @@ export class RemoteExecutor {
       return false;
     });
     if (left.length > 0)
-      startTimeout(() => this.#release(guest, left, leftMs - RESULT_HOLD_POLL_MS), RESULT_HOLD_POLL_MS).unref();
+      startTimeout(() => this.#release(state, left, leftMs - RESULT_HOLD_POLL_MS), RESULT_HOLD_POLL_MS).unref();
   }
 }
 

@@ -1,6 +1,9 @@
 import { NodeUnavailableError } from "../../base/errors.ts";
 
-/** Numbers that other nodes are still to hear. They wait for a node that has left, because it may return without knowing that. */
+/**
+ * Ids to deliver to peers, retried until acknowledged. They are kept for a peer that has left, since it may return
+ * without knowing that it was considered gone.
+ */
 export class RetryOutbox {
   readonly #send: (node: string, numbers: readonly number[]) => Promise<unknown>;
   readonly #numbers = new Map<string, Set<number>>();
@@ -13,21 +16,21 @@ export class RetryOutbox {
     this.#numbers.set(node, (this.#numbers.get(node) ?? new Set<number>()).add(number));
   }
 
-  /** Sends the numbers that are due to the living nodes. */
-  update(living: ReadonlySet<string>, isDue: (number: number) => boolean = () => true): void {
-    for (const node of living) {
+  /** Sends the ids that are due to the live peers. */
+  update(live: ReadonlySet<string>, isDue: (number: number) => boolean = () => true): void {
+    for (const node of live) {
       const numbers = this.#numbers.get(node);
       const due = [...(numbers ?? [])].filter(isDue);
       for (const number of due) numbers!.delete(number);
-      if (due.length > 0) void this.#tell(node, due);
+      if (due.length > 0) void this.#deliver(node, due);
     }
   }
 
-  async #tell(node: string, numbers: readonly number[]): Promise<void> {
+  async #deliver(node: string, numbers: readonly number[]): Promise<void> {
     try {
       await this.#send(node, numbers);
     } catch (error) {
-      // A node of an earlier release refuses the message each time.
+      // Retry only if the peer was unreachable. One running an older release would reject the message every time.
       if (error instanceof NodeUnavailableError) for (const number of numbers) this.add(node, number);
     }
   }

@@ -1,16 +1,16 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 
-interface Place {
+interface Ticket {
   readonly until: number;
   /** Undefined until the step is ready. */
   step: (() => void) | undefined;
   isPassed: boolean;
 }
 
-/** Takes steps in the order of their places, although they get ready in another one. */
+/** Runs steps in the order they joined, though they become ready in any order. A late step is overtaken on timeout. */
 export class Sequencer {
-  readonly #places = new Set<Place>();
+  readonly #tickets = new Set<Ticket>();
   readonly #onEmpty: () => void;
   #timer: Timeout | undefined;
 
@@ -18,21 +18,21 @@ export class Sequencer {
     this.#onEmpty = onEmpty;
   }
 
-  /** Takes the next place. Returns the function that gets the step, once. The step must not throw. */
+  /** Reserves the next position. Call the returned function once with the step, which must not throw. */
   join(): (step: () => void) => void {
-    const place: Place = { until: now() + timeouts.taskOrderMs, step: undefined, isPassed: false };
-    this.#places.add(place);
+    const ticket: Ticket = { until: now() + timeouts.taskOrderMs, step: undefined, isPassed: false };
+    this.#tickets.add(ticket);
     this.#advance();
     return step => {
-      if (place.isPassed) return step();
-      place.step = step;
+      if (ticket.isPassed) return step();
+      ticket.step = step;
       this.#advance();
     };
   }
 
   #advance(): void {
-    for (const place of this.#places) {
-      const leftMs = place.step === undefined ? place.until - now() : 0;
+    for (const ticket of this.#tickets) {
+      const leftMs = ticket.step === undefined ? ticket.until - now() : 0;
       if (leftMs > 0) {
         this.#timer ??= startTimeout(() => {
           this.#timer = undefined;
@@ -40,9 +40,9 @@ export class Sequencer {
         }, leftMs).unref();
         return;
       }
-      this.#places.delete(place);
-      place.isPassed = true;
-      place.step?.();
+      this.#tickets.delete(ticket);
+      ticket.isPassed = true;
+      ticket.step?.();
     }
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -3,7 +3,7 @@ import type { Store } from "../../store/store.ts";
 import { BUNDLE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import type { ModuleTexts } from "./module-texts.ts";
 
-/** The bundles of modules as objects, for other nodes. All calls of a module share one, which lives as long as they keep its ref. */
+/** Stores module bundles as objects for peers to fetch. A module's calls share one, which lives while they hold it. */
 export class StoredBundles {
   readonly #store: Store;
   readonly #texts: ModuleTexts;
@@ -20,14 +20,14 @@ export class StoredBundles {
     const known = this.#bundles.get(key);
     const found = known instanceof WeakRef ? known.deref() : known;
     if (found !== undefined) return Promise.resolve(found);
-    const made = this.#texts
+    const stored = this.#texts
       .bundleOf(module, version)
       .then(text => this.#store.putAsync(text, { timeoutMs: BUNDLE_SPACE_TIMEOUT_MS }));
-    this.#bundles.set(key, made);
-    made.then(
+    this.#bundles.set(key, stored);
+    stored.then(
       ref => this.#bundles.set(key, new WeakRef(ref)),
       () => this.#bundles.delete(key),
     );
-    return made;
+    return stored;
   }
 }

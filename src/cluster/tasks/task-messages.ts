@@ -81,11 +81,11 @@ export interface SentActorCall {
 }
 
 /**
- * The reply to each forwarded call.
- * - `unknown`: the node lacks this version of the module, and would accept a bundle.
- * - `refused`: the node will never run the module.
- * - `lacking`: the node has too few workers or resources.
- * - `absent`: the node accepts no tasks for now, because it has lost the cluster directory or is stopping.
+ * The reply to each call.
+ * - `unknown`: the node lacks this version of the module, but would accept a bundle.
+ * - `refused`: it will not run the module.
+ * - `lacking`: it has too few workers or resources.
+ * - `absent`: it accepts no tasks right now, because it cannot reach the directory or is stopping.
  */
 export type Reply = "taken" | "unknown" | "refused" | "lacking" | "absent";
 

@@ -1,10 +1,10 @@
 import { essenceOf, listOf, parametersOf } from "./fields.ts";
 
-/** A part of an Accept header: `text/*;q=0.5`. */
+/** One element of an Accept header, such as `text/*;q=0.5`. */
 interface MediaRange {
   type: string;
   quality: number;
-  /** 1 with `charset=utf-8`, which all text has; 0 without parameters; -1 with parameters that no form has. */
+  /** How well the parameters match: 1 for `charset=utf-8` (all text is UTF-8), 0 for none, -1 for unsupported ones. */
   fit: number;
 }
 
@@ -16,7 +16,7 @@ function mediaRangeOf(range: string): MediaRange {
   return { type: essenceOf(range), quality, fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
 }
 
-/** The forms that the ranges accept, the preferred first. The most specific range decides about a type, wherever it is in the header. */
+/** Returns the acceptable forms, best first. The most specific matching range sets a type's quality. */
 function ranked<F extends { type: string }>(ranges: readonly MediaRange[], forms: readonly F[]): F[] {
   const byFit = ranges.toSorted((a, b) => b.fit - a.fit);
   return forms
@@ -29,12 +29,12 @@ function ranked<F extends { type: string }>(ranges: readonly MediaRange[], forms
     .map(({ form }) => form);
 }
 
-/** The forms that an Accept header permits, the preferred first. */
+/** Returns the forms that an Accept header allows, best first. */
 export function accepted<F extends { type: string }>(header: string | undefined, forms: readonly F[]): readonly F[] {
   if (header === undefined || header === "" || header === "*/*") return forms;
   const ranges = listOf(header).map(mediaRangeOf);
   const fitting = ranges.filter(({ fit }) => fit >= 0);
   if (fitting.length === ranges.length) return ranked(ranges, forms);
-  // A range such as `application/json;version=2` matches no form. Its type is still a better answer than 406.
+  // A range such as `application/json;version=2` matches no form, but its base type is a better response than 406.
   return [...new Set([...ranked(fitting, forms), ...ranked(ranges, forms)])];
 }

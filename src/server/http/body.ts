@@ -3,77 +3,79 @@ import { sizeText } from "../../base/size-text.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
-/** The length that the client announces; undefined for a chunked body. */
+/** The Content-Length, or undefined for a chunked body. */
 export function lengthOf({ headers }: IncomingMessage): number | undefined {
   const length = headers["content-length"];
   return length === undefined ? undefined : Number(length);
 }
 
-/** The requests whose clients send the body when they are asked for it. */
-const unasked = new WeakMap<IncomingMessage, ServerResponse>();
+/** Requests whose clients are waiting for 100 Continue. */
+const awaitingContinue = new WeakMap<IncomingMessage, ServerResponse>();
 
-/** Notes that a client waits before it sends the body, as curl does with large files. So it need not send one that is refused. */
+/**
+ * Records an `Expect: 100-continue` request (curl sends it for large files), so it can be rejected before the upload.
+ */
 export function postponeBody(request: IncomingMessage, response: ServerResponse): void {
-  unasked.set(request, response);
+  awaitingContinue.set(request, response);
 }
 
-/** Whether the client still waits before it sends the body. */
+/** Whether the client is still waiting for 100 Continue. */
 export function isPostponed(request: IncomingMessage): boolean {
-  return unasked.has(request);
+  return awaitingContinue.has(request);
 }
 
-/** Asks a waiting client for the body. */
+/** Sends 100 Continue if the client is waiting for it. */
 export function askForBody(request: IncomingMessage): void {
-  unasked.get(request)?.writeContinue();
-  unasked.delete(request);
+  awaitingContinue.get(request)?.writeContinue();
+  awaitingContinue.delete(request);
 }
 
-/** Frees the memory of a part at once. The collector would let hundreds of megabytes of a long body pile up. */
-export function discard(part: Uint8Array): void {
-  const { buffer } = part;
-  if (buffer instanceof ArrayBuffer && buffer.byteLength === part.length) buffer.transfer(0);
+/** Frees a chunk immediately. Left to the GC, hundreds of megabytes of a large body would pile up. */
+export function discard(chunk: Uint8Array): void {
+  const { buffer } = chunk;
+  if (buffer instanceof ArrayBuffer && buffer.byteLength === chunk.length) buffer.transfer(0);
 }
 
-/** Copies a part to `at` of its body's array, and frees it. Returns the offset of the next part. */
-export function copyPart(part: Uint8Array, to: Uint8Array, at: number): number {
-  const end = at + part.length;
+/** Copies a chunk into `to` at offset `at`, frees it, and returns the offset for the next chunk. */
+export function copyPart(chunk: Uint8Array, to: Uint8Array, at: number): number {
+  const end = at + chunk.length;
   if (end > to.length) throw new HttpError(400, "ERR_PLASMID_BODY", "the body is longer than its Content-Length");
-  to.set(part, at);
-  discard(part);
+  to.set(chunk, at);
+  discard(chunk);
   return end;
 }
 
-/** @throws HttpError if no array is so long */
+/** @throws HttpError if `bytes` exceeds the maximum array size */
 export function checkArrayBytes(bytes: number): void {
   if (bytes > 2 ** 32)
-    throw new HttpError(413, "ERR_PLASMID_BODY", "an array has at most 4 GiB: put the body in parts");
+    throw new HttpError(413, "ERR_PLASMID_BODY", "an array is limited to 4 GiB: split the body into several objects");
 }
 
 /**
- * Passes the parts of a body on, one at a time. If `take` returns a promise, the next part and the result wait for it.
+ * Calls `onChunk` for each chunk of the body. If it returns a promise, reading pauses until that settles.
  *
- * @throws HttpError if the client stalls or breaks off; the error of such a promise
+ * @throws HttpError if the client stalls or disconnects; any rejection from `onChunk`
  */
 export async function eachPart(
   request: IncomingMessage,
   stalls: StallWatch,
-  take: (part: Uint8Array) => Promise<void> | void,
+  onChunk: (chunk: Uint8Array) => Promise<void> | void,
 ): Promise<void> {
   askForBody(request);
   let bytes = 0;
   let stalled = false;
-  const cutOff = () => {
+  const onStall = () => {
     stalled = true;
     request.destroy();
   };
-  let done = stalls.watch(() => bytes, cutOff);
+  let unwatch = stalls.watch(() => bytes, onStall);
   let paused: Promise<void> | undefined;
   const pauseFor = async (work: Promise<void>) => {
     request.pause();
-    // The client is not to blame for this time.
-    done();
+    // Time spent paused doesn't count as a client stall.
+    unwatch();
     await work;
-    done = stalls.watch(() => bytes, cutOff);
+    unwatch = stalls.watch(() => bytes, onStall);
     request.resume();
   };
   try {
@@ -82,10 +84,10 @@ export async function eachPart(
         request.removeAllListeners("data");
         reject(error);
       };
-      request.on("data", (part: Uint8Array) => {
-        bytes += part.length;
+      request.on("data", (chunk: Uint8Array) => {
+        bytes += chunk.length;
         try {
-          const work = take(part);
+          const work = onChunk(chunk);
           if (work === undefined) return;
           paused = pauseFor(work);
           paused.catch(fail);
@@ -95,7 +97,7 @@ export async function eachPart(
       });
       request.once("end", resolve);
       request.once("error", reject);
-      // Without effect after the end.
+      // No-op if "end" has already fired.
       request.once("close", () => reject(new Error("the connection is closed")));
     });
   } catch (error) {
@@ -103,11 +105,11 @@ export async function eachPart(
     throw new HttpError(
       stalled ? 408 : 400,
       "ERR_PLASMID_BODY",
-      stalled ? "the body came too slowly" : "the body is not complete",
+      stalled ? "the body arrived too slowly" : "the body is not complete",
     );
   } finally {
     await paused;
-    done();
+    unwatch();
   }
   const announced = lengthOf(request);
   if (stalled || (announced !== undefined && bytes !== announced)) {
@@ -115,10 +117,14 @@ export async function eachPart(
   }
 }
 
-/** A body up to this size takes no more memory than the buffers of its connection. */
+/** A body up to this size uses no more memory than its connection's buffers. */
 const SHORT_BYTES = 64 * 1024;
 
-/** Reads a whole body that must be decoded. The rest of a long one waits for `beforeRest`. @throws HttpError beyond the limit */
+/**
+ * Buffers a whole body. Once it exceeds `SHORT_BYTES`, reading pauses until `beforeRest` resolves.
+ *
+ * @throws HttpError if the body exceeds `limit`
+ */
 export async function readBody(
   request: IncomingMessage,
   limit: number,
@@ -134,13 +140,13 @@ export async function readBody(
     );
   };
   check(lengthOf(request) ?? 0);
-  const parts: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
-  await eachPart(request, stalls, part => {
-    bytes += part.length;
+  await eachPart(request, stalls, chunk => {
+    bytes += chunk.length;
     check(bytes);
-    parts.push(part);
-    return bytes > SHORT_BYTES && bytes - part.length <= SHORT_BYTES ? beforeRest?.() : undefined;
+    chunks.push(chunk);
+    return bytes > SHORT_BYTES && bytes - chunk.length <= SHORT_BYTES ? beforeRest?.() : undefined;
   });
-  return Buffer.concat(parts);
+  return Buffer.concat(chunks);
 }

@@ -2,12 +2,12 @@
 const LIST_ELEMENT = /(?:"(?:[^"\\]|\\.)*"?|[^",])+/g;
 const PARAMETER = /;\s*([^\s;=]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"?|([^\s;]*))/g;
 
-/** The non-empty elements of a comma-separated header. A comma in a quoted string separates nothing. */
+/** Splits a comma-separated header into its non-empty elements, ignoring commas inside quoted strings. */
 export function listOf(header: string): string[] {
   return (header.match(LIST_ELEMENT) ?? []).map(element => element.trim()).filter(element => element !== "");
 }
 
-/** The parameters of a media type or range, in lower case: `text/plain; Charset="UTF-8"` has `charset` with `utf-8`. */
+/** Parses a media type's parameters, lowercased: `text/plain; Charset="UTF-8"` maps `charset` to `utf-8`. */
 export function parametersOf(mediaType: string): Map<string, string> {
   const parameters = new Map<string, string>();
   if (!mediaType.includes(";")) return parameters;

@@ -17,12 +17,12 @@ export const NPY = "application/x-npy";
 export const ARROW = "application/vnd.apache.arrow.stream";
 export const ARROW_FILE = "application/vnd.apache.arrow.file";
 
-/** A form that a response can have. */
+/** A format in which the server can send a value. */
 export interface Offer extends Pick<Form, "type" | "fits" | "write" | "pieces"> {
   readonly name: Form["name"] | "arrow-file";
 }
 
-/** In the server's order of preference. The Arrow file is last, because every table has a stream. */
+/** In the server's order of preference. The Arrow file format is last because any table can be sent as a stream. */
 export const OFFERS: readonly Offer[] = [
   ...FORMS,
   {
@@ -36,22 +36,25 @@ export const OFFERS: readonly Offer[] = [
 
 export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
-/** The value of a body. @throws HttpError if the type is unknown, or the body is not of that type */
+/** Decodes a request body. @throws HttpError if the media type is unsupported or the body doesn't match it */
 export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
   const type = typeOf(request);
   const form = FORMS.find(form => form.type === type);
   if (form === undefined) {
-    const message = `there is no value for ${type}: send ${FORM_TYPES.join(", ")}`;
+    const message = `unsupported media type ${type}: send ${FORM_TYPES.join(", ")}`;
     const explanation = explainFormat(body, undefined, howToSend);
     throw new HttpError(415, "ERR_PLASMID_TYPE", explanation ? `${message}. As for the body, ${explanation}` : message);
   }
-  // A program's text stays as it is. Only a file that a person saved may have other line ends.
+  // Store text exactly as sent. `form.read` is meant for hand-edited files and normalizes line endings.
   return asBodyOf(type, body, () =>
     form.name === "text" ? decodeExactly(body, request.headers["content-type"]) : form.read(body),
   );
 }
 
-/** Runs `read`, which reads a body of this type or a part of it. `body` is what has arrived of it. @throws HttpError if it fails */
+/**
+ * Runs `read` and converts its errors to a 400 response. `body` holds the bytes received so far, and is used to guess
+ * the actual format.
+ */
 export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
   try {
     return read();
@@ -71,13 +74,15 @@ function howToSend(format: OwnFormat): string {
   return `send it as ${FORMS.find(({ name }) => name === format)!.type}`;
 }
 
-/** The media type of a body, without parameters. curl says that any file is a form, unless it is told the type. */
+/**
+ * The body's media type, without parameters. curl labels any upload as form data by default, so treat that as bytes.
+ */
 export function typeOf({ headers }: IncomingMessage): string {
   const type = essenceOf(headers["content-type"] ?? OCTETS);
   return type === "application/x-www-form-urlencoded" ? OCTETS : type;
 }
 
-/** Clients repeat their Accept header, and parsing it takes longer than writing a small body. */
+/** One-entry cache: clients repeat their Accept header, and parsing it takes longer than writing a small body. */
 let lastAccepted = { header: undefined as string | undefined, offers: OFFERS };
 
 function acceptedOffers(header: string | undefined): readonly Offer[] {
@@ -85,21 +90,21 @@ function acceptedOffers(header: string | undefined): readonly Offer[] {
   return lastAccepted.offers;
 }
 
-/** Without a charset, some clients take a text for Latin-1. */
+/** Without a charset, some clients assume Latin-1. */
 const TEXT = "text/plain; charset=utf-8";
 
 export interface Body {
   type: string;
-  /** Undefined for the nearest JSON. */
+  /** Undefined for a lossy JSON approximation. */
   form?: Offer["name"];
   bytes: Uint8Array | Pieces;
 }
 
 /**
- * The value's body in the form that the client prefers. JSON may also be the nearest that there is, if the value has no form but a message.
- * Only a message with Blobs needs a promise.
+ * Serializes a value in the client's preferred form. Tables, and values that only the Plasmid format can represent,
+ * fall back to approximate JSON. Returns a promise only if the value contains Blobs.
  *
- * @throws HttpError if the value has no accepted form
+ * @throws HttpError if no accepted form can represent the value
  */
 export function bodyOf(value: unknown, accept: string | undefined): Body | Promise<Body> {
   const forms = acceptedOffers(accept);
@@ -111,8 +116,8 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
   const hasJson = forms.some(({ name }) => name === "json");
   if (form === undefined) {
     const fitting = OFFERS.filter(form => form.fits(value));
-    if (hasJson && (fitting.length === 1 || isTable(value))) return nearestJson(value);
-    throw unacceptable(`the value has these forms: ${fitting.map(({ type }) => type).join(", ")}`);
+    if (hasJson && (fitting.length === 1 || isTable(value))) return approximateJson(value);
+    throw unacceptable(`the value is available as: ${fitting.map(({ type }) => type).join(", ")}`);
   }
   const type = form.name === "text" ? TEXT : form.type;
   try {
@@ -123,28 +128,28 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
     if (error instanceof RangeError && form.name === "json")
       throw unacceptable("the value is too deep or too long for JSON: get it as application/x-plasmid");
     if (error instanceof InvalidArgumentError && form.name.startsWith("arrow")) throw unacceptable(error.message);
-    // A message can't have refs in it.
+    // A standalone message cannot contain refs.
     if (!(error instanceof EncodeError)) throw error;
     if (!hasJson)
       throw unacceptable(
-        `the value has no message outside of its store, so get it as application/json: ${error.message}`,
+        `the value cannot be encoded outside its store, so get it as application/json: ${error.message}`,
       );
-    return nearestJson(value);
+    return approximateJson(value);
   }
 }
 
-/** More parts would keep other requests waiting. */
-const MOST_PARTS = 1_000_000;
+/** Converting more values than this to JSON would block other requests for too long. */
+const MAX_PARTS = 1_000_000;
 
-/** Runs and dictionaries can make the JSON of a table any number of times as long as the table. */
+/** With run-end or dictionary encoding, a table's JSON can be arbitrarily larger than the table. */
 const MAX_TABLE_CHARACTERS = 2 ** 27;
 
-function nearestJson(value: unknown): Body {
+function approximateJson(value: unknown): Body {
   const maxLength = isTable(value) ? MAX_TABLE_CHARACTERS : undefined;
   try {
-    return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MOST_PARTS, maxLength })) };
+    return { type: "application/json", bytes: Buffer.from(toJson(value, { maxParts: MAX_PARTS, maxLength })) };
   } catch (error) {
-    throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or in a program`);
+    throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or read it with the library`);
   }
 }
 

@@ -2,29 +2,28 @@ import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 import type { Access, Tokens } from "./tokens.ts";
 
-/** The permissions on one listener. A Unix socket has no tokens, because only its owner can connect. */
+/** Access rules of one listener. A Unix socket needs no tokens, because only its owner can connect. */
 export interface Guard {
   tokens?: Tokens;
-  /** The names under which clients reach it; undefined on a Unix socket. */
+  /** Allowed Host header names; undefined on a Unix socket. */
   hosts?: ReadonlySet<string>;
 }
 
 const LOOPBACK = ["localhost", "127.0.0.1", "[::1]"];
 
-/** The names of a TCP listener: this machine's, the address that it listens on, and those of --allow-host. */
+/** Host names that a TCP listener accepts: loopback, its listen address, and those from --allow-host. */
 export function hostsOf(address: string, allowed: readonly string[]): Set<string> {
-  // Only an IPv6 address without brackets has no name in this form.
+  // `nameOf` fails only for an IPv6 address without brackets.
   return new Set([...LOOPBACK, address, ...allowed].map(host => nameOf(host) ?? `[${host.toLowerCase()}]`));
 }
 
-/** The name in `HOST` or `HOST:PORT`. */
+/** Extracts the host name from `HOST` or `HOST:PORT`. */
 function nameOf(host: string): string | undefined {
   return /^(\[[^\]]*\]|[^:]*)(?::\d+)?$/.exec(host)?.[1]?.toLowerCase();
 }
 
 /**
- * Checks a request before its route is known. The name of the host keeps out pages whose own name leads to this machine, and the origin keeps
- * out all other pages.
+ * Runs before routing. The Host check blocks DNS rebinding, and the Origin check blocks cross-site requests.
  *
  * @throws HttpError
  */
@@ -35,17 +34,17 @@ export function checkSender({ headers }: IncomingMessage, { hosts }: Guard): voi
       throw new HttpError(
         421,
         "ERR_PLASMID_HOST",
-        "this server does not have the name in the Host header: see --allow-host",
+        "the Host header does not name this server: see --allow-host",
       );
     }
   }
   const { origin } = headers;
   if (origin !== undefined && !(URL.canParse(origin) && new URL(origin).host === headers.host)) {
-    throw new HttpError(403, "ERR_PLASMID_ORIGIN", "pages of other sites cannot use this server");
+    throw new HttpError(403, "ERR_PLASMID_ORIGIN", "cross-origin requests are not allowed");
   }
 }
 
-/** @throws HttpError without a token that permits it */
+/** @throws HttpError unless the request's token grants the `needed` access */
 export function checkAccess({ headers }: IncomingMessage, { tokens }: Guard, needed: Access): void {
   if (tokens === undefined) return;
   const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1];

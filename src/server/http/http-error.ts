@@ -1,6 +1,6 @@
 import { AbortedError, PlasmidError } from "../../base/errors.ts";
 
-/** A request that ends with an error. The client gets the status, the code and the message. */
+/** An error whose status, code and message are sent to the client. */
 export class HttpError extends Error {
   constructor(
     readonly status: number,
@@ -40,10 +40,10 @@ const STATUS: Record<string, number> = {
   DIRECTORY_UNAVAILABLE: 503,
 };
 
-/** The response to any error. An unexpected one tells the client nothing about the server. */
+/** Maps any error to an HttpError. Unexpected errors get a generic message, to avoid leaking server details. */
 export function httpErrorOf(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
-  // A wait only ends like this with its client, which gets no answer, or with the server.
+  // Waits are aborted only by shutdown or by a client disconnect, in which case the response is never read.
   if (error instanceof AbortedError) return new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
   if (error instanceof PlasmidError) {
     return new HttpError(
@@ -54,5 +54,5 @@ export function httpErrorOf(error: unknown): HttpError {
       { cause: error.cause },
     );
   }
-  return new HttpError(500, "ERR_PLASMID_SERVER", "the server failed; its log has the reason");
+  return new HttpError(500, "ERR_PLASMID_SERVER", "internal error; see the server's log");
 }

@@ -3,9 +3,9 @@ import type { Socket } from "node:net";
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { IDLE_POLL_MS } from "../timeouts.ts";
 
-/** Closes connections without a running request after a while. A client that never completes its headers is one of them. */
+/** Closes idle connections after a timeout, including those whose client never finishes sending its headers. */
 export class IdleWatch {
-  /** By socket: since when it has no request. */
+  /** When each socket became idle. */
   readonly #idle = new Map<Socket, number>();
   readonly #timer: Timeout;
 
@@ -20,7 +20,7 @@ export class IdleWatch {
         if (!socket.destroyed) this.#idle.set(socket, now());
       });
     });
-    this.#timer = startInterval(() => this.#look(now() - timeoutS * 1000), IDLE_POLL_MS);
+    this.#timer = startInterval(() => this.#closeIdle(now() - timeoutS * 1000), IDLE_POLL_MS);
     this.#timer.unref();
   }
 
@@ -28,9 +28,9 @@ export class IdleWatch {
     this.#timer.cancel();
   }
 
-  #look(before: number): void {
+  #closeIdle(before: number): void {
     for (const [socket, since] of this.#idle) {
-      if (since >= before) break; // a Map keeps the order of insertion
+      if (since >= before) break; // a Map iterates in insertion order
       this.#idle.delete(socket);
       socket.destroy();
     }

@@ -2,15 +2,15 @@ import type { IncomingMessage } from "node:http";
 import { listOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
 
-/** After an error in the framing, the start of the next request is unknown. */
+/** After a framing error the start of the next request is unknown, so the connection must close. */
 const CLOSE = { connection: "close" };
 
-/** The codings of a Transfer-Encoding or Content-Encoding that change the bytes. */
+/** Lists the codings in a Transfer-Encoding or Content-Encoding header, except `identity`. */
 function codingsOf(header: string): string[] {
   return listOf(header.toLowerCase()).filter(coding => coding !== "identity");
 }
 
-/** Refuses the framings that Bun's parser accepts although it does not deliver the client's bytes (RFC 9112, section 6). @throws HttpError */
+/** Rejects framings that Bun's parser accepts but does not decode correctly (RFC 9112, section 6). @throws HttpError */
 export function checkFraming({ headers, httpVersion, method }: IncomingMessage): void {
   const header = headers["transfer-encoding"];
   if (httpVersion === "1.0" && (header !== undefined || (method === "PUT" && !("content-length" in headers)))) {
@@ -36,14 +36,14 @@ export function checkContent({ headers, rawHeaders }: IncomingMessage): void {
     const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;
     throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": "identity" });
   }
-  // `headers` has only the first Content-Type.
+  // `headers` only holds the first Content-Type.
   for (let i = 0; i < rawHeaders.length; i += 2) {
     if (rawHeaders[i]!.toLowerCase() === "content-type" && rawHeaders[i + 1] !== headers["content-type"])
       throw new HttpError(400, "ERR_PLASMID_TYPE", "the request has different Content-Type headers: send one");
   }
 }
 
-/** Turns a target such as `http://host/path` into a path. Its host replaces the Host header (RFC 9112, section 3.2.2). */
+/** Rewrites an absolute target (`http://host/path`) as a path and a Host header (RFC 9112, section 3.2.2). */
 export function normalizeTarget(request: IncomingMessage): void {
   const match = request.url![0] === "/" ? null : /^https?:\/\/([^/?]*)\/?(.*)/i.exec(request.url!);
   if (match === null) return;

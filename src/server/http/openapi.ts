@@ -1,7 +1,7 @@
 import type { Parameter, Route } from "./router.ts";
 
-/** The meaning of the `{name}`s in paths. */
-const IN_PATH: Record<string, string> = {
+/** Descriptions of the path parameters. */
+const PATH_PARAMETERS: Record<string, string> = {
   store: "name of the store",
   name: "name of the object, or its ref",
   file: "name of the file",
@@ -15,7 +15,7 @@ const ERROR = {
       type: "object",
       required: ["code", "message"],
       properties: {
-        code: { type: "string", description: "Stays the same in all versions." },
+        code: { type: "string", description: "Stable across versions." },
         message: { type: "string" },
       },
     },
@@ -24,14 +24,14 @@ const ERROR = {
 
 const ERROR_CONTENT = { "application/json": { schema: { $ref: "#/components/schemas/Error" } } };
 
-/** Errors of every route, and those of routes that need a token. */
-const REFUSED = {
-  403: "a page of another site asks, or the token only permits reading",
+/** Error responses that any route can return. */
+const COMMON_ERRORS = {
+  403: "cross-origin request, or read-only token",
   421: "the Host header does not name this server",
 };
-const WITHOUT_TOKEN = { 401: "the token is missing or wrong" };
+const TOKEN_ERRORS = { 401: "the token is missing or invalid" };
 
-/** The OpenAPI 3.1 document of these routes. */
+/** Builds the OpenAPI 3.1 document for the routes. */
 export function openApi<Context>(routes: readonly Route<Context>[], version: string): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) {
@@ -68,7 +68,7 @@ function operationOf<Context>({
   gives,
 }: Route<Context>): object {
   const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) =>
-    parameter({ name: name!, about: IN_PATH[name!]! }, "path"),
+    parameter({ name: name!, about: PATH_PARAMETERS[name!]! }, "path"),
   );
   const words = path
     .replace(/\{(\w+)\}/g, "by-$1")
@@ -86,11 +86,11 @@ function operationOf<Context>({
     ...(accepts !== undefined && { requestBody: { required: true, content: contentOf(accepts) } }),
     responses: {
       ...Object.fromEntries(
-        Object.entries({ ...REFUSED, ...(access !== null && WITHOUT_TOKEN), ...answers }).map(
+        Object.entries({ ...COMMON_ERRORS, ...(access !== null && TOKEN_ERRORS), ...answers }).map(
           ([status, description]) => [status, responseOf(Number(status), description, gives)],
         ),
       ),
-      default: { description: "another error", content: ERROR_CONTENT },
+      default: { description: "any other error", content: ERROR_CONTENT },
     },
   };
 }

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
-/** The entity tags of a resource that exists. The functions get a tag with its quotes. */
+/** Matches entity tags, including their quotes, against an existing resource. */
 export interface Validators {
   /** Whether the tag satisfies If-Match. It may begin with `W/`. */
   satisfies(tag: string): boolean;
@@ -19,7 +19,7 @@ function tagsOf(header: string): string[] {
   return header.includes(",") ? (header.match(TAG) ?? []).map(tag => tag.trim()) : [header];
 }
 
-/** Conditions with dates don't count: they are ignored for resources without a Last-Modified. */
+/** Date conditions are ignored, because no resource has a Last-Modified. */
 export function isConditional({ headers }: IncomingMessage): boolean {
   return headers["if-match"] !== undefined || headers["if-none-match"] !== undefined;
 }
@@ -33,15 +33,15 @@ export function isConditional({ headers }: IncomingMessage): boolean {
 export function evaluatePreconditions({ headers, method }: IncomingMessage, current: Validators | undefined): boolean {
   const { "if-match": required, "if-none-match": excluded } = headers;
   if (required !== undefined) {
-    if (current === undefined) throw failed("If-Match needs an object, and nothing has this name");
+    if (current === undefined) throw failed("If-Match is set, but no object has this name");
     if (!tagsOf(required).some(tag => tag === "*" || current.satisfies(tag)))
-      throw failed("If-Match has no current, strong ETag of the object: GET it again");
+      throw failed("If-Match does not list a current, strong ETag of the object: GET it again");
   }
   if (excluded === undefined || current === undefined) return false;
   const match = tagsOf(excluded).find(tag => tag === "*" || current.isCurrent(tag.replace(/^W\//, "")));
   if (match === undefined) return false;
   if (method === "GET" || method === "HEAD") return true;
-  throw failed(match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match has an ETag of the object");
+  throw failed(match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match lists an ETag of the object");
 }
 
 /** Whether the request may only create its resource. */

@@ -2,29 +2,29 @@ import { isIntegerIn } from "../../base/arguments.ts";
 import { parseTime } from "../../base/duration.ts";
 import { HttpError } from "./http-error.ts";
 
-/** `?pin`, `?pin=true` and `?pin=1` are true. `choices`: what an error suggests. */
+/** Parses a boolean parameter: `?pin`, `?pin=true` and `?pin=1` are true. `choices` appears in the error message. */
 export function flag(query: URLSearchParams, name: string, choices = "true or false"): boolean {
   const value = query.get(name);
   if (value === null || value === "false" || value === "0") return false;
   if (value === "" || value === "true" || value === "1") return true;
-  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: give ${choices}`);
+  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: expected ${choices}`);
 }
 
-/** A whole number of the query from 1 to `most`, such as `limit=50`; `usual` if it is not there. */
-export function wholeNumber(query: URLSearchParams, name: string, usual: number, most: number): number {
+/** Parses an integer parameter from 1 to `max`, such as `limit=50`. Returns `fallback` if it is absent. */
+export function wholeNumber(query: URLSearchParams, name: string, fallback: number, max: number): number {
   const value = query.get(name);
-  const number = Number(value ?? usual);
-  if (isIntegerIn(number, 1, most)) return number;
-  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: give a whole number from 1 to ${most}`);
+  const number = Number(value ?? fallback);
+  if (isIntegerIn(number, 1, max)) return number;
+  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: expected an integer from 1 to ${max}`);
 }
 
-const LONGEST_S = 3600;
+const MAX_SECONDS = 3600;
 
-/** A time of the query, such as `wait=5s`; 0 if it is not there. */
+/** Parses a duration parameter, such as `wait=5s`, into seconds. Returns 0 if it is absent. */
 export function seconds(query: URLSearchParams, name: string): number {
   const value = query.get(name);
   if (value === null) return 0;
   const time = (parseTime(value) ?? Number.NaN) / 1000;
-  if (time <= LONGEST_S) return time;
-  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: give a time of at most an hour, such as 5s`);
+  if (time <= MAX_SECONDS) return time;
+  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: expected a duration of at most an hour, such as 5s`);
 }

@@ -11,16 +11,16 @@ export interface Parameter {
 
 export interface Route<Context> {
   method: "GET" | "PUT" | "POST" | "DELETE";
-  /** `{name}` is one segment, which the client percent-encodes. */
+  /** `{name}` matches one percent-encoded segment. */
   path: string;
   about: string;
-  /** null: it needs no token. */
+  /** Required access; null if no token is needed. */
   access: Access | null;
   query?: readonly Parameter[];
   headers?: readonly Parameter[];
-  /** The media types of the request's body. */
+  /** Accepted media types of the request body. */
   accepts?: readonly string[];
-  /** The meaning of the response, by status. Errors that every route may have are left out. */
+  /** Response descriptions by status, excluding errors common to all routes. */
   answers: Record<number, string>;
   /** The media types of a successful response; JSON by default. */
   gives?: readonly string[];
@@ -31,12 +31,12 @@ export interface Call<Context> {
   context: Context;
   request: IncomingMessage;
   response: ServerResponse;
-  /** The values of the path's `{name}`s, decoded. */
+  /** Decoded path parameters. */
   path: Record<string, string>;
   query: URLSearchParams;
 }
 
-export interface Found<Context> {
+export interface RouteMatch<Context> {
   route: Route<Context>;
   path: Record<string, string>;
   query: URLSearchParams;
@@ -50,41 +50,41 @@ function percentDecoded(text: string): string {
   }
 }
 
-/** @throws HttpError for invalid UTF-8, which URLSearchParams would replace: different names would then mean the same object */
+/** @throws HttpError for invalid UTF-8, which URLSearchParams would replace, mapping distinct names to one object */
 function queryOf(text: string): URLSearchParams {
   if (text.includes("%")) text.match(/(?:%[0-9a-f]{2})+/gi)?.forEach(percentDecoded);
   return new URLSearchParams(text);
 }
 
-/** A route with its path in parts, which are the same for each request. */
-class Known<Context> {
+/** A route whose path is split into segments once, for fast matching. */
+class CompiledRoute<Context> {
   readonly route: Route<Context>;
-  /** For each segment its text, or undefined where a name is. */
-  readonly #texts: readonly (string | undefined)[];
+  /** The literal text of each segment, or undefined for a parameter. */
+  readonly #literals: readonly (string | undefined)[];
   readonly #names: readonly (readonly [at: number, name: string])[];
 
   constructor(route: Route<Context>) {
     const parts = route.path.split("/");
     this.route = route;
-    this.#texts = parts.map(part => (part.startsWith("{") ? undefined : part));
+    this.#literals = parts.map(part => (part.startsWith("{") ? undefined : part));
     this.#names = parts.flatMap((part, i) => (part.startsWith("{") ? [[i, part.slice(1, -1)] as const] : []));
   }
 
   get length(): number {
-    return this.#texts.length;
+    return this.#literals.length;
   }
 
-  /** Whether this is the path of a request, which has as many segments. */
-  fits(segments: readonly string[]): boolean {
+  /** Whether a request's path matches. `segments` must have the same length as the route's path. */
+  matches(segments: readonly string[]): boolean {
     for (let i = 0; i < segments.length; i++) {
-      const text = this.#texts[i];
+      const text = this.#literals[i];
       if (text === undefined ? segments[i] === "" : segments[i] !== text) return false;
     }
     return true;
   }
 
-  /** The values of the names in the path. @throws HttpError if they are not percent-encoded UTF-8 */
-  valuesOf(segments: readonly string[]): Record<string, string> {
+  /** Extracts the path parameters. @throws HttpError if they are not percent-encoded UTF-8 */
+  parametersOf(segments: readonly string[]): Record<string, string> {
     const path: Record<string, string> = {};
     for (const [at, name] of this.#names) {
       const segment = segments[at]!;
@@ -94,37 +94,36 @@ class Known<Context> {
   }
 }
 
-/** Finds the routes of requests. */
 export class Router<Context> {
-  readonly #byLength = new Map<number, Known<Context>[]>();
+  readonly #byLength = new Map<number, CompiledRoute<Context>[]>();
 
   constructor(routes: readonly Route<Context>[]) {
     for (const route of routes) {
-      const known = new Known(route);
-      const others = this.#byLength.get(known.length);
-      if (others === undefined) this.#byLength.set(known.length, [known]);
-      else others.push(known);
+      const compiled = new CompiledRoute(route);
+      const others = this.#byLength.get(compiled.length);
+      if (others === undefined) this.#byLength.set(compiled.length, [compiled]);
+      else others.push(compiled);
     }
   }
 
-  /** @throws HttpError if there is no such path, or not with this method */
-  find({ url = "/", method }: IncomingMessage): Found<Context> {
+  /** @throws HttpError 404 for an unknown path, 405 for an unsupported method */
+  find({ url = "/", method }: IncomingMessage): RouteMatch<Context> {
     const end = url.indexOf("?");
     const segments = (end < 0 ? url : url.slice(0, end)).split("/");
     const wanted = method === "HEAD" ? "GET" : method;
     const allowed: string[] = [];
-    for (const known of this.#byLength.get(segments.length) ?? []) {
-      if (!known.fits(segments)) continue;
-      const { route } = known;
+    for (const compiled of this.#byLength.get(segments.length) ?? []) {
+      if (!compiled.matches(segments)) continue;
+      const { route } = compiled;
       if (route.method === wanted) {
-        return { route, path: known.valuesOf(segments), query: queryOf(end < 0 ? "" : url.slice(end + 1)) };
+        return { route, path: compiled.parametersOf(segments), query: queryOf(end < 0 ? "" : url.slice(end + 1)) };
       }
       allowed.push(...(route.method === "GET" ? ["GET", "HEAD"] : [route.method]));
     }
     if (allowed.length === 0) {
-      throw new HttpError(404, "ERR_PLASMID_ROUTE", "there is no such path: see /v1/openapi.json");
+      throw new HttpError(404, "ERR_PLASMID_ROUTE", "unknown path: see /v1/openapi.json");
     }
     const allow = [...new Set(allowed)].join(", ");
-    throw new HttpError(405, "ERR_PLASMID_ROUTE", `this path does not know ${method}`, { allow });
+    throw new HttpError(405, "ERR_PLASMID_ROUTE", `this path does not support ${method}`, { allow });
   }
 }

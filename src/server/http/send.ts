@@ -6,10 +6,10 @@ import { discard, isPostponed } from "./body.ts";
 import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
-/** A body up to this size is copied, so that it needs no lease until the client has read it. */
+/** Bodies up to this size are copied, so their lease need not be held until the client has read them. */
 export const SMALL = 65_536;
-/** Written at a time. A stalled client costs the memory of one part, because the system may take none of it. */
-const PART = 524_288;
+/** Bytes per write. A stalled client can leave up to this much buffered in the process. */
+const CHUNK_BYTES = 524_288;
 
 export function sendJson(
   response: ServerResponse,
@@ -22,12 +22,12 @@ export function sendJson(
   response.end(body);
 }
 
-/** Sends a JSON text in parts, and cuts off a stalled client. The promise is fulfilled when the response has closed. */
+/** Sends JSON in chunks, disconnecting a stalled client. Resolves when the response has closed. */
 export async function sendLongJson(response: ServerResponse, body: Uint8Array, stalls: StallWatch): Promise<void> {
   if (response.destroyed) return;
   writeJsonHead(response, 200, body, {});
   if (body.length <= SMALL) response.end(body);
-  else await sendParts(response, cutPieces([body], 0, body.length, PART), stalls);
+  else await sendChunks(response, cutPieces([body], 0, body.length, CHUNK_BYTES), stalls);
 }
 
 export function jsonOf(value: unknown): Buffer {
@@ -38,13 +38,13 @@ function writeJsonHead(response: ServerResponse, status: number, body: Uint8Arra
   response.writeHead(status, { "content-type": "application/json", "content-length": body.length, ...headers });
 }
 
-/** Whether the client may still send a part of the body. */
+/** Whether more of the request body may still arrive. */
 function isSending(request: IncomingMessage): boolean {
   const { "transfer-encoding": coding, "content-length": length = "0" } = request.headers;
   return (coding !== undefined || length !== "0") && !request.complete && !request.destroyed;
 }
 
-/** Many clients only read a response after the last byte of their body. So the server takes the rest of a refused body before it closes. */
+/** Drains a rejected request's body before closing, because many clients read the response only after uploading. */
 function endAfterBody(response: ServerResponse): void {
   const timer = startTimeout(() => response.destroy(), BODY_DISCARD_TIMEOUT_MS);
   response.once("close", () => timer.cancel());
@@ -59,12 +59,12 @@ export function sendError(response: ServerResponse, error: HttpError, message = 
     return;
   }
   const { req: request } = response;
-  const hasRest = isSending(request);
-  // After the rest of a body, the connection is of no use. A stopping server wants no more requests.
-  const ending: Record<string, string> = hasRest || status === 503 ? { connection: "close" } : {};
+  const hasUnreadBody = isSending(request);
+  // Don't reuse the connection after draining a body, or while the server is stopping.
+  const ending: Record<string, string> = hasUnreadBody || status === 503 ? { connection: "close" } : {};
   const body = jsonOf({ error: { code, message } });
   writeJsonHead(response, status, body, { ...ending, ...headers });
-  if (!hasRest || isPostponed(request)) {
+  if (!hasUnreadBody || isPostponed(request)) {
     response.end(body);
     return;
   }
@@ -72,13 +72,13 @@ export function sendError(response: ServerResponse, error: HttpError, message = 
   endAfterBody(response);
 }
 
-/** A part of a representation: `bytes=0-99`, `bytes=100-`, `bytes=-100`. */
+/** A byte range, parsed from `bytes=0-99`, `bytes=100-` or `bytes=-100`. `to` is exclusive. */
 interface Range {
   from: number;
   to: number;
 }
 
-/** The range that a GET asks for; undefined for the whole. @throws HttpError if it has no byte */
+/** The range that a GET requests, or undefined for the whole body. @throws HttpError if it is unsatisfiable */
 function rangeOf({ headers, method }: IncomingMessage, length: number, etag: string): Range | undefined {
   const match = method === "GET" ? /^bytes=(\d*)-(\d*)$/i.exec(headers.range ?? "") : null;
   const condition = headers["if-range"];
@@ -88,14 +88,14 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
   const from = first === "" ? Math.max(0, length - Number(last)) : Number(first);
   const to = first === "" || last === "" ? length : Math.min(length, Number(last) + 1);
   if (from < to) return { from, to };
-  // A suffix of an empty representation is all of it, which Content-Range cannot express.
+  // A suffix range of an empty body is the whole body, which Content-Range cannot express.
   if (first === "" && Number(last) > 0) return undefined;
   throw new HttpError(416, "ERR_PLASMID_RANGE", `the representation has ${length} bytes`, {
     "content-range": `bytes */${length}`,
   });
 }
 
-/** Whether the response needs the body until it has closed. @throws HttpError if the request's range has no byte */
+/** Whether the body is too large to copy and must outlive the response. @throws HttpError for an unsatisfiable range */
 export function isLong(request: IncomingMessage, body: Uint8Array | Pieces, etag: string): boolean {
   const length = body instanceof Uint8Array ? body.length : bytesIn(body);
   if (length <= SMALL || request.method === "HEAD") return false;
@@ -104,8 +104,8 @@ export function isLong(request: IncomingMessage, body: Uint8Array | Pieces, etag
 }
 
 /**
- * Sends bytes, of which the view must stay good until the returned promise is fulfilled: when the response has closed, whatever happened to
- * the client. Without a promise, the bytes were copied.
+ * Sends `body`, honouring Range. If a promise is returned, `body` must stay valid until it resolves, which happens when
+ * the response closes for any reason. Otherwise the bytes were copied.
  */
 export function sendBytes(
   request: IncomingMessage,
@@ -133,35 +133,35 @@ export function sendBytes(
     response.end(Buffer.concat(range === undefined ? pieces : cutPieces(pieces, from, to)));
     return undefined;
   }
-  return sendParts(response, cutPieces(pieces, from, to, PART), stalls);
+  return sendChunks(response, cutPieces(pieces, from, to, CHUNK_BYTES), stalls);
 }
 
-/** Writes the parts as fast as the client takes them, and cuts off a stalled one. The promise is fulfilled when the response has closed. */
-function sendParts(response: ServerResponse, parts: Pieces, stalls: StallWatch): Promise<void> {
+/** Writes the chunks with backpressure, disconnecting a stalled client. Resolves when the response has closed. */
+function sendChunks(response: ServerResponse, chunks: Pieces, stalls: StallWatch): Promise<void> {
   if (response.destroyed) return Promise.resolve();
   return new Promise(resolve => {
     let next = 0;
     let written = 0;
-    const done = stalls.watch(
+    const unwatch = stalls.watch(
       () => written,
       () => response.destroy(),
     );
     response.once("close", () => {
-      done();
+      unwatch();
       resolve();
     });
-    let turnEnd = PART;
+    let yieldAt = CHUNK_BYTES;
     const write = () => {
-      while (next < parts.length && !response.destroyed) {
-        // While a client keeps up, neither `write` nor "drain" returns to the event loop.
-        if (written >= turnEnd) {
-          turnEnd = written + PART;
+      while (next < chunks.length && !response.destroyed) {
+        // Yield explicitly: with a fast client, neither `write` nor "drain" returns to the event loop.
+        if (written >= yieldAt) {
+          yieldAt = written + CHUNK_BYTES;
           inNextTurn(write);
           return;
         }
-        const part = parts[next++]!;
-        written += part.length;
-        if (!response.write(part)) {
+        const chunk = chunks[next++]!;
+        written += chunk.length;
+        if (!response.write(chunk)) {
           response.once("drain", write);
           return;
         }

@@ -11,14 +11,15 @@ interface Token {
 }
 
 /**
- * The tokens of a file, one per line: `read TOKEN` or `write TOKEN`, and `node SECRET` for a cluster. Empty lines and lines with # are skipped.
+ * A token file. Each line is `read TOKEN`, `write TOKEN` or, for a cluster, `node SECRET`. Blank lines and lines
+ * starting with # are ignored.
  */
 export class Tokens {
   readonly #tokens: Token[] = [];
-  /** What the nodes of a cluster share: the line `node SECRET`, or the first token that permits writing. */
+  /** The cluster's shared secret: the `node` line, or else the first write token. */
   readonly nodeSecret: string | undefined;
 
-  /** @throws SettingsError if others can read the file, or a line is wrong */
+  /** @throws SettingsError if other users can read the file, or a line is malformed */
   constructor(file: string) {
     let text: string;
     try {
@@ -46,7 +47,7 @@ export class Tokens {
       throw new SettingsError(`the token file ${file} has no token: add a line "read TOKEN" or "write TOKEN"`);
   }
 
-  /** The access that a token permits. The time does not depend on how much of it is right. */
+  /** Returns the access that a token grants, using a constant-time comparison. */
   accessOf(token: string): Access | undefined {
     const digest = digestOf(token);
     let access: Access | undefined;

@@ -11,10 +11,10 @@ const TYPES: Record<string, string> = {
   js: "text/javascript",
 };
 
-/** The page's name for uPlot. The imports are relative, so the page also works behind a proxy with a path. */
+/** Import map for uPlot. The path is relative, so the page also works behind a proxy with a path prefix. */
 const IMPORTS = JSON.stringify({ imports: { uplot: "./page/uplot.js" } });
 
-/** The page loads only its own files, and no text can become a part of it as HTML or as a program. */
+/** Content Security Policy: load only the page's own files, and never turn strings into HTML or scripts. */
 const POLICY = [
   "default-src 'none'",
   `script-src 'self' 'sha256-${createHash("sha256").update(IMPORTS).digest("base64")}'`,
@@ -28,11 +28,11 @@ const POLICY = [
   "trusted-types 'none'",
 ].join("; ");
 
-const made = new Map<string, Buffer>();
+const cache = new Map<string, Buffer>();
 
-/** A file as the browser gets it. Programs lose their types at the first request. */
+/** Returns a file as served to the browser. TypeScript is transpiled on first request. */
 function fileOf(name: string): Buffer {
-  let file = made.get(name);
+  let file = cache.get(name);
   if (file === undefined) {
     if (!Object.hasOwn(sources, name)) throw new HttpError(404, "ERR_PLASMID_ROUTE", "the page has no such file");
     // Modules from src/base are served next to the page's own.
@@ -40,7 +40,7 @@ function fileOf(name: string): Buffer {
     const isTyped = name.endsWith(".ts");
     const text = isTyped ? new Bun.Transpiler({ loader: "ts", target: "browser" }).transformSync(source) : source;
     file = Buffer.from(text.replace("{{imports}}", IMPORTS));
-    made.set(name, file);
+    cache.set(name, file);
   }
   return file;
 }
@@ -58,12 +58,12 @@ function send({ response }: Call<ServerContext>, name: string): void {
   response.end(body);
 }
 
-/** The page for people. It has no data of its own: it asks the other routes, with the token of its user. */
+/** The web UI. These files contain no store data: the page fetches it from the API with the user's token. */
 export const PAGE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/",
-    about: "The page for people. It shows data to those with a token.",
+    about: "The web UI. Store data is only shown with a token.",
     access: null,
     gives: ["text/html"],
     answers: { 200: "the page" },
@@ -72,7 +72,7 @@ export const PAGE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/page/{file}",
-    about: "A program or style of the page.",
+    about: "A script or stylesheet of the web UI.",
     access: null,
     gives: ["text/javascript", "text/css"],
     answers: { 200: "the file" },

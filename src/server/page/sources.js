@@ -1,4 +1,4 @@
-/** The texts of the page. They are imported, so a compiled program contains them. */
+/** The page's source files, imported as text so that the compiled executable embeds them. */
 import * as sizes from "../../base/size-text.ts";
 import uplot from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
@@ -29,7 +29,7 @@ export default {
   "page.html": page,
   "style.css": style,
   "uplot.css": uplotStyle,
-  // It is no module: it makes a variable.
+  // This build of uPlot is a plain script that declares a variable, so add an export.
   "uplot.js": `${uplot}\nexport default uPlot;\n`,
   // Shared with the server. The bundler cannot import one file both as a module and as text.
   "size-text.ts": Object.entries(sizes).map(([name, fn]) => `export const ${name} = ${fn};\n`).join(""),

@@ -10,7 +10,7 @@ export function isNumeric(value: unknown): value is TensorData {
   return ArrayBuffer.isView(value) && !(value instanceof DataView);
 }
 
-/** The first elements of an array, in row-major order, and how its values are spread. */
+/** Previews an array as its first elements, in row-major order, and a histogram. */
 export function previewArray(type: string, tensor: Tensor): Preview {
   const textOf = (value: number | bigint) =>
     primitiveText(tensor.dtype === "float32" ? shortest(Number(value)) : value);
@@ -19,7 +19,7 @@ export function previewArray(type: string, tensor: Tensor): Preview {
   return { kind: "array", type, shape: tensor.shape, first, ...(histogram !== undefined && { histogram }) };
 }
 
-/** The number with the fewest digits that is the same 32-bit float. */
+/** The shortest decimal that rounds to the same 32-bit float. */
 function shortest(float: number): number {
   for (let digits = 1; digits <= 9; digits++) {
     const rounded = Number(float.toPrecision(digits));
@@ -28,7 +28,7 @@ function shortest(float: number): number {
   return float;
 }
 
-/** Undefined without two different finite numbers. */
+/** Returns undefined unless the sample has two distinct finite values. */
 function histogramOf(tensor: Tensor): Histogram | undefined {
   const { size } = tensor;
   const step = Math.max(1, size / SAMPLE);

@@ -9,17 +9,17 @@ import { previewTable } from "./table.ts";
 import { treeOf } from "./tree.ts";
 import type { Preview } from "./types.ts";
 
-/** Larger messages would block the event loop. Arrays are beside the message, so they may be larger. */
-const MOST_BYTES = 2 ** 20;
-const MOST_ELEMENTS = 200_000;
-const MOST_LINES = 300;
+/** Decoding a larger message would block the event loop. Out-of-band buffers don't count toward this limit. */
+const MAX_BYTES = 2 ** 20;
+const MAX_ELEMENTS = 200_000;
+const MAX_LINES = 300;
 
-/** Describes the beginning of a value. No code of it runs, and the size of the result is bounded. */
+/** Builds a preview of bounded size, without running any code stored in the value. */
 export function previewOf({ inband, buffers, references }: EncodedValue): Preview {
-  if (inband.length > MOST_BYTES) return { kind: "too-large", bytes: inband.length };
+  if (inband.length > MAX_BYTES) return { kind: "too-large", bytes: inband.length };
   let value: unknown;
   try {
-    value = decode(inband, { buffers, references, unknown: "keep", maxElements: MOST_ELEMENTS });
+    value = decode(inband, { buffers, references, unknown: "keep", maxElements: MAX_ELEMENTS });
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return { kind: "message", reason: error.message, lines: linesOf(inband, buffers) };
@@ -33,7 +33,7 @@ export function previewOf({ inband, buffers, references }: EncodedValue): Previe
 function linesOf(inband: Uint8Array, buffers: readonly Uint8Array[]): string[] {
   const lines: string[] = [];
   for (const line of treeLines(readTree(inband, { depth: 6, items: 30, buffers }))) {
-    if (lines.push(line) === MOST_LINES) break;
+    if (lines.push(line) === MAX_LINES) break;
   }
   return lines;
 }

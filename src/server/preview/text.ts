@@ -5,12 +5,11 @@ import { isNumeric } from "./array.ts";
 
 export const LONGEST = 200;
 
-/** The beginning of a text. */
-export function cut(text: string, longest = LONGEST): string {
-  return text.length <= longest ? text : `${text.slice(0, longest)}…`;
+export function cut(text: string, maxLength = LONGEST): string {
+  return text.length <= maxLength ? text : `${text.slice(0, maxLength)}…`;
 }
 
-/** A value in one line. Getters of the value do not run. */
+/** Formats a value on one line, without invoking its getters. */
 export function textOf(value: unknown): string {
   if (typeof value === "string") return cut(value);
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? "invalid date" : value.toISOString();

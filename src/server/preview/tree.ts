@@ -6,44 +6,44 @@ import { ObjectRef } from "../../object/ref.ts";
 import { cut, textOf } from "./text.ts";
 import type { TreePart } from "./types.ts";
 
-/** Parts of one value. */
-const MOST_PARTS = 100;
-/** Parts of the whole tree. */
-const MOST = 2000;
-const ROOT_TEXT = 10_000;
+/** Maximum children shown per value. */
+const MAX_CHILDREN = 100;
+/** Maximum nodes in the whole tree. */
+const MAX_NODES = 2000;
+const MAX_ROOT_TEXT_LENGTH = 10_000;
 
 type Entry = readonly [key: string, value: unknown];
 
-interface Inner {
+interface Container {
   type: string;
   count: number;
   entries(): Iterable<Entry>;
 }
 
-/** The tree of a value. It is built level by level, so a large first part does not displace the others. */
+/** Builds the preview tree breadth-first, so that a large first child does not crowd out its siblings. */
 export function treeOf(value: unknown): TreePart {
-  const root: TreePart = typeof value === "string" ? { type: "text", text: cut(value, ROOT_TEXT) } : partOf(value);
-  const open: { part: TreePart; value: unknown }[] = [{ part: root, value }];
-  // An object that contains itself is shown once.
+  const root: TreePart = typeof value === "string" ? { type: "text", text: cut(value, MAX_ROOT_TEXT_LENGTH) } : partOf(value);
+  const queue: { part: TreePart; value: unknown }[] = [{ part: root, value }];
+  // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
-  let left = MOST;
-  for (const { part, value } of open) {
-    const inner = innerOf(value);
-    if (inner === undefined || inner.count === 0) continue;
+  let left = MAX_NODES;
+  for (const { part, value } of queue) {
+    const container = containerOf(value);
+    if (container === undefined || container.count === 0) continue;
     if (seen.has(value)) {
       part.text = "shown above";
       continue;
     }
     seen.add(value);
     part.parts = [];
-    for (const [key, child] of inner.entries()) {
-      if (part.parts.length === MOST_PARTS || left === 0) break;
+    for (const [key, child] of container.entries()) {
+      if (part.parts.length === MAX_CHILDREN || left === 0) break;
       left--;
       const childPart = { key: cut(key), ...partOf(child) };
       part.parts.push(childPart);
-      open.push({ part: childPart, value: child });
+      queue.push({ part: childPart, value: child });
     }
-    const more = inner.count - part.parts.length;
+    const more = container.count - part.parts.length;
     if (more > 0) part.more = more;
   }
   return root;
@@ -51,16 +51,16 @@ export function treeOf(value: unknown): TreePart {
 
 function partOf(value: unknown): TreePart {
   if (value instanceof ObjectRef) return { type: "ref", ref: value.toString() };
-  const inner = innerOf(value);
-  if (inner !== undefined) return { type: inner.type };
+  const container = containerOf(value);
+  if (container !== undefined) return { type: container.type };
   if (value === null) return { type: "null" };
   if (value instanceof Scalar) return { type: "cell", text: value.text };
   if (typeof value === "object") return { type: value.constructor?.name ?? "object", text: textOf(value) };
   return typeof value === "string" ? { type: "text", text: cut(value) } : { type: typeof value, text: textOf(value) };
 }
 
-/** The parts of a value; undefined for one without any. */
-function innerOf(value: unknown): Inner | undefined {
+/** Describes a container and its children; undefined for any other value. */
+function containerOf(value: unknown): Container | undefined {
   if (typeof value !== "object" || value === null || value instanceof ObjectRef) return undefined;
   if (Array.isArray(value)) {
     const { length } = value;
@@ -80,12 +80,12 @@ function innerOf(value: unknown): Inner | undefined {
   }
   if (value instanceof OpaqueValue) {
     const { parts } = value;
-    return { type: `${value.class.name}, of another program`, count: parts.length, entries: () => numbered(parts) };
+    return { type: `${value.class.name}, unknown class`, count: parts.length, entries: () => numbered(parts) };
   }
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== Object.prototype && prototype !== null) return undefined;
   const keys = Object.keys(value);
-  return { type: `object, ${keys.length}`, count: keys.length, entries: () => owned(value, keys) };
+  return { type: `object, ${keys.length}`, count: keys.length, entries: () => ownEntries(value, keys) };
 }
 
 function* numbered(values: Iterable<unknown>): Generator<Entry> {
@@ -101,6 +101,6 @@ function* keyed(map: Map<unknown, unknown>): Generator<Entry> {
   for (const [key, value] of map) yield [textOf(key), value];
 }
 
-function* owned(value: object, keys: readonly string[]): Generator<Entry> {
+function* ownEntries(value: object, keys: readonly string[]): Generator<Entry> {
   for (const key of keys) yield [key, Object.getOwnPropertyDescriptor(value, key)!.value];
 }

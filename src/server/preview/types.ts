@@ -1,42 +1,42 @@
-/** A part of a value, for people. */
+/** A node in a value's preview tree. */
 export interface TreePart {
-  /** How one gets to it from the part around it: `name`, `3`. The root has none. */
+  /** Property name or index in the parent. The root has none. */
   key?: string;
   type: string;
-  /** The value, or its beginning. */
+  /** The value as text, possibly truncated. */
   text?: string;
-  /** Of a ref: the object that it leads to. */
+  /** Set if the value is a ref. */
   ref?: string;
   parts?: TreePart[];
-  /** The number of parts that are left out. */
+  /** Number of omitted children. */
   more?: number;
 }
 
-/** How often the values of an array fall between `low` and `high`, in steps of the same width. */
+/** Counts of an array's values in equal-width bins from `low` to `high`. */
 export interface Histogram {
   low: number;
   high: number;
   counts: number[];
-  /** The number of elements that were counted. They are evenly spread over the array. */
+  /** Number of elements sampled, at even intervals across the array. */
   sample: number;
 }
 
-/** The beginning of a value, in a form that a page can show. */
+/** A truncated description of a value, for display in the web UI. */
 export type Preview =
   | { kind: "tree"; root: TreePart }
   | {
       kind: "table";
       rows: number;
-      /** The number of columns, also of those that are left out. */
+      /** Total number of columns, including omitted ones. */
       width: number;
       columns: string[];
       cells: string[][];
     }
   | { kind: "array"; type: string; shape: readonly number[]; first: string[]; histogram?: Histogram }
-  /** The value cannot be made without its program. These are the parts of its message. */
+  /** The value cannot be decoded without its application's code. `lines` shows the encoded structure. */
   | { kind: "message"; reason: string; lines: string[] }
   | { kind: "too-large"; bytes: number }
-  /** The value is on disk, and to show it would take space from other objects. */
+  /** The value is on disk, and restoring it could displace other objects. */
   | { kind: "on-disk" }
-  /** Programs change it in place, and it has no value. */
+  /** A shared structure, which is modified in place and has no value to show. */
   | { kind: "structure" };

@@ -7,8 +7,8 @@ import type { Call } from "../http/router.ts";
 import { endOf } from "./call.ts";
 
 /**
- * Makes the draft of a value around one buffer, which the body fills later. `around` gets a placeholder that it must not read, because only
- * the kind and length of an out-of-band array matter.
+ * Allocates a draft for a value that wraps a single buffer, to be filled from the request body. `around` builds the
+ * value from a placeholder, which it must not read: only the buffer's type and length are encoded.
  */
 export function allocateAround(
   call: Call<ServerContext>,

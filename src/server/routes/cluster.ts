@@ -13,28 +13,28 @@ import { endOf, nodeOf } from "./call.ts";
 
 type ClusterCall = Call<ServerContext>;
 
-const MOST_NAME_BYTES = 4096;
+const MAX_PUBLICATION_BYTES = 4096;
 
 function infoOf({ epoch: _epoch, version: _version, ...info }: NodeStatus): object {
   return info;
 }
 
-/** What a program sends to publish a name. @throws HttpError */
+/** Parses the body of a request to publish a name. @throws HttpError */
 async function readPublication(
   request: IncomingMessage,
   context: ServerContext,
 ): Promise<{ ref: string; replace: boolean }> {
-  const body = await readBody(request, MOST_NAME_BYTES, context.stalls);
+  const body = await readBody(request, MAX_PUBLICATION_BYTES, context.stalls);
   try {
     const { ref, replace = false } = JSON.parse(new TextDecoder().decode(body));
     if (typeof ref === "string" && typeof replace === "boolean") return { ref, replace };
   } catch {
-    // The error below tells what is expected.
+    // Fall through to the error below.
   }
   throw new HttpError(400, "ERR_PLASMID_INVALID", 'send {"ref": "plasmid:…", "replace": false}');
 }
 
-const NAME = { name: "name", about: 'the name; for "." and "..", which clients remove from paths' } as const;
+const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
 
 function nameOf({ path, query }: ClusterCall): string {
   return path.name ?? query.get("name") ?? "";
@@ -45,7 +45,7 @@ async function lookUp(call: ClusterCall): Promise<void> {
   const { query, response } = call;
   const name = nameOf(call);
   const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? MAX_NAME_WAIT_MS), MAX_NAME_WAIT_MS);
-  if (!(timeoutMs >= 0)) throw new HttpError(400, "ERR_PLASMID_INVALID", "timeoutMs is no number of milliseconds");
+  if (!(timeoutMs >= 0)) throw new HttpError(400, "ERR_PLASMID_INVALID", "timeoutMs must be a number of milliseconds");
   const signal = query.has("wait") ? AbortSignal.any([endOf(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.lookUp(name, signal);
   if (ref === undefined) {
@@ -67,14 +67,14 @@ async function checkPreconditions(call: ClusterCall): Promise<void> {
 
 const NAMES = "/v1/cluster/names";
 
-/** The routes for one name, which is in the path or in the query. */
+/** Routes for a single name, given in the path or in the query. */
 function routesFor(path: string): Route<ServerContext>[] {
   const named = path === NAMES ? [NAME] : [];
   return [
     {
       method: "GET",
       path,
-      about: "The ref that a node has published under a name.",
+      about: "Returns the ref published under a name.",
       access: "read",
       query: [
         ...named,
@@ -88,15 +88,15 @@ function routesFor(path: string): Route<ServerContext>[] {
       method: "PUT",
       path,
       query: named,
-      about: "Publishes a name for an object of this node in the whole cluster.",
+      about: "Publishes a cluster-wide name for an object on this node.",
       access: "write",
       accepts: ["application/json"],
-      answers: { 204: "it is published", 409: "the name is taken", 412: UNMET, 503: "the directory cannot be reached" },
+      answers: { 204: "published", 409: "the name is taken", 412: UNMET, 503: "the directory cannot be reached" },
       async handle(call) {
         const node = nodeOf(call);
         const { ref, replace } = await readPublication(call.request, call.context);
         await checkPreconditions(call);
-        // The directory decides between racing requests for a new name.
+        // The cluster directory arbitrates between concurrent requests to create a name.
         await node.publish(nameOf(call), ref, replace && !isCreateOnly(call.request));
         call.response.writeHead(204).end();
       },
@@ -105,9 +105,9 @@ function routesFor(path: string): Route<ServerContext>[] {
       method: "DELETE",
       path,
       query: named,
-      about: "Ends a name that this node has published.",
+      about: "Removes a name that this node published.",
       access: "write",
-      answers: { 204: "it is gone", 404: "this node has not published it", 412: UNMET },
+      answers: { 204: "removed", 404: "this node has not published it", 412: UNMET },
       async handle(call) {
         const name = nameOf(call);
         await checkPreconditions(call);
@@ -119,12 +119,12 @@ function routesFor(path: string): Route<ServerContext>[] {
   ];
 }
 
-/** For programs of this machine, and for people. */
+/** Cluster routes for local clients and operators. Node-to-node routes are in nodes.ts. */
 export const CLUSTER_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/v1/cluster",
-    about: "The nodes of this server's cluster, this one first, and what it fetches at the moment.",
+    about: "Lists the cluster's nodes, this one first, and this node's fetch statistics.",
     access: "read",
     answers: { 200: "the nodes", 404: "the server is not in a cluster" },
     handle(call) {
@@ -141,9 +141,9 @@ export const CLUSTER_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/v1/cluster/objects",
-    about: "The nodes that have an object, its home first.",
+    about: "Lists the nodes that hold an object, its home node first.",
     access: "read",
-    query: [{ name: "ref", about: "the text of its ref" }],
+    query: [{ name: "ref", about: "the object's ref" }],
     answers: { 200: "the nodes", 404: "the server is not in a cluster", 503: "the directory cannot be reached" },
     async handle(call) {
       const node = nodeOf(call);

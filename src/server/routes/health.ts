@@ -7,21 +7,21 @@ export const HEALTH_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/healthz",
-    about: "Answers as long as the server runs.",
+    about: "Liveness check: succeeds while the server is running.",
     access: null,
-    answers: { 200: "it runs" },
+    answers: { 200: "alive" },
     handle: ({ response }) => sendJson(response, 200, { status: "ok", pid: process.pid }),
   },
   {
     method: "GET",
     path: "/readyz",
-    about: "Whether the server takes requests: its stores are open, and it does not stop.",
+    about: "Readiness check: succeeds if the stores are open and the server is not stopping.",
     access: null,
-    answers: { 200: "it does", 503: "it does not" },
+    answers: { 200: "ready", 503: "not ready" },
     handle({ context, response }) {
       if (context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
       if (context.housekeeping.destroyed.size > 0)
-        throw new HttpError(503, "ERR_PLASMID_DESTROYED", "a store was destroyed: start the server again to make it");
+        throw new HttpError(503, "ERR_PLASMID_DESTROYED", "a store was destroyed: restart the server to recreate it");
       sendJson(response, 200, { status: "ready" });
     },
   },

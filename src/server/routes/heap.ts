@@ -4,19 +4,19 @@ import type { Route } from "../http/router.ts";
 import { finishInTurns } from "../turns.ts";
 import { sendReport } from "./send-report.ts";
 
-const MOST = 16_384;
-const DEFAULT = 1024;
+const MAX_PARTS = 16_384;
+const DEFAULT_PARTS = 1024;
 
 export const HEAP_ROUTE: Route<ServerContext> = {
   method: "GET",
   path: "/v1/stores/{store}/heap",
-  about: "Where the objects are in the heap: the bytes of kept and of evictable objects in each of its equal parts.",
+  about: "Divides the heap into equal parts and returns the held and evictable bytes in each.",
   access: "read",
-  query: [{ name: "parts", about: `number of parts, at most ${MOST}; ${DEFAULT} by default`, type: "integer" }],
+  query: [{ name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" }],
   answers: { 200: "as JSON" },
   handle(call) {
     const { context, path, query } = call;
-    const parts = wholeNumber(query, "parts", DEFAULT, MOST);
+    const parts = wholeNumber(query, "parts", DEFAULT_PARTS, MAX_PARTS);
     return sendReport(call, () => finishInTurns(context.stores.get(path.store!).internals.server.heapSteps(parts)));
   },
 };

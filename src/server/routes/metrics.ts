@@ -5,33 +5,32 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext } from "../context.ts";
 import type { Route } from "../http/router.ts";
 
-type Figure = readonly [stat: keyof StoreStats, name: string, help: string];
+type Metric = readonly [stat: keyof StoreStats, name: string, help: string];
 
-const GAUGES: readonly Figure[] = [
+const GAUGES: readonly Metric[] = [
   ["capacity", "capacity_bytes", "Size of the heap"],
-  ["committed", "committed_bytes", "Part of the heap that is reserved in the file"],
-  ["used", "used_bytes", "Part of the heap that objects take"],
+  ["committed", "committed_bytes", "Heap bytes reserved in the backing file"],
+  ["used", "used_bytes", "Heap bytes used by objects"],
   ["largest", "largest_free_bytes", "Largest object that fits without eviction"],
-  ["objects", "objects", "Objects, with freed ones that are still held"],
-  ["evictable", "evictable_objects", "Objects that nothing keeps"],
+  ["objects", "objects", "Objects, including freed ones that are still held"],
+  ["evictable", "evictable_objects", "Unreferenced objects that can be evicted"],
   ["clients", "clients", "Processes that have the store open"],
   ["spilled", "spilled_objects", "Objects that are only on disk"],
   ["spilledBytes", "spilled_bytes", "Bytes of the objects that are only on disk"],
   ["diskBytes", "disk_bytes", "Bytes of all spill files"],
 ];
 
-const COUNTERS: readonly Figure[] = [
+const COUNTERS: readonly Metric[] = [
   ["sealedTotal", "sealed_objects_total", "Objects that were put or sealed"],
   ["evictedTotal", "evicted_objects_total", "Objects that were evicted"],
   ["freedTotal", "freed_objects_total", "Objects that were freed"],
   ["spilledTotal", "spilled_objects_total", "Objects that were written to disk"],
   ["restoredTotal", "restored_objects_total", "Objects that were read back from disk"],
   ["reapedTotal", "reaped_clients_total", "Processes that died without closing the store"],
-  ["recoveredTotal", "rebuilds_total", "Rebuilds after a death under the lock"],
-  ["quarantinedTotal", "quarantined_objects_total", "Objects with a wrong checksum"],
+  ["recoveredTotal", "rebuilds_total", "Rebuilds after a process died while holding the lock"],
+  ["quarantinedTotal", "quarantined_objects_total", "Objects that failed checksum verification"],
 ];
 
-/** Adds the figures of a node of a cluster. */
 function addCluster(registry: Registry, node: NodeService): void {
   const registers = [registry];
   const gauge = (name: string, help: string, value: number) =>
@@ -40,18 +39,17 @@ function addCluster(registry: Registry, node: NodeService): void {
     new Counter({ name: `plasmid_cluster_${name}_total`, help, registers }).inc(value);
   const { waiting, running, fetched, failed } = node.fetches;
   const { sentBytes, receivedBytes } = node.traffic;
-  gauge("nodes", "Living nodes, with this one", node.nodes().length);
-  gauge("directory_available", "1 if the directory answers, otherwise 0", Number(node.isDirectoryAvailable));
-  gauge("needed_objects", "Objects of this node that other nodes need", node.neededObjects);
-  gauge("waiting_fetches", "Objects of other nodes that this node will ask for", waiting);
-  gauge("running_fetches", "Objects of other nodes that are on their way", running);
-  counter("fetched_objects", "Objects that came from other nodes", fetched);
+  gauge("nodes", "Live nodes, including this one", node.nodes().length);
+  gauge("directory_available", "1 if the cluster directory is reachable, otherwise 0", Number(node.isDirectoryAvailable));
+  gauge("needed_objects", "Local objects referenced by other nodes", node.neededObjects);
+  gauge("waiting_fetches", "Fetches from other nodes that are queued", waiting);
+  gauge("running_fetches", "Fetches from other nodes that are in progress", running);
+  counter("fetched_objects", "Objects fetched from other nodes", fetched);
   counter("failed_fetches", "Objects that could not be fetched", failed);
-  counter("received_bytes", "Bytes of objects that came from other nodes", receivedBytes);
-  counter("sent_bytes", "Bytes of objects that went to other nodes", sentBytes);
+  counter("received_bytes", "Object bytes received from other nodes", receivedBytes);
+  counter("sent_bytes", "Object bytes sent to other nodes", sentBytes);
 }
 
-/** Adds the figures of tasks. */
 function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): void {
   const options = (name: string, help: string) => ({
     name: `plasmid_${name}`,
@@ -59,11 +57,11 @@ function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): voi
     labelNames: ["store"],
     registers: [registry],
   });
-  const waiting = new Gauge(options("waiting_tasks", "Tasks that no worker has yet"));
-  const running = new Gauge(options("running_tasks", "Tasks that a worker has"));
-  const done = new Counter(options("finished_tasks_total", "Tasks that have ended, with failed ones"));
+  const waiting = new Gauge(options("waiting_tasks", "Tasks not yet assigned to a worker"));
+  const running = new Gauge(options("running_tasks", "Tasks assigned to a worker"));
+  const done = new Counter(options("finished_tasks_total", "Finished tasks, including failed ones"));
   const failed = new Counter(options("failed_tasks_total", "Tasks that failed or were cancelled"));
-  const actors = new Gauge(options("actors", "Living actors"));
+  const actors = new Gauge(options("actors", "Live actors"));
   for (const [store, { report }] of hosts) {
     waiting.set({ store }, report.waiting);
     running.set({ store }, report.running);
@@ -73,7 +71,7 @@ function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): voi
   }
 }
 
-/** The figures of the stores at this moment, in the text format of Prometheus. They are read from the segments, so puts and gets pay nothing. */
+/** Renders all metrics in the Prometheus text format. They are read on demand, so puts and gets pay nothing. */
 export function metricsText({ stores, startedMs, node, tasks }: ServerContext): Promise<string> {
   const registry = new Registry();
   const all = [...stores.stats()].map(([store, stats]) => ({ store, stats }));
@@ -87,12 +85,12 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   }
   if (node !== undefined) addCluster(registry, node);
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
-  const own = (name: string, help: string, value: number) =>
+  const processGauge = (name: string, help: string, value: number) =>
     new Gauge({ name, help, registers: [registry] }).set(value);
-  own("process_start_time_seconds", "Start of the server in Unix time", startedMs / 1000);
-  own("process_resident_memory_bytes", "Resident memory of the server", process.memoryUsage.rss());
+  processGauge("process_start_time_seconds", "Start time of the server, in seconds since the Unix epoch", startedMs / 1000);
+  processGauge("process_resident_memory_bytes", "Resident memory of the server", process.memoryUsage.rss());
   const { user, system } = process.cpuUsage();
-  new Counter({ name: "process_cpu_seconds_total", help: "Processor time of the server", registers: [registry] }).inc(
+  new Counter({ name: "process_cpu_seconds_total", help: "CPU time used by the server", registers: [registry] }).inc(
     (user + system) / 1e6,
   );
   return registry.metrics();
@@ -101,10 +99,10 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
 export const METRICS_ROUTE: Route<ServerContext> = {
   method: "GET",
   path: "/metrics",
-  about: "The figures of all stores for Prometheus.",
+  about: "Returns metrics for all stores.",
   access: "read",
   gives: ["text/plain"],
-  answers: { 200: "in the text format of Prometheus" },
+  answers: { 200: "metrics in the Prometheus text format" },
   async handle({ context, response }) {
     const body = Buffer.from(await metricsText(context));
     response.writeHead(200, {

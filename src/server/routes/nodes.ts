@@ -76,7 +76,7 @@ const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
     access: null,
     accepts: MESSAGE,
     gives: MESSAGE,
-    answers: ANSWERS,
+    answers: RESPONSES,
     async handle(call) {
       const { request, response, context } = call;
       const node = nodeOf(call);
@@ -98,10 +98,10 @@ async function channel(call: NodeCall): Promise<void> {
     key: node.link.channelKey(request),
     stopping: context.stopping,
     answer(path, message) {
-      const known = MESSAGES[path];
-      if (known === undefined) throw new LinkError("ERR_PLASMID_ROUTE", "there is no such message");
+      const entry = MESSAGES[path];
+      if (entry === undefined) throw new LinkError("ERR_PLASMID_ROUTE", "unknown message type");
       node.hear(peer);
-      return known.answer(node, peer, message, context);
+      return entry.answer(node, peer, message, context);
     },
   });
 }
@@ -134,7 +134,7 @@ export const NODE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "POST",
     path: HELLO_PATH,
-    about: "Logs in another node of the cluster.",
+    about: "Authenticates a peer.",
     access: null,
     accepts: MESSAGE,
     gives: MESSAGE,
@@ -153,7 +153,7 @@ export const NODE_ROUTES: readonly Route<ServerContext>[] = [
     answers: {
       101: "signed frames follow, after `Upgrade: plasmid-rpc`",
       200: "signed frames in the body, without Upgrade",
-      401: "no node of the cluster has signed the request",
+      401: "the request is not signed by a cluster node",
     },
     handle: channel,
   },

@@ -5,7 +5,7 @@ import { parseTarget } from "../../store/target.ts";
 import type { Body, Offer } from "../http/forms.ts";
 import type { Validators } from "../http/preconditions.ts";
 
-/** Returns a ref that keeps nothing. @throws ObjectNotFoundError */
+/** Resolves a name or ref string to a ref that does not hold the object. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {
   const target = parseTarget(store.internals.server, text);
   const ref = typeof target === "string" ? store.internals.server.lookUp(target) : target;
@@ -13,17 +13,17 @@ export function lookUp(store: Store, text: string): ObjectRef {
   throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
 }
 
-/** The ETag `"ID-FORM"`. Ids are random, and the same on all nodes. */
+/** Returns the ETag `"ID-FORM"`. Object ids are random and identical on all nodes. */
 export function formTag(ref: ObjectRef, form: Offer["name"]): string {
   return `"${idText(ref)}-${form}"`;
 }
 
-/** The value alone determines the bytes of these forms. A release that writes one differently must remove it from this set. */
+/** Forms whose bytes depend only on the value. A release that changes a form's output must remove it from this set. */
 const FIXED_FORMS: ReadonlySet<Offer["name"]> = new Set(["raw", "text", "json", "npy"]);
 
 /**
- * The ETag of a representation. If its bytes also depend on the release, on a library or on the node (refs as text), the tag ends with a
- * hash. The hash leaves out views of the object's `buffers`, which never change and may have gigabytes.
+ * Returns the ETag of a representation. If the bytes may vary by release, library or node (refs as text), the tag ends
+ * with a hash. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes.
  */
 export function etagOf(ref: ObjectRef, body: Body, buffers: readonly ArrayBufferLike[]): string {
   if (body.form !== undefined && FIXED_FORMS.has(body.form)) return formTag(ref, body.form);
@@ -34,20 +34,20 @@ export function etagOf(ref: ObjectRef, body: Body, buffers: readonly ArrayBuffer
   return `"${idText(ref)}-${body.form ?? "nearest"}-${hash.toString(16)}"`;
 }
 
-/** The validators of a change, for which each ETag of the object counts. */
+/** Validators for requests that modify an object: the ETag of any of its forms matches. */
 export function objectValidators(ref: ObjectRef): Validators {
   const id = idText(ref);
   const isOwn = (tag: string) => tag === `"${id}"` || tag.startsWith(`"${id}-`);
-  // The bare id was the ETag of earlier releases, which also accepted it after a compressing proxy had made it weak.
+  // Earlier releases used the bare id as the ETag, and also accepted it weakened by a compressing proxy.
   return { satisfies: tag => isOwn(tag) || tag === `W/"${id}"`, isCurrent: isOwn };
 }
 
-/** The validators of a GET that selects the representation with this ETag. */
+/** Validators for a GET that selected the representation with this ETag. */
 export function representationValidators(ref: ObjectRef, etag: string, hasRange: boolean): Validators {
   const object = objectValidators(ref);
-  // A PUT returns its tag without the hash. The bare id does not count: a cache may hold any form under it.
+  // A PUT returns the tag without the hash. The bare id never matches: a cache may hold any form under it.
   const isCurrent = (tag: string) => tag === etag || tag === etag.replace(/-[0-9a-f]+"$/, '"');
-  // A part must not be joined to the parts of another form. A whole response only has to be of the same object.
+  // A range must not be combined with ranges of another form. A full response only needs to match the object.
   const satisfies = (tag: string) => object.satisfies(tag) && (!hasRange || isCurrent(tag) || !tag.includes("-"));
   return { satisfies, isCurrent };
 }

@@ -27,9 +27,9 @@ import { sendReportText } from "./send-report.ts";
 
 type ObjectCall = Call<ServerContext>;
 
-const NAME = { name: "name", about: 'the name; for "." and "..", which clients remove from paths' } as const;
+const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
 
-/** The object of a request: a name, or the text of a ref. */
+/** The object that a request addresses, as a name or ref string. */
 function targetOf({ path, query }: ObjectCall): string {
   const name = path.name ?? query.get("name");
   if (name === null || name === undefined || name === "") {
@@ -38,20 +38,25 @@ function targetOf({ path, query }: ObjectCall): string {
   return name;
 }
 
-/** The object to change. With preconditions it is a ref, because another object may get the name meanwhile. @throws HttpError */
-function changeOf(call: ObjectCall, store: Store): string {
+/**
+ * Checks preconditions and returns the object to modify. For a conditional request that is its ref, because the name
+ * could be rebound after the check.
+ *
+ * @throws HttpError
+ */
+function checkedTargetOf(call: ObjectCall, store: Store): string {
   const text = targetOf(call);
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
-  // Preconditions don't apply to a request that fails anyway. In a cluster, it may succeed on another node.
+  // Preconditions don't apply to a request that would fail anyway. In a cluster it may succeed on another node.
   if (isRefText(text) && call.context.node === undefined && store.internals.server.localRef(ref) === undefined)
     return text;
   evaluatePreconditions(call.request, objectValidators(ref));
   return isRefText(text) ? text : ref.toString();
 }
 
-/** Waits for the object if the client wants that. Returns undefined if there is nothing to wait for. */
-function arrival(call: ObjectCall, store: Store, text: string): Promise<unknown> | undefined {
+/** Waits for the object if the request has `?wait`. Returns undefined if no wait is needed. */
+function waitForObject(call: ObjectCall, store: Store, text: string): Promise<unknown> | undefined {
   if (!call.query.has("wait")) return undefined;
   const timeoutMs = seconds(call.query, "wait") * 1000;
   const target = parseTarget(store.internals.server, text);
@@ -59,8 +64,8 @@ function arrival(call: ObjectCall, store: Store, text: string): Promise<unknown>
   return store.wait([target], { timeoutMs, signal: endOf(call) });
 }
 
-/** Whether the text is a ref, and this node of a cluster does not have the object. */
-function isElsewhere({ context }: ObjectCall, store: Store, text: string): boolean {
+/** Whether `text` is a ref to an object that this cluster node does not hold. */
+function isRemote({ context }: ObjectCall, store: Store, text: string): boolean {
   return context.node !== undefined && isRefText(text) && !store.contains(store.internals.server.parse(text));
 }
 
@@ -76,12 +81,12 @@ async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promi
   }
 }
 
-/** Without an await, the headers and the body of a small object leave in one system call. */
+/** Not async, so that the headers and body of a small object go out in one system call. */
 function read(call: ObjectCall): Promise<void> | undefined {
   const store = call.context.stores.get(call.path.store!);
   const name = targetOf(call);
-  if (isElsewhere(call, store, name)) return fetchAndSend(call, store, name);
-  const arriving = arrival(call, store, name);
+  if (isRemote(call, store, name)) return fetchAndSend(call, store, name);
+  const arriving = waitForObject(call, store, name);
   return arriving === undefined ? sendObject(call, store, name) : arriving.then(() => sendObject(call, store, name));
 }
 
@@ -104,14 +109,14 @@ async function write(call: ObjectCall): Promise<void> {
       return NEVER;
     }
   };
-  // Without `replace`, the store itself refuses a name that is taken.
+  // Without `replace`, the store itself rejects a name that is taken.
   const options: ConditionalPutOptions = {
     name,
     replace,
     pin,
     [CONDITION]: hasCondition && replace ? condition : undefined,
   };
-  // This spares the client an upload that would be refused.
+  // Check early, to spare the client an upload that would be rejected.
   if (hasCondition) check(store.internals.server.lookUp(name));
   let ref: ObjectRef;
   try {
@@ -123,7 +128,7 @@ async function write(call: ObjectCall): Promise<void> {
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
   const location = `/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
-  // Without a pin the object is a cache from now on.
+  // Unless it is pinned, the object is now evictable.
   store.internals.server.release([ref]);
   const form = OFFERS.find(({ type }) => type === typeOf(request))!;
   sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: formTag(ref, form.name) });
@@ -131,7 +136,7 @@ async function write(call: ObjectCall): Promise<void> {
 
 function remove(call: ObjectCall): void {
   const store = call.context.stores.get(call.path.store!);
-  const text = changeOf(call, store);
+  const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {
     freed = store.free(parseTarget(store.internals.server, text));
@@ -141,17 +146,17 @@ function remove(call: ObjectCall): void {
   }
   if (!freed)
     throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
-  empty(call.response);
+  sendNoContent(call.response);
 }
 
-function empty(response: ServerResponse): void {
+function sendNoContent(response: ServerResponse): void {
   response.writeHead(204).end();
 }
 
-/** POST .../objects/NAME/ACTION, and by the query for names that are no segment. */
+/** Handles POST .../objects/NAME/ACTION and .../objects/ACTION?name=NAME. */
 interface Action {
   about: string;
-  /** The meanings of its own errors, by status. */
+  /** Descriptions of the action's own errors, by status. */
   errors?: Readonly<Record<number, string>>;
   act(store: Store, name: string, context: ServerContext): void | Promise<void>;
 }
@@ -171,38 +176,38 @@ const GET = {
     { name: "Range", about: "one range of bytes, such as bytes=0-99" },
     { name: "If-Range", about: "ignore Range unless the chosen form has this ETag" },
   ],
-  about: "Returns an object by its name or ref. Accept chooses the form; without it, the value has its natural one.",
+  about: "Returns an object by its name or ref. Accept selects the format; the default depends on the value.",
   access: "read",
   gives: FORM_TYPES,
   answers: {
     200: "the value; each form has its own ETag",
-    206: "the range of it",
-    304: "If-None-Match has its ETag",
-    406: "it has no accepted form",
+    206: "the requested range",
+    304: "If-None-Match matches the ETag",
+    406: "the value is not available in an accepted format",
     412: "If-Match is not met",
-    416: "it is shorter",
+    416: "the range is not satisfiable",
   },
   handle: read,
 } as const;
 
-const WAIT = { name: "wait", about: "wait for the object so long, such as 5s" } as const;
+const WAIT = { name: "wait", about: "how long to wait for the object, such as 5s" } as const;
 
 const PUT = {
   method: "PUT",
   about:
-    "Makes an object of the body. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store.",
+    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store.",
   access: "write",
   headers: CONDITIONS,
   accepts: FORM_TYPES,
   answers: {
-    201: "it exists now; Location has its path",
+    201: "created; Location holds the object's path",
     409: "the name is taken",
     411: "a request in HTTP/1.0 has no Content-Length",
     412: UNMET,
     413: "the body is too large",
-    415: "there is no value for its media type or charset, or it has a Content-Encoding",
-    501: "it has another Transfer-Encoding than chunked",
-    503: "other long bodies take all memory for them",
+    415: "unsupported media type, charset or Content-Encoding",
+    501: "unsupported Transfer-Encoding",
+    503: "too many large uploads are in progress",
     507: "the store is full",
   },
   handle: write,
@@ -218,24 +223,24 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     about: "Keeps an object until it is unpinned or freed.",
     act: (store, name) => store.pin(parseTarget(store.internals.server, name)),
   },
-  // The text of an exported ref may name its pin, and the parsed ref does not.
+  // Pass the string: an exported ref may identify its pin, which parsing would discard.
   unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(name) },
   touch: {
-    about: "Counts as a use: the object is evicted later.",
+    about: "Marks an object as recently used, which delays its eviction.",
     act: (store, name) => store.touch(parseTarget(store.internals.server, name)),
   },
   evict: {
-    about: "Moves an object out of memory: to disk, or out of the store if nobody keeps it.",
-    errors: { 400: "it must stay in memory" },
+    about: "Evicts an object from memory: spills it to disk, or removes it if it is unreferenced.",
+    errors: { 400: "the object cannot be evicted" },
     act: (store, name, { housekeeping }) => housekeeping.evict(store.name, name),
   },
 };
 
-const ALL = "/v1/stores/{store}/objects";
+const OBJECTS_PATH = "/v1/stores/{store}/objects";
 
-/** The routes for one object. `path` has its name; otherwise the query must. */
+/** Routes for a single object, whose name is given in the path or in the query. */
 function routesFor(path: string): Route<ServerContext>[] {
-  const named = path === ALL ? [NAME] : [];
+  const named = path === OBJECTS_PATH ? [NAME] : [];
   return [
     { ...PUT, path, query: [...named, ...FLAGS] },
     {
@@ -245,7 +250,7 @@ function routesFor(path: string): Route<ServerContext>[] {
       headers: CONDITIONS,
       about: "Frees an object.",
       access: "write",
-      answers: { 204: "it is gone", 412: UNMET },
+      answers: { 204: "freed", 412: UNMET },
       handle: remove,
     },
     ...Object.entries(ACTIONS).map(
@@ -259,8 +264,8 @@ function routesFor(path: string): Route<ServerContext>[] {
         answers: { 204: "done", 412: UNMET, ...errors },
         async handle(call) {
           const store = call.context.stores.get(call.path.store!);
-          await act(store, changeOf(call, store), call.context);
-          empty(call.response);
+          await act(store, checkedTargetOf(call, store), call.context);
+          sendNoContent(call.response);
         },
       }),
     ),
@@ -272,21 +277,21 @@ async function listOrRead(call: ObjectCall): Promise<void> {
   const { stores, housekeeping } = call.context;
   const query = { store: stores.get(call.path.store!).name, list: String(call.query) };
   await housekeeping.withPageMemory(memory =>
-    sendReportText(call, ended => housekeeping.list({ ...query, memory }, ended, goneOf(call))),
+    sendReportText(call, signal => housekeeping.list({ ...query, memory }, signal, goneOf(call))),
   );
 }
 
 export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
-    path: ALL,
+    path: OBJECTS_PATH,
     about: "Lists objects, a page at a time. With `name`, it returns that object.",
     access: "read",
     query: [
-      { name: "prefix", about: "only names that begin with it" },
+      { name: "prefix", about: "only names with this prefix" },
       { name: "sort", about: "name, bytes, made or pins; the largest and newest come first" },
-      { name: "limit", about: "objects a page, at most 10,000 (default 100)", type: "integer" },
-      { name: "cursor", about: "that of the page before" },
+      { name: "limit", about: "objects per page, at most 10,000 (default 100)", type: "integer" },
+      { name: "cursor", about: "the cursor returned with the previous page" },
       NAME,
       WAIT,
     ],
@@ -295,8 +300,8 @@ export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
     answers: { ...GET.answers, 200: "the objects, and the cursor of the next page" },
     handle: listOrRead,
   },
-  // Before the routes with a name: a POST to .../objects/pin?name=NAME has no other object in its path.
-  ...routesFor(ALL),
-  { ...GET, path: `${ALL}/{name}`, query: [WAIT] },
-  ...routesFor(`${ALL}/{name}`),
+  // Must precede the `{name}` routes, so that "pin" in .../objects/pin?name=NAME is not taken for an object name.
+  ...routesFor(OBJECTS_PATH),
+  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [WAIT] },
+  ...routesFor(`${OBJECTS_PATH}/{name}`),
 ];

@@ -13,11 +13,11 @@ import { finishInTurns } from "../turns.ts";
 import { objectValidators } from "./object-tags.ts";
 import { sendReport } from "./send-report.ts";
 
-const MOST_RELATED = 1000;
-/** A larger object is only read from disk on request. */
-const MOST_RESTORED = 2 ** 20;
+const MAX_RELATED = 1000;
+/** Larger objects are restored from disk only with `?restore`. */
+const MAX_RESTORED_BYTES = 2 ** 20;
 
-/** An object that is related to the shown one. */
+/** An object that contains, or is contained in, the previewed one. */
 export interface Related {
   ref: string;
   name: string | undefined;
@@ -25,7 +25,7 @@ export interface Related {
 }
 
 function relatedOf(store: Store, refs: readonly ObjectRef[]): Related[] {
-  return refs.slice(0, MOST_RELATED).map(ref => {
+  return refs.slice(0, MAX_RELATED).map(ref => {
     const info = store.internals.server.objectInfo(ref);
     return { ref: ref.toString(), name: info?.name, structure: info?.structure };
   });
@@ -35,19 +35,19 @@ export const PREVIEW_ROUTE: Route<ServerContext> = {
   method: "GET",
   path: "/v1/stores/{store}/preview",
   about:
-    "Describes one object for people: its row, its holders, the objects in it and around it, and the beginning of its value. No code of it runs.",
+    "Describes an object: its metadata, holders, contained and containing objects, and a preview of its value. No stored code is run.",
   access: "read",
   query: [
     { name: "name", about: "the name of the object, or its ref" },
     {
       name: "restore",
-      about: "also read a value of over 1 MiB from disk, which takes space in memory",
+      about: "also read a value of over 1 MiB from disk, which uses store memory",
       type: "boolean",
     },
   ],
   answers: {
-    200: "as JSON. `object.site` is the line of the program that made the object. It is there while that program has the store open with `callSites`.",
-    412: "If-Match has no ETag of the object",
+    200: "JSON. `object.site` is the source line that created the object. It is present while the creating process has the store open with `callSites`.",
+    412: "If-Match is not met",
   },
   handle: call => sendReport(call, () => describe(call)),
 };
@@ -56,13 +56,13 @@ async function describe({ context, request, path, query }: Call<ServerContext>):
   const store = context.stores.get(path.store!);
   const name = query.get("name");
   if (name === null || name === "") throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: ?name=NAME");
-  // A Store of its own: when it closes, the server keeps nothing of the object. Otherwise looking at objects would keep them.
+  // Use a separate Store and close it afterwards, so that previewing an object does not leave it held.
   const open = () => openMessages(store.name, { directory: context.settings.directory, mustExist: true });
   const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);
   const holders = store.holders(ref);
   const object = store.internals.server.objectInfo(ref);
   if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
-  // The description changes while the object does not, so it is never a 304.
+  // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
   if (object.creator !== 0) object.site = await finishInTurns(siteSteps(object.creator, store.name, object.ref));
   const containers = object.contained === 0 ? [] : await finishInTurns(store.internals.server.containerSteps(ref));
@@ -70,7 +70,7 @@ async function describe({ context, request, path, query }: Call<ServerContext>):
   if (object.structure !== undefined) {
     return { object, holders, contains: [], containedIn, value: { kind: "structure" } };
   }
-  if (object.state === "spilled" && object.bytes > MOST_RESTORED && !flag(query, "restore")) {
+  if (object.state === "spilled" && object.bytes > MAX_RESTORED_BYTES && !flag(query, "restore")) {
     return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
   }
   using messages = open();

@@ -5,12 +5,12 @@ import type { Call, Route } from "../http/router.ts";
 import { finishInTurns } from "../turns.ts";
 import { sendReport } from "./send-report.ts";
 
-const LONGEST = 1000;
+const MAX_COMMAND_LENGTH = 1000;
 
 export const PROCESSES_ROUTE: Route<ServerContext> = {
   method: "GET",
   path: "/v1/stores/{store}/processes",
-  about: "The processes that have the store open, with their command lines, what they keep, and what they wait for.",
+  about: "Lists the processes that have the store open, with their command lines, holds and waits.",
   access: "read",
   answers: { 200: "as JSON" },
   handle: call => sendReport(call, () => processesOf(call)),
@@ -25,7 +25,7 @@ async function processesOf({ context, path }: Call<ServerContext>): Promise<obje
     .map(holder => ({
       ...holder,
       waitsFor: waits.get(holder.pid) ?? [],
-      command: commandOf(holder.pid)?.slice(0, LONGEST) ?? null,
+      command: commandOf(holder.pid)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
       isServer: holder.pid === process.pid,
     }));
   return { processes };

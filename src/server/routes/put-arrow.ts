@@ -14,9 +14,9 @@ import { copyBody, shareOf, withWholeBody } from "./read-body.ts";
 
 type PutCall = Call<ServerContext>;
 
-/** Stores the table in a body that is an IPC stream or file. `length` is 0 if it is unknown. @throws HttpError */
+/** Stores a table from an Arrow IPC stream or file. `length` is 0 if unknown. @throws HttpError */
 export async function putArrow(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
-  // A smaller table has no buffers out of band.
+  // A table this small has no out-of-band buffers.
   if (length < BUFFER_THRESHOLD) {
     return await withWholeBody(call, async (body, resize) => {
       const input = open(call, body);
@@ -25,7 +25,7 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
     });
   }
   checkArrayBytes(length);
-  // The object keeps the stream as it is, because its batches are not known before its end.
+  // Store the stream verbatim, because its batches are not known until it has been read to the end.
   using draft = await allocateAround(call, store, length, options, buffer => new StoredStream(new Uint8Array(buffer)));
   await copyBody(call, draft.ownView);
   const { convertedBytes, read } = open(call, draft.ownView);
@@ -33,7 +33,8 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
     read();
     return draft.seal();
   }
-  // Readers use the columns in place, so a compressed or big-endian body is stored as its table. The draft gives up its name and space first.
+  // Readers use the columns in place, so a compressed or big-endian body must be converted. Dispose of the draft first,
+  // to release its name and space.
   const release = await shareOf(call, memoryFor(call, draft.ownView, convertedBytes));
   try {
     const body = draft.ownView.slice();
@@ -44,14 +45,14 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
   }
 }
 
-/** `openArrow`, with failures as HttpErrors. */
+/** Like `openArrow`, but throws HttpError. */
 function open({ request }: PutCall, body: Uint8Array): ArrowInput {
   const type = typeOf(request);
   const { convertedBytes, read } = asBodyOf(type, body, () => openArrow(body));
   return { convertedBytes, read: () => asBodyOf(type, body, read) };
 }
 
-/** The bytes that converting a body needs outside of the store. @throws HttpError if it exceeds `max-body` in either form */
+/** Process memory needed to convert a body. @throws HttpError if it exceeds `max-body` before or after conversion */
 function memoryFor({ context }: PutCall, body: Uint8Array, convertedBytes: number): number {
   const { maxBody } = context.settings;
   const larger = Math.max(body.length, convertedBytes);

@@ -12,7 +12,7 @@ import { copyBody, withWholeBody } from "./read-body.ts";
 
 type PutCall = Call<ServerContext>;
 
-/** Makes an object of a request's body. A binary body of a known length goes straight into the object. @throws HttpError */
+/** Stores a request body as an object. Binary bodies of known length stream directly into it. @throws HttpError */
 export function putBody(call: PutCall, store: Store, options: ConditionalPutOptions): Promise<ObjectRef> {
   const type = typeOf(call.request);
   const length = lengthOf(call.request) ?? 0;

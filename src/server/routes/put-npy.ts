@@ -13,10 +13,10 @@ import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
 import { allocateAround } from "./allocate-around.ts";
 
-/** A header of this size is always allowed, whatever `max-body` is. No header of version 1 is longer. */
+/** Headers up to this size are allowed regardless of `max-body`. It is the maximum for a version 1 header. */
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
 
-/** Makes a Tensor of a `.npy` body of `length` (not 0) bytes. Large elements go straight into the object. @throws HttpError */
+/** Stores a `.npy` body of nonzero `length` as a Tensor. Large arrays stream directly into it. @throws HttpError */
 export async function putNpy(
   call: Call<ServerContext>,
   store: Store,
@@ -34,7 +34,7 @@ export async function putNpy(
     const bytes = length - layout.start;
     checkArrayBytes(bytes);
     if (bytes < BUFFER_THRESHOLD) {
-      // The message itself has the elements of a small Tensor, so they have no place in a draft.
+      // A small Tensor's elements are encoded in-band, so there is no draft buffer to stream into.
       const buffer = new ArrayBuffer(bytes);
       small = tensorOf(layout, buffer);
       elements = new Uint8Array(buffer);
@@ -45,12 +45,12 @@ export async function putNpy(
     at = copyPart(first, elements, 0);
   };
   try {
-    await eachPart(request, context.stalls, part => {
+    await eachPart(request, context.stalls, chunk => {
       if (elements !== undefined) {
-        at = copyPart(part, elements, at);
+        at = copyPart(chunk, elements, at);
         return undefined;
       }
-      const found = header.add(part);
+      const found = header.add(chunk);
       return found && begin(found.layout, found.rest);
     });
     return draft?.seal() ?? (await store.putAsync(small, options));
@@ -59,11 +59,11 @@ export async function putNpy(
   }
 }
 
-/** Collects the first parts of a body until they contain its header. */
+/** Buffers the first chunks of a body until the header is complete. */
 class Header {
-  readonly #parts: Uint8Array[] = [];
+  readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
-  /** The next look at the parts needs so many bytes. */
+  /** Bytes needed before parsing is attempted again. */
   #needed: number;
 
   constructor(
@@ -73,19 +73,19 @@ class Header {
     this.#needed = Math.min(bodyBytes, NPY_PREFIX_BYTES);
   }
 
-  /** Returns the complete header and the bytes behind it, or undefined if it needs more parts. @throws HttpError */
-  add(part: Uint8Array): { layout: NpyLayout; rest: Uint8Array } | undefined {
-    this.#parts.push(part);
-    this.#bytes += part.length;
+  /** Returns the parsed header and the bytes after it, or undefined if more chunks are needed. @throws HttpError */
+  add(chunk: Uint8Array): { layout: NpyLayout; rest: Uint8Array } | undefined {
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.length;
     if (this.#bytes < this.#needed) return undefined;
-    const head = Buffer.concat(this.#parts);
+    const head = Buffer.concat(this.#chunks);
     this.#needed = asBodyOf(NPY, head, () => npyHeaderEnd(head, this.bodyBytes));
     if (this.#needed > this.limit) {
       const message = `the header of the .npy file is larger than ${sizeText(this.limit)}: see --max-body`;
       throw new HttpError(413, "ERR_PLASMID_BODY", message);
     }
     if (this.#bytes < this.#needed) return undefined;
-    this.#parts.length = 0;
+    this.#chunks.length = 0;
     const layout = asBodyOf(NPY, head, () => npyLayout(head, this.bodyBytes));
     return { layout, rest: head.subarray(layout.start) };
   }

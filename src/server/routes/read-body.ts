@@ -8,8 +8,8 @@ import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { goneOf } from "./call.ts";
 
 /**
- * Reads a body of up to `max-body` into memory. A long one holds a share of the budget until `use` settles. `use` may wait for a share of
- * another size with `resize`.
+ * Buffers a body of up to `max-body` bytes. A large body holds a reservation in the budget until `use` settles; `use`
+ * can call `resize` to wait for a reservation of a different size.
  *
  * @throws HttpError
  */
@@ -32,18 +32,18 @@ export async function withWholeBody<T>(
   }
 }
 
-/** Waits for a share of the memory for request bodies. @throws HttpError */
+/** Waits to reserve `bytes` of the budget for request bodies. @throws HttpError */
 export function shareOf(call: Call<ServerContext>, bytes: number): Promise<Release> {
   const signal = AbortSignal.any([goneOf(call), timeoutSignal(BODY_BUDGET_TIMEOUT_MS)]);
   return call.context.bodies.reads.take(bytes, signal).catch(() => {
-    throw new HttpError(503, "ERR_PLASMID_BUSY", "other long bodies take all memory for them: send it again later");
+    throw new HttpError(503, "ERR_PLASMID_BUSY", "too many large uploads are in progress: retry later");
   });
 }
 
-/** Copies a body into an array of its announced length. @throws HttpError */
+/** Copies a body into an array sized to its Content-Length. @throws HttpError */
 export function copyBody({ request, context }: Call<ServerContext>, to: Uint8Array): Promise<void> {
   let at = 0;
-  return eachPart(request, context.stalls, part => {
-    at = copyPart(part, to, at);
+  return eachPart(request, context.stalls, chunk => {
+    at = copyPart(chunk, to, at);
   });
 }

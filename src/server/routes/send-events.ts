@@ -5,14 +5,14 @@ import type { Call } from "../http/router.ts";
 import { EVENT_HEARTBEAT_MS } from "../timeouts.ts";
 import { endOf } from "./call.ts";
 
-/** Sends the events of a store until the client closes. A slow client gets a gap, and never more memory. */
+/** Streams a store's events until the client disconnects. A slow client gets a `gap` instead of unbounded buffering. */
 export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   const { context, path, request, response } = call;
   const store = context.stores.get(path.store!);
-  // A destroyed store is an error, which cannot follow the headers.
+  // Throws if the store was destroyed. Do that now, since an error cannot be sent after the headers.
   store.stats();
   const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];
-  const ended = endOf(call);
+  const signal = endOf(call);
   response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
   if (request.method === "HEAD") {
     response.end();
@@ -21,9 +21,9 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   response.write(": events\n\n");
   const heartbeat = startInterval(() => response.write(": still here\n\n"), EVENT_HEARTBEAT_MS);
   try {
-    for await (const { id, event } of context.feeds.read(store, last, ended)) {
+    for await (const { id, event } of context.feeds.read(store, last, signal)) {
       const text = `id: ${id}\nevent: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;
-      if (!response.write(text)) await drained(call, ended);
+      if (!response.write(text)) await drained(call, signal);
     }
   } finally {
     heartbeat.cancel();
@@ -31,13 +31,13 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   }
 }
 
-/** Waits until the client has taken the events. A stalled one is cut off, because small puts take the lock while it listens. */
-async function drained({ context, response }: Call<ServerContext>, ended: AbortSignal): Promise<void> {
-  const done = context.stalls.watch(
+/** Waits for the response to drain. Disconnects a stalled client, because a subscription slows down small puts. */
+async function drained({ context, response }: Call<ServerContext>, signal: AbortSignal): Promise<void> {
+  const unwatch = context.stalls.watch(
     () => 0,
     () => response.destroy(),
   );
-  // The events end with the signal, whatever the reason is.
-  await once(response, "drain", { signal: ended }).catch(() => {});
-  done();
+  // If the signal aborts, the caller's loop ends too, so the error can be ignored.
+  await once(response, "drain", { signal }).catch(() => {});
+  unwatch();
 }

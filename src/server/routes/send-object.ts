@@ -18,7 +18,7 @@ interface Get {
   readonly call: ObjectCall;
   readonly store: Store;
   readonly name: string;
-  /** The share of the copies for which the request has waited. */
+  /** The reservation in the copy budget, if the request had to wait for one. */
   readonly reserved: Release | undefined;
 }
 
@@ -27,7 +27,7 @@ interface Leased {
   readonly lease: Lease<unknown>;
 }
 
-/** Sends an object in the form that the client prefers. A small one needs no promise. */
+/** Sends an object in the client's preferred form. Small objects are sent synchronously. */
 export function sendObject(
   call: ObjectCall,
   store: Store,
@@ -35,7 +35,7 @@ export function sendObject(
   reserved?: Release,
 ): Promise<void> | undefined {
   const get = { call, store, name, reserved };
-  const sending = sendKnown(get);
+  const sending = sendCached(get);
   if (sending !== undefined) return sending;
   const leased = leaseOf(store, name);
   const fail = (error: unknown) => {
@@ -48,11 +48,11 @@ export function sendObject(
   } catch (error) {
     return fail(error);
   }
-  return body instanceof Promise ? body.then(body => sendMade(get, leased, body), fail) : sendMade(get, leased, body);
+  return body instanceof Promise ? body.then(body => sendNewBody(get, leased, body), fail) : sendNewBody(get, leased, body);
 }
 
-/** Sends a new body, and ends its lease. */
-function sendMade(get: Get, { ref, lease }: Leased, body: Body): Promise<void> | undefined {
+/** Sends a newly built body and releases its lease. */
+function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void> | undefined {
   const { call, store, reserved } = get;
   const { bodies } = call.context;
   let hasViews = false;
@@ -60,17 +60,18 @@ function sendMade(get: Get, { ref, lease }: Leased, body: Body): Promise<void> |
     const etag = etagOf(ref, body, lease.buffers);
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
     if (bytesIn(pieces) > SMALL) bodies.noteTag(keyOf(call, store, ref), etag);
-    if (answerUnchanged(call, ref, etag)) return undefined;
+    if (sendNotModified(call, ref, etag)) return undefined;
     if (!isLong(call.request, body.bytes, etag)) return sendBody(call, body, etag);
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
-    // An object that is still on disk was read into the memory of this process.
+    // An object that is still spilled was read into process memory, so all of it counts as copied.
     const copied = bytesIn(store.internals.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
-    // The header of a .npy file is no reason to wait.
+    // Don't charge the budget for small copies, such as a .npy header.
     const bytes = copied > SMALL ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
     if (release === undefined) return sendLater(get, bytes);
-    // Views stay in place until the responses have closed: the system may send them late. A copy needs no decoded value beside it.
+    // Views of the store need the lease until all responses have closed, since the socket may read them late. A body
+    // that is entirely copied can release the lease now.
     hasViews = copies.length < pieces.length;
     const shared = bodies.share(keyOf(call, store, ref), body, etag, () => {
       release();
@@ -82,7 +83,7 @@ function sendMade(get: Get, { ref, lease }: Leased, body: Body): Promise<void> |
   }
 }
 
-/** Waits for memory without a body or a lease, and then begins again. */
+/** Waits for the copy budget while holding neither body nor lease, then retries. */
 async function sendLater({ call, store, name }: Get, bytes: number): Promise<void> {
   const reserved = await call.context.bodies.copies.take(bytes, endOf(call));
   try {
@@ -92,7 +93,7 @@ async function sendLater({ call, store, name }: Get, bytes: number): Promise<voi
   }
 }
 
-/** Leases the object, or the next one if the name is bound again meanwhile. */
+/** Leases the object, retrying if its name is rebound concurrently. */
 function leaseOf(store: Store, text: string): Leased {
   const ref = lookUp(store, text);
   try {
@@ -108,8 +109,8 @@ function keyOf({ request }: ObjectCall, store: Store, ref: ObjectRef): string {
   return `${store.name}/${idText(ref)}/${request.headers.accept ?? "*/*"}`;
 }
 
-/** Answers with 304 if the client has the representation, and returns whether it did. @throws HttpError if the client wants another one */
-function answerUnchanged({ request, response }: ObjectCall, ref: ObjectRef, etag: string): boolean {
+/** Sends 304 if the client's copy is current, and returns whether it did. @throws HttpError if If-Match fails */
+function sendNotModified({ request, response }: ObjectCall, ref: ObjectRef, etag: string): boolean {
   if (!isConditional(request)) return false;
   const validators = representationValidators(ref, etag, request.headers.range !== undefined);
   if (!evaluatePreconditions(request, validators)) return false;
@@ -121,18 +122,21 @@ function sendBody({ request, response, context }: ObjectCall, { type, bytes }: B
   return sendBytes(request, response, bytes, { "content-type": type, etag }, context.stalls);
 }
 
-/** Answers without decoding the object: with 304, or with the body that another response is sending. Returns undefined if it cannot. */
-function sendKnown({ call, store, name, reserved }: Get): Promise<void> | undefined {
+/**
+ * Responds without decoding the object, with a 304 or a body shared with another response. Returns undefined if neither
+ * is possible.
+ */
+function sendCached({ call, store, name, reserved }: Get): Promise<void> | undefined {
   const { bodies } = call.context;
   if (bodies.isEmpty && !(bodies.hasTags && isConditional(call.request))) return undefined;
   const ref = lookUp(store, name);
   const key = keyOf(call, store, ref);
   const shared = bodies.find(key);
   const etag = shared?.etag ?? bodies.findTag(key);
-  // The body of a freed object is only for the responses that have begun.
+  // Once an object is freed, only responses already in progress may use its body.
   if (etag === undefined || !store.contains(ref)) return undefined;
   store.touch(ref);
-  if (answerUnchanged(call, ref, etag)) return Promise.resolve();
+  if (sendNotModified(call, ref, etag)) return Promise.resolve();
   if (shared === undefined) return undefined;
   reserved?.();
   return shared.use(body => sendBody(call, body, etag));

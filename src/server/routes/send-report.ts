@@ -4,28 +4,28 @@ import type { Call } from "../http/router.ts";
 import { jsonOf, SMALL, sendLongJson } from "../http/send.ts";
 import { endOf } from "./call.ts";
 
-type Make<T> = (ended: AbortSignal) => T | Promise<T>;
+type Build<T> = (signal: AbortSignal) => T | Promise<T>;
 
-/** Sends a value whose JSON may be long. `make` runs again if the response has to wait for memory. */
-export function sendReport(call: Call<ServerContext>, make: Make<unknown>): Promise<void> {
-  return sendReportText(call, async ended => jsonOf(await make(ended)));
+/** Sends a value whose JSON may be large. `build` is called again if the response has to wait for memory. */
+export function sendReport(call: Call<ServerContext>, build: Build<unknown>): Promise<void> {
+  return sendReportText(call, async signal => jsonOf(await build(signal)));
 }
 
-/** As `sendReport`, for the bytes of a JSON text. */
-export async function sendReportText(call: Call<ServerContext>, make: Make<Uint8Array>): Promise<void> {
+/** Like `sendReport`, for JSON that is already serialized. */
+export async function sendReportText(call: Call<ServerContext>, build: Build<Uint8Array>): Promise<void> {
   const { response, context } = call;
   const { copies } = context.bodies;
-  const ended = endOf(call);
+  const signal = endOf(call);
   let release: Release | undefined;
   try {
-    let body: Uint8Array | undefined = await make(ended);
+    let body: Uint8Array | undefined = await build(signal);
     const bytes = body.length > SMALL ? body.length : 0;
     release = copies.tryTake(bytes);
     if (release === undefined) {
-      // A waiting request must not keep its body.
+      // Drop the body while waiting, so that it can be collected.
       body = undefined;
-      release = await copies.take(bytes, ended);
-      body = await make(ended);
+      release = await copies.take(bytes, signal);
+      body = await build(signal);
     }
     await sendLongJson(response, body, context.stalls);
   } finally {

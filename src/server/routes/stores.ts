@@ -12,14 +12,14 @@ type StoreCall = Call<ServerContext>;
 
 const storeOf = ({ context, path }: StoreCall) => context.stores.get(path.store!);
 
-function answer(about: string, path: string, give: (call: StoreCall) => unknown): Route<ServerContext> {
+function reportRoute(about: string, path: string, build: (call: StoreCall) => unknown): Route<ServerContext> {
   return {
     method: "GET",
     path: `/v1/stores/{store}/${path}`,
     about,
     access: "read",
     answers: { 200: "as JSON" },
-    handle: call => sendReport(call, () => give(call)),
+    handle: call => sendReport(call, () => build(call)),
   };
 }
 
@@ -45,11 +45,11 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
       sendJson(response, 200, { stores });
     },
   },
-  answer("All numbers of a store.", "stats", call => storeOf(call).stats()),
-  answer("The bytes that each process keeps, and what nobody keeps.", "usage", async call => ({
+  reportRoute("Returns the store's statistics.", "stats", call => storeOf(call).stats()),
+  reportRoute("Returns the bytes held by each process, and the evictable bytes.", "usage", async call => ({
     usage: usageOf(await finishInTurns(storeOf(call).internals.server.holderSteps())),
   })),
-  answer("The processes that keep objects, or those that keep the object `name`.", "holders", async call => {
+  reportRoute("Lists the processes that hold objects, or the holders of the object `name`.", "holders", async call => {
     const name = call.query.get("name");
     const store = storeOf(call);
     return {
@@ -62,7 +62,7 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/events",
-    about: "The events of a store as server-sent events, from now on or from Last-Event-ID. Lost events are one `gap`.",
+    about: "Streams the store's events as server-sent events, resuming from Last-Event-ID if given. Missed events are reported as one `gap`.",
     access: "read",
     gives: ["text/event-stream"],
     answers: { 200: "the events, until the client closes" },

@@ -3,7 +3,7 @@ import type { ServerContext } from "../context.ts";
 import type { Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 
-const ANSWERS = { 200: "as JSON", 404: "the server runs no tasks for this store" } as const;
+const RESPONSES = { 200: "as JSON", 404: "the server runs no tasks for this store" } as const;
 
 export const TASK_ROUTES: readonly Route<ServerContext>[] = [
   {
@@ -26,7 +26,7 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
     path: "/v1/stores/{store}/tasks",
     about: "The workers, the unfinished tasks, and the actors.",
     access: "read",
-    answers: ANSWERS,
+    answers: RESPONSES,
     handle: ({ context, path, response }) => sendJson(response, 200, context.tasks.of(path.store!).report),
   },
   {
@@ -34,7 +34,7 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
     path: "/v1/stores/{store}/tasks/trace",
     about: "The last 10,000 tasks in the format of Chrome's trace viewer.",
     access: "read",
-    answers: ANSWERS,
+    answers: RESPONSES,
     handle: ({ context, path, response }) => sendJson(response, 200, traceOf(context.tasks.of(path.store!).history)),
   },
 ];

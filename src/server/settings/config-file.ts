@@ -4,15 +4,15 @@ import { decodeText } from "../../base/text-file.ts";
 import { SETTINGS, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
-/** Names the configuration file, as `--config` does. */
+/** Environment variable equivalent to `--config`. */
 export const CONFIG_VARIABLE = "PLASMID_CONFIG";
 
-/** A value of the configuration file, and its place. */
+/** A value from the configuration file, with its location. */
 export interface FromFile {
   value: unknown;
   /** The file and the line: `plasmid.toml:3`. */
   place: string;
-  /** The column, from 1 on; undefined if the place is only the file. */
+  /** 1-based column; undefined if the line is unknown. */
   column?: number;
 }
 
@@ -29,20 +29,20 @@ export function readConfigFile(file: string): Map<string, FromFile> {
     table = parse(text);
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
-    // The message continues with the lines around the error.
+    // Keep the first line only; the rest is a source excerpt.
     const reason = error.message.split("\n")[0]!.replace(/^Invalid TOML document: /, "");
     throw new SettingsError(`${file}:${error.line}:${error.column}: this is not valid TOML: ${reason}`);
   }
   const found = new Map<string, FromFile>();
   for (const [key, value] of Object.entries(table)) {
-    // Finding a place parses the file again, so stop at the first unknown key.
-    found.set(key, { value, ...placeOf(file, text, key) });
+    // Locating a key reparses the file, so stop at the first unknown key.
+    found.set(key, { value, ...locateKey(file, text, key) });
     checkKey(key, found.get(key)!);
   }
   return found;
 }
 
-/** @throws SettingsError that names the nearest known key */
+/** @throws SettingsError for an unknown key, suggesting the closest known one */
 function checkKey(key: string, { place, column }: FromFile): void {
   const known = SETTINGS.map(({ name }) => name as string);
   if (known.includes(key)) return;
@@ -50,13 +50,16 @@ function checkKey(key: string, { place, column }: FromFile): void {
   const hint =
     distance(nearest, key) <= Math.max(2, key.length / 2)
       ? `did you mean "${nearest}"?`
-      : `there are ${known.join(", ")}`;
+      : `valid keys are ${known.join(", ")}`;
   const where = column === undefined ? place : `${place}:${column}`;
   throw new SettingsError(`${where}: unknown key ${JSON.stringify(key)}; ${hint}`);
 }
 
-/** The first place of a top-level key, however it is written. The parser finds it: with another value before, the key is a duplicate there. */
-function placeOf(file: string, text: string, key: string): Pick<FromFile, "place" | "column"> {
+/**
+ * Locates a top-level key, however it is quoted: prepends a definition of the same key, and reads the position from the
+ * parser's duplicate-key error.
+ */
+function locateKey(file: string, text: string, key: string): Pick<FromFile, "place" | "column"> {
   try {
     parse(`${JSON.stringify(key)} = 0\n${text}`);
   } catch (error) {
@@ -68,12 +71,13 @@ function placeOf(file: string, text: string, key: string): Pick<FromFile, "place
 }
 
 /**
- * Refuses a variable with a slip in its name, which would have no effect. Programs may have others that begin with PLASMID_.
+ * Rejects likely misspellings of known variables, which would be silently ignored. Other PLASMID_ variables are
+ * allowed, since applications may define their own.
  *
- * @throws SettingsError that names the right one
+ * @throws SettingsError that suggests the correct name
  */
 export function checkVariables(environment: Record<string, string | undefined>): void {
-  // The first is for commands, and looks like the one for `stores`.
+  // PLASMID_STORE belongs to the other commands, and would look like a typo for PLASMID_STORES.
   const known = ["PLASMID_STORE", CONFIG_VARIABLE, ...SETTINGS.map(variableOf)];
   for (const name of Object.keys(environment)) {
     if (!name.startsWith("PLASMID_") || known.includes(name)) continue;
@@ -86,7 +90,7 @@ function nearestOf(known: readonly string[], name: string): string {
   return known.toSorted((a, b) => distance(a, name) - distance(b, name))[0]!;
 }
 
-/** The number of letters to insert, remove or replace. */
+/** Levenshtein distance. */
 function distance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {

@@ -1,50 +1,50 @@
-/** The kinds of values. A `size` is a number of bytes or text like "8GiB"; a `share` is a part of the capacity, such as "80%". */
+/** A `size` is a byte count or a string like "8GiB"; a `share` is a fraction of the capacity, like "80%". */
 export type Kind = "text" | "list" | "size" | "share" | "seconds" | "flag";
 
 export interface Setting {
-  /** The name in the configuration file. The option is `--name`, and the variable `PLASMID_NAME` with underscores. */
+  /** Key in the configuration file. The option is `--name`, and the variable is `PLASMID_NAME` with underscores. */
   readonly name: string;
   readonly kind: Kind;
-  /** The value in the help: `--capacity SIZE`. */
+  /** Placeholder shown in the help, such as SIZE in `--capacity SIZE`. */
   readonly value?: string;
   readonly about: string;
   readonly usual?: string | boolean | readonly string[];
-  /** Whether a running server can take another value. */
+  /** Whether a reload applies changes without a restart. */
   readonly reloads?: true;
 }
 
-const LISTED = [
-  { name: "stores", kind: "list", about: "the stores to serve; on the command line without an option", usual: [] },
+const DEFINITIONS = [
+  { name: "stores", kind: "list", about: "the stores to serve; positional arguments on the command line", usual: [] },
   {
     name: "capacity",
     kind: "size",
     value: "SIZE",
-    about: "size of a new store, such as 8GiB (default: at most 1GiB, and half of the memory)",
+    about: "size of a new store, such as 8GiB (default: 1GiB or half of the memory, whichever is less)",
   },
   {
     name: "directory",
     kind: "text",
     value: "DIR",
-    about: "folder of the stores (default: the user's folder in /dev/shm)",
+    about: "store directory (default: a per-user directory in /dev/shm)",
   },
   {
     name: "spill",
     kind: "list",
     value: "DIR",
-    about: "folder on disk for objects that do not fit into memory; can be repeated",
+    about: "directory on disk for objects that do not fit in memory; can be repeated",
     usual: [],
   },
   {
     name: "checksum",
     kind: "flag",
-    about: "compute a checksum of each object in memory, in all programs, to find changed bytes",
+    about: "checksum each object in memory, in all clients, to detect corruption",
     usual: false,
   },
   {
     name: "socket",
     kind: "text",
     value: "PATH",
-    about: "Unix socket (default: serve.sock in the folder of the stores)",
+    about: "Unix socket (default: serve.sock in the store directory)",
   },
   { name: "listen", kind: "text", value: "HOST:PORT", about: "also listen on TCP, which needs --token-file" },
   {
@@ -53,14 +53,14 @@ const LISTED = [
     value: "FILE",
     about: "file with a token per line: `read TOKEN` or `write TOKEN`; for a cluster, also `node SECRET`",
   },
-  { name: "tls-cert", kind: "text", value: "FILE", about: "certificate for TCP, in PEM" },
-  { name: "tls-key", kind: "text", value: "FILE", about: "its private key, in PEM" },
-  { name: "insecure", kind: "flag", about: "allow TCP beyond this machine without TLS", usual: false },
+  { name: "tls-cert", kind: "text", value: "FILE", about: "TLS certificate for TCP, in PEM format" },
+  { name: "tls-key", kind: "text", value: "FILE", about: "private key of the TLS certificate, in PEM format" },
+  { name: "insecure", kind: "flag", about: "allow listening on a non-loopback address without TLS", usual: false },
   {
     name: "allow-host",
     kind: "list",
     value: "HOST",
-    about: "another name under which clients reach the server; can be repeated",
+    about: "additional host name that clients may use to reach the server; can be repeated",
     usual: [],
     reloads: true,
   },
@@ -74,29 +74,29 @@ const LISTED = [
     name: "cluster-name",
     kind: "text",
     value: "NAME",
-    about: "the cluster, if several share a directory",
+    about: "name of the cluster, if several share a directory",
     usual: "main",
   },
-  { name: "cluster-ca", kind: "text", value: "FILE", about: "the authority of the other nodes' certificates, in PEM" },
-  { name: "node-name", kind: "text", value: "NAME", about: "this node's name for people (default: the host's name)" },
+  { name: "cluster-ca", kind: "text", value: "FILE", about: "CA certificate for verifying other nodes, in PEM format" },
+  { name: "node-name", kind: "text", value: "NAME", about: "display name of this node (default: the host name)" },
   {
     name: "advertise",
     kind: "text",
     value: "HOST:PORT",
-    about: "where other nodes reach this one (default: the address of --listen)",
+    about: "address at which other nodes reach this one (default: the address of --listen)",
   },
   {
     name: "workers",
     kind: "text",
     value: "COUNT",
-    about: "run the tasks of programs in so many processes for each store",
+    about: "number of worker processes per store for running clients' tasks",
     usual: "0",
   },
   {
     name: "modules",
     kind: "list",
     value: "DIR",
-    about: "folder whose modules may define tasks and actors; can be repeated",
+    about: "directory whose modules may define tasks and actors; can be repeated",
     usual: [],
   },
   {
@@ -110,16 +110,16 @@ const LISTED = [
     name: "worker-tasks",
     kind: "text",
     value: "COUNT",
-    about: "replace a worker after so many tasks; 0: never",
+    about: "replace a worker after this many tasks; 0: never",
     usual: "0",
   },
   {
     name: "worker-memory",
     kind: "size",
     value: "SIZE",
-    about: "replace a worker that takes more memory after a task (default: never)",
+    about: "replace a worker that uses more than this after a task (default: never)",
   },
-  { name: "allow-code", kind: "flag", about: "also run functions that programs send by value", usual: false },
+  { name: "allow-code", kind: "flag", about: "also run functions that clients send by value", usual: false },
   { name: "log", kind: "text", value: "FORMAT", about: "text or json", usual: "text" },
   {
     name: "spill-from",
@@ -129,12 +129,12 @@ const LISTED = [
     usual: "80%",
     reloads: true,
   },
-  { name: "spill-to", kind: "share", value: "PERCENT", about: "and stop at this share", usual: "70%", reloads: true },
+  { name: "spill-to", kind: "share", value: "PERCENT", about: "stop spilling when usage falls to this level", usual: "70%", reloads: true },
   {
     name: "check-every",
     kind: "seconds",
     value: "SECONDS",
-    about: "check the stores periodically, which blocks them; 0: never",
+    about: "interval between consistency checks, which block the store; 0: never",
     usual: "0",
   },
   {
@@ -145,27 +145,27 @@ const LISTED = [
     usual: "64MiB",
     reloads: true,
   },
-  { name: "max-connections", kind: "text", value: "COUNT", about: "connections at once", usual: "20000" },
+  { name: "max-connections", kind: "text", value: "COUNT", about: "maximum number of concurrent connections", usual: "20000" },
   {
     name: "idle-timeout",
     kind: "seconds",
     value: "SECONDS",
-    about: "close connections so long after their last request",
+    about: "close connections that have been idle this long",
     usual: "60",
   },
   {
     name: "stall-timeout",
     kind: "seconds",
     value: "SECONDS",
-    about: "cut off clients whose request or response makes almost no progress for so long",
+    about: "disconnect clients whose request or response makes almost no progress for this long",
     usual: "30",
   },
 ] as const satisfies readonly Setting[];
 
-export type SettingName = (typeof LISTED)[number]["name"];
+export type SettingName = (typeof DEFINITIONS)[number]["name"];
 
 /** The settings of `plasmid serve`, in the order of the help. */
-export const SETTINGS: readonly (Setting & { readonly name: SettingName })[] = LISTED;
+export const SETTINGS: readonly (Setting & { readonly name: SettingName })[] = DEFINITIONS;
 
 /** Returns the name of the setting in `ServeSettings`. */
 export function keyOf({ name }: Setting): string {

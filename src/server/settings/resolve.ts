@@ -29,7 +29,7 @@ export interface ServeSettings {
   workers: number;
   modules: string[];
   allowCode: boolean;
-  /** Parts such as "gpu=2". */
+  /** Entries such as "gpu=2". */
   resources: string[];
   workerTasks: number;
   workerMemory?: number;
@@ -43,7 +43,7 @@ export interface ServeSettings {
   stallTimeout: number;
 }
 
-/** A value as it was given, and where: "default", "--capacity", "PLASMID_CAPACITY", or the file and line. */
+/** A raw value and its source: "default", "--capacity", "PLASMID_CAPACITY", or a file and line. */
 export interface Given {
   value: unknown;
   from: string;
@@ -51,10 +51,10 @@ export interface Given {
 
 export type GivenSettings = Map<SettingName, Given>;
 
-/** Values of the command line by the names of settings; undefined: not given. */
+/** Command-line values by setting name. */
 export type CommandLine = Partial<Record<SettingName, unknown>>;
 
-/** Collects the settings: the command line wins over variables, and these over the configuration file. @throws SettingsError */
+/** Merges the command line, environment and configuration file, in that order of precedence. @throws SettingsError */
 export function collectSettings(
   options: CommandLine,
   configFile: string | undefined,
@@ -70,7 +70,7 @@ export function collectSettings(
     if (options[setting.name] !== undefined)
       given.set(setting.name, { value: options[setting.name], from: optionOf(setting) });
     else if (environment[variable])
-      given.set(setting.name, { value: inVariable(setting, environment[variable]), from: variable });
+      given.set(setting.name, { value: parseVariable(setting, environment[variable]), from: variable });
     else if (inFile !== undefined) given.set(setting.name, { value: inFile.value, from: inFile.place });
     else given.set(setting.name, { value: setting.usual, from: "default" });
   }
@@ -81,19 +81,19 @@ function optionOf({ name }: Setting): string {
   return name === "stores" ? "the command line" : `--${name}`;
 }
 
-function inVariable({ kind }: Setting, text: string): unknown {
+function parseVariable({ kind }: Setting, text: string): unknown {
   if (kind === "list")
     return text
       .split(",")
       .map(part => part.trim())
       .filter(part => part !== "");
   if (kind !== "flag") return text;
-  // Other words stay text and are refused, because a guess could turn on `insecure` or `allow-code`.
+  // Anything else stays a string and is rejected later, because a wrong guess could enable `insecure` or `allow-code`.
   if (/^\s*(1|true|yes|y|on)\s*$/i.test(text)) return true;
   return /^\s*(0|false|no|n|off)\s*$/i.test(text) ? false : text;
 }
 
-/** Checks and converts the settings. @throws SettingsError that says where a wrong value comes from */
+/** Validates and converts the settings. @throws SettingsError that names the source of an invalid value */
 export function resolveSettings(given: GivenSettings): ServeSettings {
   const settings: Record<string, unknown> = {};
   for (const setting of SETTINGS) {
@@ -102,23 +102,23 @@ export function resolveSettings(given: GivenSettings): ServeSettings {
     if (value === undefined) continue;
     settings[keyOf(setting)] = convert(kind, value, `${name} (${from})`);
   }
-  return checked(settings as unknown as ServeSettings, given);
+  return validate(settings as unknown as ServeSettings, given);
 }
 
 function convert(kind: Kind, value: unknown, where: string): unknown {
   if (kind === "flag") {
     if (typeof value === "boolean") return value;
-    throw new SettingsError(`${where} is ${shownValue(value)}: give true or false`);
+    throw new SettingsError(`${where} is ${formatValue(value)}: expected true or false`);
   }
   if (kind === "list") {
     if (Array.isArray(value) && value.every(part => typeof part === "string" && part !== "")) return value;
     if (typeof value === "string" && value !== "") return [value];
-    throw new SettingsError(`${where} is ${shownValue(value)}: give a list of texts`);
+    throw new SettingsError(`${where} is ${formatValue(value)}: expected a list of strings`);
   }
   if (kind === "text") {
     if (typeof value === "string" && value !== "") return value;
     if (typeof value === "number") return String(value);
-    throw new SettingsError(`${where} is ${shownValue(value)}: give a text`);
+    throw new SettingsError(`${where} is ${formatValue(value)}: expected a string`);
   }
   if (kind === "size") {
     try {
@@ -131,34 +131,34 @@ function convert(kind: Kind, value: unknown, where: string): unknown {
   if (kind === "seconds") {
     const ms = parseTime(String(value));
     if (ms !== undefined) return ms / 1000;
-    throw new SettingsError(`${where} is ${shownValue(value)}: give a number of seconds, or a time such as "5m"`);
+    throw new SettingsError(`${where} is ${formatValue(value)}: expected a number of seconds, or a time such as "5m"`);
   }
   const match = /^(\d+(?:\.\d+)?)\s*(%?)$/.exec(String(value).trim());
   const share = match === null ? Number.NaN : Number(match[1]) / (match[2] === "%" ? 100 : 1);
   if (share > 0 && share <= 1) return share;
-  throw new SettingsError(`${where} is ${shownValue(value)}: give a share, such as "80%"`);
+  throw new SettingsError(`${where} is ${formatValue(value)}: expected a percentage, such as "80%"`);
 }
 
-function checked(settings: ServeSettings, given: GivenSettings): ServeSettings {
+function validate(settings: ServeSettings, given: GivenSettings): ServeSettings {
   const from = (name: SettingName) => `${name} (${given.get(name)!.from})`;
   const fail = (what: string): never => {
     throw new SettingsError(what);
   };
   if (settings.stores.length === 0) fail("no store is named: plasmid serve NAME");
   if (settings.log !== "text" && settings.log !== "json")
-    fail(`${from("log")} is "${settings.log}": give text or json`);
+    fail(`${from("log")} is "${settings.log}": expected text or json`);
   if (settings.spillTo >= settings.spillFrom) fail(`${from("spill-to")} must be smaller than ${from("spill-from")}`);
   if (Boolean(settings.tlsCert) !== Boolean(settings.tlsKey))
-    fail("tls-cert and tls-key belong together: give both or none");
+    fail("tls-cert and tls-key must be set together");
   settings.maxConnections = Number(settings.maxConnections);
-  if (!isIntegerIn(settings.maxConnections, 1)) fail(`${from("max-connections")} is not a whole number above 0`);
+  if (!isIntegerIn(settings.maxConnections, 1)) fail(`${from("max-connections")} must be a positive integer`);
   settings.workers = Number(settings.workers);
-  if (!isIntegerIn(settings.workers, 0, 1000)) fail(`${from("workers")} is not a whole number from 0 to 1000`);
+  if (!isIntegerIn(settings.workers, 0, 1000)) fail(`${from("workers")} must be an integer from 0 to 1000`);
   settings.workerTasks = Number(settings.workerTasks);
-  if (!isIntegerIn(settings.workerTasks, 0)) fail(`${from("worker-tasks")} is not a whole number from 0 on`);
+  if (!isIntegerIn(settings.workerTasks, 0)) fail(`${from("worker-tasks")} must be a non-negative integer`);
   for (const resource of settings.resources)
     if (!/^[^=]+=\d+(\.\d+)?$/.test(resource))
-      fail(`${from("resources")} has "${resource}": give NAME=AMOUNT, such as gpu=2`);
+      fail(`${from("resources")} has "${resource}": expected NAME=AMOUNT, such as gpu=2`);
   if (settings.listen !== undefined && settings.tokenFile === undefined)
     fail(`${from("listen")} needs a token-file, because every user of this machine can connect by TCP`);
   if (settings.cluster !== undefined) checkCluster(settings, from);
@@ -171,16 +171,19 @@ function checkCluster(
 ): void {
   if (!/^rediss?(\+unix)?:/.test(cluster!) || !URL.canParse(cluster!))
     throw new SettingsError(
-      `${from("cluster")} is no address of a directory: give redis://HOST:PORT/DATABASE, and percent-encode a password`,
+      `${from("cluster")} is not a Redis URL: expected redis://HOST:PORT/DATABASE, and percent-encode a password`,
     );
   if (listen === undefined) throw new SettingsError(`${from("cluster")} needs --listen, for the other nodes`);
   if (new Set(stores).size !== 1)
     throw new SettingsError(`${from("cluster")}: a node has exactly one store, and ${stores.length} are named`);
   if (advertise !== undefined && !URL.canParse(`http://${advertise}`))
-    throw new SettingsError(`${from("advertise")} is "${advertise}": give HOST:PORT`);
+    throw new SettingsError(`${from("advertise")} is "${advertise}": expected HOST:PORT`);
 }
 
-/** The settings as TOML, with their origin as comments. Tokens and keys are in other files; the directory's password is left out. */
+/**
+ * Formats the settings as TOML, with each value's source as a comment. The cluster directory's password is hidden;
+ * tokens and keys are in separate files.
+ */
 export function printSettings(given: GivenSettings): string {
   const lines = SETTINGS.map(({ name }) => {
     const { value, from } = given.get(name)!;
@@ -191,7 +194,7 @@ export function printSettings(given: GivenSettings): string {
   return `${lines.join("\n")}\n`;
 }
 
-/** The settings by their names, for JSON. A value that is not set is null. */
+/** The settings by name, for JSON output. Unset values are null. */
 export function shownSettings(given: GivenSettings): Record<string, Given> {
   return Object.fromEntries(
     [...given].map(([name, { value, from }]) => [name, { value: withoutPassword(value) ?? null, from }]),
@@ -203,17 +206,17 @@ function withoutPassword(value: unknown): unknown {
   return typeof value === "string" ? hideRedisPassword(value) : value;
 }
 
-/** A wrong value for a message. A table is not quoted: `[cluster]` may have a key for a password. */
-function shownValue(value: unknown): string {
+/** Formats an invalid value for an error message. Tables are not shown, since `[cluster]` might contain a password. */
+function formatValue(value: unknown): string {
   const isTable = (part: unknown) => typeof part === "object" && !(part instanceof Date);
   return [value].flat().some(isTable) ? "a table" : JSON.stringify(withoutPassword(value));
 }
 
-/** Gives a running server the new values that it can take. Returns the names of the other settings that differ. */
+/** Copies the reloadable settings from `next` to `current`. Returns the names of the other settings that changed. */
 export function takeSettings(current: ServeSettings, next: ServeSettings): SettingName[] {
   const valueIn = (settings: ServeSettings, setting: Setting) => settings[keyOf(setting) as keyof ServeSettings];
   const different = SETTINGS.filter(setting => !Bun.deepEquals(valueIn(current, setting), valueIn(next, setting)));
-  const taken = different.filter(({ reloads }) => reloads);
-  Object.assign(current, Object.fromEntries(taken.map(setting => [keyOf(setting), valueIn(next, setting)])));
+  const reloadable = different.filter(({ reloads }) => reloads);
+  Object.assign(current, Object.fromEntries(reloadable.map(setting => [keyOf(setting), valueIn(next, setting)])));
   return different.filter(({ reloads }) => !reloads).map(({ name }) => name);
 }

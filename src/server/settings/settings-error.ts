@@ -1,5 +1,5 @@
-/** A setting of `plasmid serve` is wrong. The message says where it comes from. */
+/** An invalid setting of `plasmid serve`. The message names its source. */
 export class SettingsError extends Error {}
 
-/** The settings are right, but another program already has what they name. */
+/** The settings are valid, but another process is already using the socket, port or store. */
 export class OccupiedError extends SettingsError {}

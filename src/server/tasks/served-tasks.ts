@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
-import type { Report } from "../../cluster/objects/report.ts";
+import type { ErrorLog } from "../../cluster/objects/fetcher.ts";
 import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
 import { ModuleTexts } from "../../cluster/tasks/module-texts.ts";
 import type { TaskPath } from "../../cluster/tasks/task-messages.ts";
@@ -17,7 +17,7 @@ import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 import { serveClient } from "./serve-client.ts";
 
-/** Runs the tasks of programs on the stores of the server. */
+/** Runs clients' tasks, with one TaskHost per served store. */
 export class ServedTasks {
   readonly #hosts = new Map<string, TaskHost>();
   readonly #stores: ServedStores;
@@ -26,7 +26,11 @@ export class ServedTasks {
   #cluster: ClusterTasks | undefined;
   readonly #ending = new AbortController();
 
-  /** Starts the workers of each store. @throws SettingsError if a folder of modules is missing, or has an incompatible copy of the package */
+  /**
+   * Starts each store's workers.
+   *
+   * @throws SettingsError if a module directory is missing or contains an incompatible copy of this package
+   */
   constructor(stores: ServedStores, settings: ServeSettings) {
     const { workers, modules, allowCode, directory, cluster, resources, workerTasks, workerMemory } = settings;
     this.#stores = stores;
@@ -60,26 +64,26 @@ export class ServedTasks {
     throw new HttpError(404, "ERR_PLASMID_TASKS", `this server runs no tasks for "${store}": start it with --workers`);
   }
 
-  /** Lets other nodes run tasks of the store, and this one theirs. */
-  join(store: string, node: NodeService, log: Report): void {
+  /** Enables exchanging the store's tasks with other cluster nodes. */
+  join(store: string, node: NodeService, log: ErrorLog): void {
     const host = this.#hosts.get(store);
     if (host === undefined) return;
     this.#cluster = new ClusterTasks(node, this.#stores.get(store), host, this.#rules, this.#texts, log);
     host.placement = this.#cluster;
   }
 
-  /** Answers a message of another node. @throws HttpError if this one runs no tasks */
+  /** Handles a task message from a peer. @throws HttpError if this node runs no tasks */
   answer(path: TaskPath, peer: string, message: unknown): unknown {
     if (this.#cluster !== undefined) return this.#cluster.answer(path, peer, message);
     throw new HttpError(404, "ERR_PLASMID_TASKS", "this node runs no tasks");
   }
 
-  /** Serves a program until it or the server ends. */
+  /** Serves a client until it disconnects or the server stops. */
   async connect(store: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     await serveClient(this.of(store), request, response, this.#ending.signal);
   }
 
-  /** Ends the tasks that wait, and waits for the others for so long. */
+  /** Cancels queued tasks and waits up to `ms` for running ones. */
   async stop(ms: number): Promise<void> {
     const end = now() + ms;
     this.#cluster?.stop();
@@ -93,7 +97,7 @@ function rulesOf(modules: readonly string[], allowCode: boolean): ModuleRules {
   try {
     return new ModuleRules(modules, allowCode);
   } catch (error) {
-    throw new SettingsError(`a folder of --modules cannot be read: ${(error as Error).message}`);
+    throw new SettingsError(`a --modules directory cannot be read: ${(error as Error).message}`);
   }
 }
 

@@ -1,8 +1,8 @@
-/** Requests to the server that gave the page. The token stays in this tab, and goes nowhere but to this server. */
+/** Requests to the server that served the page. The token is stored per tab and sent only to that server. */
 
 const TOKEN = "plasmid-token";
 
-/** Tells the page that the server wants a token, or another one. */
+/** Event fired when the token is missing or rejected. */
 export const SIGNED_OUT = "signed-out";
 
 export class ApiError extends Error {
@@ -19,7 +19,7 @@ export function useToken(token: string | null): void {
   else sessionStorage.setItem(TOKEN, token);
 }
 
-/** Sends a request. @throws ApiError with the server's reason */
+/** @throws ApiError with the server's error message */
 export async function request(
   path: string,
   init: RequestInit & { headers?: Record<string, string> } = {},
@@ -28,7 +28,7 @@ export async function request(
   const headers = { ...init.headers, ...(token !== null && { authorization: `Bearer ${token}` }) };
   const response = await fetch(path, { ...init, headers }).catch(error => {
     if (init.signal?.aborted) throw error;
-    throw new ApiError(0, "the server does not answer");
+    throw new ApiError(0, "the server is not responding");
   });
   if (response.ok) return response;
   const { error } = (await response.json().catch(() => ({}))) as { error?: { message: string } };
@@ -40,15 +40,14 @@ export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
   return (await request(path, { signal: signal ?? null })).json() as Promise<T>;
 }
 
-/** The path of a store's route. */
 export function storePath(store: string, rest: string, query: Record<string, string> = {}): string {
   const text = new URLSearchParams(query).toString();
   return `v1/stores/${encodeURIComponent(store)}/${rest}${text === "" ? "" : `?${text}`}`;
 }
 
 /**
- * Calls `work` again and again until the signal, except while the page is hidden. The pause is at least `pauseMs`, and longer if the server is slow,
- * because the numbers of a store with many objects take time.
+ * Calls `work` repeatedly until the signal aborts, except while the page is hidden. Pauses for at least `pauseMs`, and
+ * longer when responses are slow, as they are for stores with many objects.
  */
 export async function repeat(pauseMs: number, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
   let before = 0;
@@ -56,7 +55,7 @@ export async function repeat(pauseMs: number, signal: AbortSignal, work: () => P
     const since = performance.now();
     if (!document.hidden) await work();
     const took = performance.now() - since;
-    // A single slow answer says little: the first one waits for the page.
+    // Back off only after two slow responses in a row: the first request competes with the page load.
     const pause = Math.max(pauseMs, Math.min(took, before) * 10);
     before = took;
     await new Promise(resolve => setTimeout(resolve, pause));

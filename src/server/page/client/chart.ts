@@ -4,29 +4,29 @@ import type { Sample } from "./sampler.ts";
 import { bytesText, clockText } from "./units.ts";
 
 const HEIGHT = 200;
-/** Steps between the lines of an axis for bytes. */
+/** Tick increments for a byte axis. */
 const POWERS = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
 export interface Line {
   label: string;
-  /** A colour of the theme. */
+  /** Name of a theme colour. */
   color: string;
   of(sample: Sample): number;
   isDashed?: boolean;
 }
 
-/** Draws some numbers of a store over time. The list beside it has the latest values, for screen readers too. */
+/** A time-series chart of store metrics. Its legend shows the latest values as text, for screen readers too. */
 export class Chart {
   readonly element: HTMLElement;
-  readonly #place = el("div", { "aria-hidden": "true" });
+  readonly #container = el("div", { "aria-hidden": "true" });
   readonly #values: HTMLElement[];
   readonly #lines: readonly Line[];
-  readonly #text: (value: number) => string;
+  readonly #format: (value: number) => string;
   #plot: uPlot | undefined;
 
-  constructor(title: string, about: string, text: (value: number) => string, lines: readonly Line[]) {
+  constructor(title: string, caption: string, format: (value: number) => string, lines: readonly Line[]) {
     this.#lines = lines;
-    this.#text = text;
+    this.#format = format;
     this.#values = lines.map(() => el("dd", {}, "…"));
     const legend = lines.map(({ label, color }, i) =>
       el("div", {}, el("dt", {}, el("i", { class: `swatch ${color}` }), label), this.#values[i]!),
@@ -35,31 +35,31 @@ export class Chart {
       "section",
       { class: "chart" },
       el("h2", {}, title),
-      el("p", { class: "caption" }, about),
+      el("p", { class: "caption" }, caption),
       el("dl", { class: "legend" }, ...legend),
-      this.#place,
+      this.#container,
     );
   }
 
-  /** Shows the samples. The element must be on the page. */
+  /** The element must already be attached to the document. */
   update(samples: readonly Sample[]): void {
     const data = [
       samples.map(({ time }) => time),
       ...this.#lines.map(line => samples.map(line.of)),
     ] as uPlot.AlignedData;
-    if (this.#plot === undefined) this.#plot = this.#make(data);
+    if (this.#plot === undefined) this.#plot = this.#createPlot(data);
     else this.#plot.setData(data);
     const last = samples.at(-1);
     if (last === undefined) return;
-    for (const [i, line] of this.#lines.entries()) this.#values[i]!.textContent = this.#text(line.of(last));
+    for (const [i, line] of this.#lines.entries()) this.#values[i]!.textContent = this.#format(line.of(last));
   }
 
   destroy(): void {
     this.#plot?.destroy();
   }
 
-  #make(data: uPlot.AlignedData): uPlot {
-    const width = () => Math.max(200, this.#place.clientWidth);
+  #createPlot(data: uPlot.AlignedData): uPlot {
+    const width = () => Math.max(200, this.#container.clientWidth);
     const grid = { stroke: color("line"), width: 1 };
     const axis = { stroke: color("faint"), grid, ticks: grid, font: "12px system-ui" };
     const plot = new uPlot(
@@ -74,8 +74,8 @@ export class Chart {
           {
             ...axis,
             size: 76,
-            values: (_, values) => values.map(this.#text),
-            ...(this.#text === bytesText && { incrs: POWERS }),
+            values: (_, values) => values.map(this.#format),
+            ...(this.#format === bytesText && { incrs: POWERS }),
           },
         ],
         series: [
@@ -90,9 +90,9 @@ export class Chart {
         ],
       },
       data,
-      this.#place,
+      this.#container,
     );
-    new ResizeObserver(() => plot.setSize({ width: width(), height: HEIGHT })).observe(this.#place);
+    new ResizeObserver(() => plot.setSize({ width: width(), height: HEIGHT })).observe(this.#container);
     return plot;
   }
 }

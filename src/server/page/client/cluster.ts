@@ -4,23 +4,23 @@ import { el, facts, failure, table } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
-const EVERY_MS = 2000;
-const COLUMNS = ["Node", "Address", "Memory in use", "Has from here", "Sent to it", "Received from it"];
+const POLL_MS = 2000;
+const COLUMNS = ["Node", "Address", "Memory in use", "References to this node", "Sent", "Received"];
 
 const nameOf = ({ name, isSelf }: ClusterNode) => (isSelf ? `${name} (this node)` : name);
 
-function numbers({ isDirectoryAvailable, fetches, nodes }: Cluster): HTMLElement {
+function summary({ isDirectoryAvailable, fetches, nodes }: Cluster): HTMLElement {
   const { waiting, running, bytesRunning, fetched, fetchedBytes, failed } = fetches;
   return facts({
     Nodes: String(nodes.length),
-    Directory: isDirectoryAvailable ? "available" : "cannot be reached: names and new nodes have to wait",
-    "On their way": `${plural(running, "object")}, ${bytesText(bytesRunning)}; ${waiting} waiting`,
+    Directory: isDirectoryAvailable ? "available" : "unreachable: name lookups and new nodes are blocked",
+    "In transit": `${plural(running, "object")}, ${bytesText(bytesRunning)}; ${waiting} waiting`,
     Fetched: `${plural(fetched, "object")}, ${bytesText(fetchedBytes)}; ${failed} failed`,
   });
 }
 
-/** Turns the counts of bytes into speeds since the last call. */
-class Speeds {
+/** Converts byte counters to rates since the previous call. */
+class TransferRates {
   #before = new Map<string, number>();
   #time = 0;
 
@@ -28,10 +28,10 @@ class Speeds {
     const time = performance.now();
     const seconds = (time - this.#time) / 1000;
     const now = new Map<string, number>();
-    const speed = (key: string, bytes: number) => {
+    const rate = (key: string, bytes: number) => {
       now.set(key, bytes);
       const before = this.#before.get(key) ?? bytes;
-      return `${bytesText(Math.round(Math.max(0, bytes - before) / seconds))}/s, ${bytesText(bytes)} in all`;
+      return `${bytesText(Math.round(Math.max(0, bytes - before) / seconds))}/s, ${bytesText(bytes)} total`;
     };
     const rows = nodes.map(node => {
       const { id, address, used, capacity, isSelf, references, sentBytes, receivedBytes } = node;
@@ -41,7 +41,7 @@ class Speeds {
         `${bytesText(used)} of ${bytesText(capacity)}`,
         ...(isSelf
           ? ["–", "–", "–"]
-          : [plural(references, "object"), speed(`to ${id}`, sentBytes), speed(`from ${id}`, receivedBytes)]),
+          : [plural(references, "object"), rate(`to ${id}`, sentBytes), rate(`from ${id}`, receivedBytes)]),
       ];
     });
     this.#before = now;
@@ -50,17 +50,17 @@ class Speeds {
   }
 }
 
-/** Lists the nodes that have an object. */
+/** Lists the nodes that hold a copy of an object. */
 export function holdersOf(ref: string, signal: AbortSignal): HTMLElement {
   const list = el("div", {}, "Loading…");
   get<ClusterNode[]>(`v1/cluster/objects?ref=${encodeURIComponent(ref)}`, signal).then(
-    nodes => list.replaceChildren(nodes.length === 0 ? "No living node has it." : nodes.map(nameOf).join(", ")),
+    nodes => list.replaceChildren(nodes.length === 0 ? "No live node holds this object." : nodes.map(nameOf).join(", ")),
     error => signal.aborted || list.replaceChildren(failure(error)),
   );
   return list;
 }
 
-/** The ref of a published name; a ref stays as it is. */
+/** Resolves a published name to its ref. A ref is returned unchanged. */
 async function refOf(text: string, signal: AbortSignal): Promise<string> {
   if (/^\s*plasmid:[0-9a-f]{32}@\S+\s*$/.test(text)) return text.trim();
   return (await get<{ ref: string }>(`v1/cluster/names?name=${encodeURIComponent(text)}`, signal)).ref;
@@ -74,7 +74,7 @@ function finder(signal: AbortSignal): HTMLElement {
     { class: "fields" },
     el("label", { for: "wanted" }, "Ref or published name"),
     input,
-    el("button", { type: "submit" }, "Find its nodes"),
+    el("button", { type: "submit" }, "Find nodes"),
   );
   form.addEventListener("submit", event => {
     event.preventDefault();
@@ -83,7 +83,7 @@ function finder(signal: AbortSignal): HTMLElement {
       error => signal.aborted || found.replaceChildren(failure(error)),
     );
   });
-  return el("section", {}, el("h2", {}, "Where is an object?"), form, found);
+  return el("section", {}, el("h2", {}, "Locate an object"), form, found);
 }
 
 export const cluster: View = {
@@ -94,14 +94,14 @@ export const cluster: View = {
     const list = table("Nodes", COLUMNS, []);
     list.classList.add("nodes");
     const body = list.querySelector("tbody")!;
-    const speeds = new Speeds();
+    const rates = new TransferRates();
     place.append(top, el("h2", {}, "Nodes"), list, finder(signal));
-    void repeat(EVERY_MS, signal, async () => {
+    void repeat(POLL_MS, signal, async () => {
       try {
         const found = await get<Cluster>("v1/cluster", signal);
-        const rows = speeds.rows(found.nodes);
+        const rows = rates.rows(found.nodes);
         body.replaceChildren(...rows.map(cells => el("tr", {}, ...cells.map(cell => el("td", {}, cell)))));
-        top.replaceChildren(numbers(found));
+        top.replaceChildren(summary(found));
       } catch (error) {
         if (!signal.aborted) top.replaceChildren(failure(error));
       }

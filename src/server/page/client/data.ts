@@ -1,4 +1,4 @@
-/** The answers of the server's routes, as far as the page uses them. */
+/** The parts of the server's responses that the page uses. */
 import type { Preview } from "../../preview/types.ts";
 
 export interface StoreSummary {
@@ -19,7 +19,7 @@ export interface TaskReport {
   actors: { type: string; name?: string; pid: number; calls: number; restarts: number }[];
 }
 
-/** A task that has run. Times are in microseconds. */
+/** A finished task. Times are in microseconds. */
 export interface TraceSpan {
   name: string;
   ts: number;
@@ -35,7 +35,7 @@ export interface ClusterNode {
   capacity: number;
   used: number;
   isSelf: boolean;
-  /** Objects of this server's node that it needs or has copies of. */
+  /** Number of this server's objects that the node references or has copies of. */
   references: number;
   sentBytes: number;
   receivedBytes: number;
@@ -77,15 +77,15 @@ export interface Usage {
   bytes: number;
 }
 
-/** Equal parts of the heap, in the order of addresses. */
+/** The heap divided into equal parts, in address order. */
 export interface HeapMap {
   partBytes: number;
-  /** Bytes of objects in each part. */
+  /** Bytes of held (`kept`) and evictable (`cache`) objects in each part. */
   kept: number[];
   cache: number[];
 }
 
-/** A lock, a channel or the like. */
+/** Identifies a shared structure, such as a lock or a channel. */
 export interface StructureName {
   kind: string;
   name: string;
@@ -128,7 +128,7 @@ export interface ObjectDetails {
 
 export interface Process {
   pid: number;
-  /** Null if it is unknown. */
+  /** Null if unknown. */
   command: string | null;
   isServer: boolean;
   waitsFor: ("object" | "space" | "event")[];
@@ -148,6 +148,6 @@ export interface StoreEvent {
   bytes?: number;
   pid?: number;
   time?: string;
-  /** Of a gap. */
+  /** For a `gap` event, the number of missed events. */
   missed?: number;
 }

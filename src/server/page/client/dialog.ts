@@ -1,6 +1,6 @@
 import { button, el } from "./elements.ts";
 
-/** Asks before something that cannot be undone. Escape and Cancel refuse. */
+/** Asks the user to confirm an irreversible action. Escape and Cancel resolve to false. */
 export function confirmed(question: string, about: string, action: string): Promise<boolean> {
   return new Promise(resolve => {
     const title = el("h2", { id: "question" }, question);

@@ -1,6 +1,6 @@
 type Child = Node | string;
 
-/** Makes an element. Its children are nodes or text, never HTML. */
+/** Creates an element. String children become text nodes and are never parsed as HTML. */
 export function el<K extends keyof HTMLElementTagNameMap>(
   tag: K,
   attributes: Record<string, string> = {},
@@ -13,12 +13,12 @@ export function el<K extends keyof HTMLElementTagNameMap>(
 }
 
 export function button(text: string, onClick: () => void, attributes: Record<string, string> = {}): HTMLButtonElement {
-  const made = el("button", { type: "button", ...attributes }, text);
-  made.addEventListener("click", onClick);
-  return made;
+  const element = el("button", { type: "button", ...attributes }, text);
+  element.addEventListener("click", onClick);
+  return element;
 }
 
-/** A table with a name for screen readers. Wide ones scroll. */
+/** A table that scrolls when it is too wide. `name` labels it for screen readers. */
 export function table(name: string, columns: readonly string[], rows: readonly (readonly Child[])[]): HTMLElement {
   const head = el("tr", {}, ...columns.map(column => el("th", { scope: "col" }, column)));
   const body = rows.map(cells => el("tr", {}, ...cells.map(cell => el("td", {}, cell))));
@@ -29,7 +29,7 @@ export function table(name: string, columns: readonly string[], rows: readonly (
   );
 }
 
-/** Names and their values. */
+/** A description list of labels and values. */
 export function facts(entries: Record<string, Child>): HTMLElement {
   const pairs = Object.entries(entries).map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value)));
   return el("dl", { class: "facts" }, ...pairs);

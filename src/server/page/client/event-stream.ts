@@ -5,7 +5,7 @@ export interface Message {
   data: string;
 }
 
-/** Reads server-sent events. EventSource cannot send a token. Ends with the stream. @throws ApiError */
+/** Reads server-sent events using fetch, because EventSource cannot send a token. @throws ApiError */
 export async function* readEvents(
   path: string,
   after: string | undefined,

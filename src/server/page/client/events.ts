@@ -6,8 +6,8 @@ import { titleOf } from "./objects.ts";
 import { bytesText, clockText, countText } from "./units.ts";
 import { addressOf, type View } from "./view.ts";
 
-const SHOWN = 200;
-/** Many events a second cannot be read; the page draws them together. */
+const MAX_ROWS = 200;
+/** Events are drawn in batches, since faster updates would be unreadable. */
 const DRAW_MS = 500;
 const RETRY_MS = 2000;
 
@@ -17,7 +17,7 @@ function cellsOf(
 ): (Node | string)[] {
   const what =
     missed !== undefined
-      ? `${countText(missed)} events are missing`
+      ? `${countText(missed)} events missed`
       : ref === undefined
         ? "–"
         : el(
@@ -38,7 +38,7 @@ export const events: View = {
   id: "events",
   title: "Events",
   draw({ store, place, signal }) {
-    const list = table("Events, the newest first", ["Time", "Event", "Object", "Size", "Process"], []);
+    const list = table("Events, newest first", ["Time", "Event", "Object", "Size", "Process"], []);
     const body = list.querySelector("tbody")!;
     list.classList.add("events");
     const status = el("p", { class: "caption", role: "status" }, "Waiting for events.");
@@ -54,7 +54,7 @@ export const events: View = {
           for await (const { id, data } of readEvents(storePath(store, "events"), last, ended)) {
             last = id;
             fresh.push(JSON.parse(data));
-            if (fresh.length > SHOWN * 2) fresh = fresh.slice(-SHOWN);
+            if (fresh.length > MAX_ROWS * 2) fresh = fresh.slice(-MAX_ROWS);
           }
         } catch (error) {
           if (ended.aborted) return;
@@ -66,13 +66,13 @@ export const events: View = {
     const timer = setInterval(() => {
       if (fresh.length === 0) return;
       const rows = fresh
-        .slice(-SHOWN)
+        .slice(-MAX_ROWS)
         .reverse()
         .map(event => el("tr", {}, ...cellsOf(store, event).map(cell => el("td", {}, cell))));
       fresh = [];
       body.prepend(...rows);
-      while (body.childElementCount > SHOWN) body.lastElementChild!.remove();
-      if (reading !== undefined) status.textContent = `The newest ${SHOWN} events, the latest on top.`;
+      while (body.childElementCount > MAX_ROWS) body.lastElementChild!.remove();
+      if (reading !== undefined) status.textContent = `The last ${MAX_ROWS} events, newest first.`;
     }, DRAW_MS);
     signal.addEventListener("abort", () => clearInterval(timer));
     const pause = button("Pause", () => {
@@ -83,8 +83,8 @@ export const events: View = {
       } else {
         reading.abort();
         reading = undefined;
-        pause.textContent = "Continue";
-        status.textContent = "Paused. The store keeps the next events for a while.";
+        pause.textContent = "Resume";
+        status.textContent = "Paused. The server buffers new events for a short time.";
       }
     });
     place.append(el("div", { class: "fields" }, pause), status, list);

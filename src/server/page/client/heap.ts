@@ -3,27 +3,27 @@ import type { HeapMap } from "./data.ts";
 import { color, el, failure } from "./elements.ts";
 import { bytesText, countText } from "./units.ts";
 
-const EVERY_MS = 2000;
+const POLL_MS = 2000;
 const PARTS = 1024;
-/** Columns that divide the parts evenly, from wide screens to phones. */
+/** Column counts that divide `PARTS` evenly, for wide screens down to phones. */
 const COLUMNS = [128, 64, 32];
-const LEAST_CELL = 8;
+const MIN_CELL_PX = 8;
 const GAP = 1;
 
-/** What fills the heap, with the colours. */
-const KINDS = { kept: "first", cache: "faint", free: "panel" } as const;
+/** Theme colour for each kind of heap content. */
+const KINDS = { held: "first", evictable: "faint", free: "panel" } as const;
 
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
 /**
- * A picture of the heap that shows its fragmentation. Each cell is a part of the heap, in the order of addresses, and as full as that part.
- * The text beside it has the totals, for screen readers too.
+ * A heap map that shows fragmentation. Cells are equal parts of the heap in address order, filled in proportion to
+ * their use. The legend shows the totals as text, for screen readers too.
  */
 export class HeapPicture {
   readonly element: HTMLElement;
   readonly #canvas = el("canvas", { class: "heap", role: "img", "aria-label": "Map of the heap" });
-  readonly #about = el("p", { class: "caption" }, "…");
-  readonly #values = { kept: el("dd", {}, "…"), cache: el("dd", {}, "…"), free: el("dd", {}, "…") };
+  readonly #caption = el("p", { class: "caption" }, "…");
+  readonly #values = { held: el("dd", {}, "…"), evictable: el("dd", {}, "…"), free: el("dd", {}, "…") };
   #map: HeapMap | undefined;
 
   constructor(store: string, signal: AbortSignal) {
@@ -34,20 +34,20 @@ export class HeapPicture {
       "section",
       { class: "chart" },
       el("h2", {}, "Heap"),
-      this.#about,
+      this.#caption,
       el("dl", { class: "legend" }, ...legend),
       this.#canvas,
     );
     const observer = new ResizeObserver(() => this.#draw());
     observer.observe(this.element);
     signal.addEventListener("abort", () => observer.disconnect());
-    void repeat(EVERY_MS, signal, async () => {
+    void repeat(POLL_MS, signal, async () => {
       try {
         this.#map = await get<HeapMap>(storePath(store, "heap", { parts: String(PARTS) }), signal);
         this.#describe(this.#map);
         this.#draw();
       } catch (error) {
-        if (!signal.aborted) this.#about.replaceChildren(failure(error));
+        if (!signal.aborted) this.#caption.replaceChildren(failure(error));
       }
     });
   }
@@ -56,10 +56,10 @@ export class HeapPicture {
     const free = kept.map((bytes, i) => Math.max(0, partBytes - bytes - cache[i]!));
     const empty = free.filter(bytes => bytes === partBytes).length;
     const full = free.filter(bytes => bytes === 0).length;
-    this.#values.kept.textContent = bytesText(sum(kept));
-    this.#values.cache.textContent = bytesText(sum(cache));
+    this.#values.held.textContent = bytesText(sum(kept));
+    this.#values.evictable.textContent = bytesText(sum(cache));
     this.#values.free.textContent = bytesText(sum(free));
-    this.#about.textContent = `Each cell is ${bytesText(partBytes)} of memory, and as full as it is drawn.`;
+    this.#caption.textContent = `Each cell is ${bytesText(partBytes)} of memory, filled in proportion to its use.`;
     const parts = [`${countText(full)} full`, `${countText(kept.length - full - empty)} partly full`, `${empty} empty`];
     this.#canvas.setAttribute("aria-label", `Map of the heap: ${parts.join(", ")} cells`);
   }
@@ -68,14 +68,14 @@ export class HeapPicture {
     const width = this.#canvas.clientWidth;
     if (this.#map === undefined || width === 0) return;
     const { partBytes, kept, cache } = this.#map;
-    const columns = COLUMNS.find(count => width / count >= LEAST_CELL) ?? COLUMNS.at(-1)!;
+    const columns = COLUMNS.find(count => width / count >= MIN_CELL_PX) ?? COLUMNS.at(-1)!;
     const size = width / columns;
     const scale = devicePixelRatio;
     this.#canvas.width = Math.round(width * scale);
     this.#canvas.height = Math.round((PARTS / columns) * size * scale);
     const context = this.#canvas.getContext("2d")!;
     context.scale(scale, scale);
-    const colors = [color(KINDS.kept), color(KINDS.cache), color(KINDS.free)];
+    const colors = [color(KINDS.held), color(KINDS.evictable), color(KINDS.free)];
     for (let i = 0; i < PARTS; i++) {
       const left = (i % columns) * size;
       let bottom = (Math.floor(i / columns) + 1) * size;

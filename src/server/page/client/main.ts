@@ -1,4 +1,4 @@
-/** The program of the page. Every view has an address of its own: `#/STORE/VIEW?query`. */
+/** Entry point of the page. Each view has its own URL: `#/STORE/VIEW?query`. */
 import { ApiError, get, SIGNED_OUT } from "./api.ts";
 import { cluster } from "./cluster.ts";
 import type { StoreSummary } from "./data.ts";
@@ -22,11 +22,11 @@ const chooser = document.getElementById("stores")!;
 const select = chooser.querySelector("select")!;
 
 let stores: string[] = [];
-/** A server in a cluster has one store. */
+/** Whether the server is a cluster node, in which case it has exactly one store. */
 let isNode = false;
 let hasTasks = false;
-let followed: { store: string; sampler: Sampler; end: AbortController } | undefined;
-let leave = new AbortController();
+let sampling: { store: string; sampler: Sampler; end: AbortController } | undefined;
+let viewController = new AbortController();
 let isFirst = true;
 
 function parseAddress(): { store: string; view: View; query: URLSearchParams } {
@@ -39,7 +39,7 @@ function parseAddress(): { store: string; view: View; query: URLSearchParams } {
   };
 }
 
-/** Decodes a part of the address. An invalid one stays as it is. */
+/** Percent-decodes a URL segment, or returns it unchanged if it is malformed. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);
@@ -49,19 +49,19 @@ function decoded(part: string): string {
 }
 
 function samplerOf(store: string): Sampler {
-  if (followed?.store !== store) {
-    followed?.end.abort();
+  if (sampling?.store !== store) {
+    sampling?.end.abort();
     const end = new AbortController();
-    followed = { store, end, sampler: new Sampler(store, end.signal) };
+    sampling = { store, end, sampler: new Sampler(store, end.signal) };
   }
-  return followed.sampler;
+  return sampling.sampler;
 }
 
 async function show(): Promise<void> {
   if (stores.length === 0) return;
-  leave.abort();
-  leave = new AbortController();
-  const { signal } = leave;
+  viewController.abort();
+  viewController = new AbortController();
+  const { signal } = viewController;
   const { store, view, query } = parseAddress();
   select.value = store;
   document.title = `${view.title} · ${store} · Plasmid`;
@@ -70,10 +70,10 @@ async function show(): Promise<void> {
     el("a", { href: addressOf(store, id), ...(id === current.id && { "aria-current": "page" }) }, title),
   );
   nav.replaceChildren(...links);
-  // A phone shows a part of the links.
+  // On a phone, only some of the links fit on screen.
   nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
   place.replaceChildren();
-  // A screen reader goes on in the new view. The first one is read from the top.
+  // Move screen readers to the new view, except on first load, when they start from the top.
   if (!isFirst) place.focus();
   isFirst = false;
   try {
@@ -84,9 +84,9 @@ async function show(): Promise<void> {
 }
 
 function stop(): void {
-  leave.abort();
-  followed?.end.abort();
-  followed = undefined;
+  viewController.abort();
+  sampling?.end.abort();
+  sampling = undefined;
   stores = [];
   nav.replaceChildren();
   chooser.hidden = true;
@@ -99,7 +99,7 @@ async function start(): Promise<void> {
     isNode = found.some(store => store.isNode);
     hasTasks = found.some(store => store.hasTasks);
   } catch (error) {
-    // Without a token, the event below asks for one.
+    // A 401 fires SIGNED_OUT, whose handler below asks for a token.
     if (!(error instanceof ApiError && error.status === 401)) place.replaceChildren(failure(error));
     return;
   }
@@ -109,7 +109,7 @@ async function start(): Promise<void> {
 }
 
 addEventListener(SIGNED_OUT, () => {
-  // Several requests may be refused at once.
+  // Several requests may be rejected at once.
   if (document.getElementById("token") !== null) return;
   const hadToken = stores.length > 0 || sessionStorage.length > 0;
   stop();
@@ -119,13 +119,13 @@ addEventListener(SIGNED_OUT, () => {
   });
 });
 addEventListener("hashchange", () => void show());
-// The charts use the colours of the theme, which can change with the system.
+// Charts read the theme's colours when drawn, so redraw when the system theme changes.
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => void show());
 select.addEventListener("change", () => {
   location.hash = addressOf(select.value, "overview");
 });
 document.getElementById("skip")!.addEventListener("click", event => {
-  // The address is that of the view.
+  // Don't change the URL hash, which identifies the view.
   event.preventDefault();
   place.focus();
 });

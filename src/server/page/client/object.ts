@@ -9,14 +9,14 @@ import { valueElements } from "./value.ts";
 import { addressOf, type Shown, type View } from "./view.ts";
 
 const KINDS: Record<string, string> = {
-  lease: "views of its bytes",
+  lease: "leases",
   handle: "refs",
-  draft: "builds it",
+  draft: "draft",
   pin: "pins",
-  containment: "objects that contain it",
+  containment: "containing objects",
 };
 
-const MOST_LINKS = 50;
+const MAX_LINKS = 50;
 
 export const object: View = {
   id: "object",
@@ -36,15 +36,15 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
   ]);
   const { object, holders, contains, containedIn, value } = details;
   const commands = new Map(processes.map(({ pid, command }) => [pid, command ?? "unknown"]));
-  const more = button("Show it", () => void show(shown, true).catch(error => place.append(failure(error))));
+  const more = button("Load from disk", () => void show(shown, true).catch(error => place.append(failure(error))));
   place.replaceChildren(
     el("h2", { class: "name" }, titleOf(object)),
     facts({
       Size:
         object.bytes < 1024 ? bytesText(object.bytes) : `${bytesText(object.bytes)} (${countText(object.bytes)} bytes)`,
       State: object.state,
-      "Kept by": reasonsOf(object),
-      Made: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${object.creator}`}`,
+      "Held by": reasonsOf(object),
+      Created: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${object.creator}`}`,
       ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
@@ -52,35 +52,35 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
     el("h2", {}, "Value"),
     ...valueElements(store, value),
     ...(value.kind === "on-disk" ? [more] : []),
-    el("h2", {}, "Who keeps it"),
+    el("h2", {}, "Holders"),
     holders.length === 0
-      ? el("p", {}, "Nobody. The store evicts it when it needs the space.")
+      ? el("p", {}, "None. The store can evict this object when it needs space.")
       : table(
           "Holders",
-          ["Process", "Has", "Count", "Command"],
+          ["Process", "Hold type", "Count", "Command"],
           holders.map(({ pid, kind, count }) => [
             pid === 0 ? "–" : String(pid),
             KINDS[kind] ?? kind,
             countText(count),
-            pid === 0 ? "" : (commands.get(pid) ?? "ended"),
+            pid === 0 ? "" : (commands.get(pid) ?? "exited"),
           ]),
         ),
     ...(object.site === undefined && object.structure === undefined ? [withoutSite()] : []),
-    ...(isNode ? [el("h2", {}, "Nodes that have it"), holdersOf(object.ref, signal)] : []),
-    ...related(store, "Objects in it", contains, object.references),
-    ...related(store, "Objects that contain it", containedIn, object.contained),
+    ...(isNode ? [el("h2", {}, "Nodes with a copy"), holdersOf(object.ref, signal)] : []),
+    ...related(store, "Contained objects", contains, object.references),
+    ...related(store, "Containing objects", containedIn, object.contained),
   );
 }
 
 function withoutSite(): HTMLElement {
-  const text = "The call site is unknown. It shows while the program that made the object has the store open with ";
+  const text = "The call site is unknown. It is available while the process that created the object has the store open with ";
   return el("p", {}, text, el("code", {}, "callSites: true"), ".");
 }
 
-/** Links to related objects. The server may send fewer than there are. */
+/** Links to related objects. `objects` may be a subset of the `count` that exist. */
 function related(store: string, title: string, objects: readonly Related[], count: number): HTMLElement[] {
   if (objects.length === 0) return [];
-  const shown = objects.slice(0, MOST_LINKS);
+  const shown = objects.slice(0, MAX_LINKS);
   const items = shown.map(each =>
     el("li", {}, el("a", { href: addressOf(store, "object", { name: each.ref }) }, titleOf(each))),
   );
@@ -94,12 +94,12 @@ function actions(shown: Shown, row: ObjectRow): HTMLElement {
   const run = async (question: string, about: string, action: string, method: string, rest: string) => {
     if (!(await confirmed(question, about, action))) return false;
     try {
-      // The ref names the object that is shown, even if another one has its name by now.
+      // Use the ref, since the name may have been rebound to another object.
       await request(storePath(store, rest, { name: row.ref }), { method });
       return true;
     } catch (error) {
       status.replaceChildren(failure(error));
-      if (error instanceof ApiError && error.status === 403) status.append(button("Use another token", otherToken));
+      if (error instanceof ApiError && error.status === 403) status.append(button("Use another token", changeToken));
       return false;
     }
   };
@@ -108,21 +108,21 @@ function actions(shown: Shown, row: ObjectRow): HTMLElement {
     if (await run(`Unpin ${titleOf(row)}?`, about, "Unpin", "POST", "objects/unpin")) await show(shown, false);
   };
   const evict = async () => {
-    const isKept = reasonsOf(row) !== "nothing";
-    const about = isKept
-      ? "It moves to disk. The next process that reads it waits until it is back in memory."
-      : "Nothing keeps it, so it leaves the store. No process can get it any more.";
+    const isHeld = reasonsOf(row) !== "nothing";
+    const about = isHeld
+      ? "The object will be spilled to disk. The next read waits until it is restored."
+      : "The object is unreferenced, so it will be removed from the store permanently.";
     if (!(await run(`Evict ${titleOf(row)}?`, about, "Evict", "POST", "objects/evict"))) return;
-    if (isKept) await show(shown, false);
-    else gone("has left the store");
+    if (isHeld) await show(shown, false);
+    else showRemoved("was evicted");
   };
-  const gone = (state: string) => {
-    const back = el("a", { href: addressOf(store, "objects") }, "Back to the objects");
+  const showRemoved = (state: string) => {
+    const back = el("a", { href: addressOf(store, "objects") }, "Back to objects");
     place.replaceChildren(el("p", { role: "status" }, `${titleOf(row)} ${state}. `, back));
   };
   const free = async () => {
-    const about = "No process can get it any more. Views that processes have stay good.";
-    if (await run(`Free ${titleOf(row)}?`, about, "Free", "DELETE", "objects")) gone("is free");
+    const about = "The object will be removed permanently. Existing views remain valid.";
+    if (await run(`Free ${titleOf(row)}?`, about, "Free", "DELETE", "objects")) showRemoved("was freed");
   };
   const refresh = () => void show(shown, false).catch(error => status.replaceChildren(failure(error)));
   return el(
@@ -140,7 +140,7 @@ function actions(shown: Shown, row: ObjectRow): HTMLElement {
   );
 }
 
-function otherToken(): void {
+function changeToken(): void {
   useToken(null);
   dispatchEvent(new Event(SIGNED_OUT));
 }

@@ -5,25 +5,25 @@ import { ageText, bytesText, countText, plural } from "./units.ts";
 import { addressOf, type Shown, type View } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
 
-/** The first page comes quickly; long lists need fewer requests. */
+/** A small first page loads quickly; larger later pages need fewer requests. */
 const FIRST_PAGE = "500";
 const PAGE = "10000";
-/** For each page in an order, the server reads all objects. */
+/** Each sorted page makes the server scan all objects. */
 const SORTED_PAGE = "5000";
 const ORDERS = { "": "as stored", name: "name", bytes: "largest first", made: "newest first", pins: "most pins first" };
 
-/** The holders of an object, in few words. */
+/** A short summary of what holds an object. */
 export function reasonsOf({ pins, contained, leases, handles }: ObjectRow): string {
   const reasons = [
     pins > 0 && plural(pins, "pin"),
     contained > 0 && plural(contained, "container"),
-    leases > 0 && `views of ${plural(leases, "process", "processes")}`,
-    handles > 0 && `refs of ${plural(handles, "process", "processes")}`,
+    leases > 0 && `leases in ${plural(leases, "process", "processes")}`,
+    handles > 0 && `refs in ${plural(handles, "process", "processes")}`,
   ].filter(reason => reason !== false);
   return reasons.length === 0 ? "nothing" : reasons.join(", ");
 }
 
-/** The name of an object or structure, or the beginning of its id. */
+/** The name of an object or structure, or a prefix of its ref. */
 export function titleOf({ name, ref, structure }: { name?: string; ref?: string; structure?: StructureName }): string {
   if (structure !== undefined) return `${structure.kind} ${structure.name}`;
   return name ?? (ref === undefined ? "" : `${ref.slice(0, 16)}…`);
@@ -31,9 +31,9 @@ export function titleOf({ name, ref, structure }: { name?: string; ref?: string;
 
 function tableOf({ store, signal }: Shown, prefix: string, sort: string, status: HTMLElement): HTMLElement {
   let cursor: string | undefined;
-  const made = new WindowTable<ObjectRow>({
+  const windowTable = new WindowTable<ObjectRow>({
     name: "Objects",
-    columns: ["Name", "Size", "Kept by", "State", "Age"],
+    columns: ["Name", "Size", "Held by", "State", "Age"],
     cells: row => [
       el("a", { href: addressOf(store, "object", { name: row.name ?? row.ref }), title: titleOf(row) }, titleOf(row)),
       bytesText(row.bytes),
@@ -58,7 +58,7 @@ function tableOf({ store, signal }: Shown, prefix: string, sort: string, status:
       if (!signal.aborted) status.replaceChildren(failure(error));
     },
   });
-  return made.element;
+  return windowTable.element;
 }
 
 export const objects: View = {
@@ -73,7 +73,7 @@ export const objects: View = {
     const status = el("p", { class: "caption", role: "status" }, "Loading…");
     const list = el("div");
     const load = () => {
-      // The address follows without a new view, so the search field keeps the focus.
+      // replaceState doesn't redraw the view, so the search field keeps the focus.
       history.replaceState(null, "", addressOf(store, "objects", { prefix: search.value, sort: order.value }));
       list.replaceChildren(tableOf(shown, search.value, order.value, status));
     };

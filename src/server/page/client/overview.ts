@@ -9,17 +9,17 @@ const rateText = (rate: number) => `${rate < 10 && rate > 0 ? rate.toFixed(1) : 
 
 function charts(): Chart[] {
   return [
-    new Chart("Space", "Memory that objects take, and the files of spilled objects.", bytesText, [
+    new Chart("Space", "Memory used by objects, and disk used by spill files.", bytesText, [
       { label: "capacity", color: "faint", isDashed: true, of: ({ stats }) => stats.capacity },
       { label: "memory", color: "first", of: ({ stats }) => stats.used },
       { label: "disk", color: "second", of: ({ stats }) => stats.diskBytes },
     ]),
-    new Chart("What keeps objects", "Memory by reason. An object may have several.", bytesText, [
-      { label: "views", color: "first", of: ({ kept }) => kept.lease },
+    new Chart("Held memory", "Memory by type of hold. An object can count under several.", bytesText, [
+      { label: "leases", color: "first", of: ({ kept }) => kept.lease },
       { label: "refs", color: "second", of: ({ kept }) => kept.handle },
       { label: "pins", color: "third", of: ({ kept }) => kept.pin },
       { label: "containers", color: "fourth", of: ({ kept }) => kept.containment },
-      { label: "cache", color: "faint", of: ({ kept }) => kept.cache },
+      { label: "evictable", color: "faint", of: ({ kept }) => kept.cache },
     ]),
     new Chart("Activity", "Objects per second.", rateText, [
       { label: "puts", color: "first", of: ({ rates }) => rates.puts },
@@ -30,15 +30,15 @@ function charts(): Chart[] {
   ];
 }
 
-function numbers(stats: Stats): HTMLElement {
+function summary(stats: Stats): HTMLElement {
   const free = stats.capacity - stats.used;
   return facts({
     "In use": `${bytesText(stats.used)} of ${bytesText(stats.capacity)} (${Math.round((stats.used / stats.capacity) * 100)}%)`,
-    Free: `${bytesText(free)}, in one piece ${bytesText(stats.largest)}`,
+    Free: `${bytesText(free)}, largest block ${bytesText(stats.largest)}`,
     Objects: `${countText(stats.objects)} of at most ${countText(stats.maxObjects)}`,
     "On disk":
       stats.spillFolders === 0
-        ? "the store does not spill"
+        ? "spilling is off"
         : `${countText(stats.spilled)} objects, ${bytesText(stats.spilledBytes)}`,
     Processes: countText(stats.clients),
   });
@@ -59,7 +59,7 @@ export const overview: View = {
       const last = sampler.samples.at(-1);
       top.replaceChildren(
         ...(sampler.error === undefined ? [] : [failure(sampler.error)]),
-        ...(last === undefined ? [] : [numbers(last.stats)]),
+        ...(last === undefined ? [] : [summary(last.stats)]),
       );
       if (last !== undefined) for (const chart of drawn) chart.update(sampler.samples);
     });

@@ -1,22 +1,22 @@
 import { get, repeat, storePath } from "./api.ts";
 import type { Stats, Usage } from "./data.ts";
 
-const EVERY_MS = 1000;
-/** Samples that are kept: 15 minutes. */
-const KEPT = 900;
+const POLL_MS = 1000;
+/** 15 minutes of history. */
+const MAX_SAMPLES = 900;
 
-/** One moment of a store. */
+/** A store's metrics at one point in time. */
 export interface Sample {
   /** Unix time in seconds. */
   time: number;
   stats: Stats;
-  /** Bytes by kind. An object may be of several kinds. */
+  /** Bytes by kind of hold. An object can count under several kinds. */
   kept: Record<Usage["kind"], number>;
-  /** Per second, since the sample before. */
+  /** Per second, since the previous sample. */
   rates: { puts: number; evictions: number; spills: number; restores: number };
 }
 
-/** Follows the numbers of one store for as long as the page shows it, whatever the view. */
+/** Polls the selected store's metrics, whichever view is open. */
 export class Sampler {
   readonly samples: Sample[] = [];
   /** Why the last request failed. */
@@ -26,10 +26,10 @@ export class Sampler {
 
   constructor(store: string, signal: AbortSignal) {
     this.#store = store;
-    void repeat(EVERY_MS, signal, () => this.#sample(signal));
+    void repeat(POLL_MS, signal, () => this.#sample(signal));
   }
 
-  /** Calls `listener` after each sample, and now if there is one. */
+  /** Calls `listener` after each sample, and immediately if a sample already exists. */
   follow(signal: AbortSignal, listener: () => void): void {
     this.#listeners.add(listener);
     signal.addEventListener("abort", () => this.#listeners.delete(listener));
@@ -46,7 +46,7 @@ export class Sampler {
       for (const { kind, bytes } of usage) kept[kind] += bytes;
       const time = Date.now() / 1000;
       this.samples.push({ time, stats, kept, rates: ratesOf(this.samples.at(-1), stats, time) });
-      if (this.samples.length > KEPT) this.samples.shift();
+      if (this.samples.length > MAX_SAMPLES) this.samples.shift();
       this.error = undefined;
     } catch (error) {
       if (signal.aborted) return;

@@ -1,22 +1,22 @@
 import { useToken } from "./api.ts";
 import { el } from "./elements.ts";
 
-/** Asks for a token, and calls `done` when there is one. The page has no data until then. */
+/** Shows the token form, and calls `done` once it is submitted. */
 export function signIn(place: HTMLElement, reason: string, done: () => void): void {
   const input = el("input", { type: "password", id: "token", autocomplete: "off", required: "", spellcheck: "false" });
   const form = el(
     "form",
     { class: "sign-in" },
     el("h2", {}, "This server needs a token"),
-    el("p", {}, "It is a line of the server's token file (--token-file). This tab keeps it until you close it."),
+    el("p", {}, "Enter a token from the server's --token-file. It is remembered until you close this tab."),
     el("label", { for: "token" }, "Token"),
     input,
-    el("button", { type: "submit" }, "Show the stores"),
+    el("button", { type: "submit" }, "Sign in"),
     el("p", { class: "failure", role: "alert" }, reason),
   );
   form.addEventListener("submit", event => {
     event.preventDefault();
-    // Whoever pastes the whole line has the word before the token too.
+    // Accept a whole line pasted from the token file.
     useToken(input.value.trim().replace(/^(read|write)\s+/, ""));
     done();
   });

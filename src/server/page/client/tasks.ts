@@ -4,9 +4,9 @@ import { button, el, facts, failure, table } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
-const EVERY_MS = 1000;
-/** The picture shows so many milliseconds. */
-const SHOWN_MS = 10_000;
+const POLL_MS = 1000;
+/** Time span of the timeline. */
+const TIMELINE_MS = 10_000;
 const LANE_HEIGHT = 22;
 const SVG = "http://www.w3.org/2000/svg";
 
@@ -17,15 +17,15 @@ function svg(tag: string, attributes: Record<string, string | number>, text?: st
   return element;
 }
 
-/** The last seconds of each worker. A bar is a task. */
+/** Draws recent activity, with one lane per worker and one bar per task. */
 function timeline(spans: readonly TraceSpan[]): HTMLElement {
   const end = Math.max(0, ...spans.map(({ ts, dur }) => ts + dur));
-  const from = end - SHOWN_MS * 1000;
+  const from = end - TIMELINE_MS * 1000;
   const shown = spans.filter(({ ts, dur }) => ts + dur > from);
   const workers = [...new Set(shown.map(({ pid }) => pid))].sort((a, b) => a - b);
   if (shown.length === 0) return el("p", {}, "No task has run yet.");
-  const percent = (us: number) => `${(us / (SHOWN_MS * 1000)) * 100}%`;
-  const label = `The last ${SHOWN_MS / 1000} seconds: ${plural(shown.length, "task")} in ${plural(workers.length, "worker")}`;
+  const percent = (us: number) => `${(us / (TIMELINE_MS * 1000)) * 100}%`;
+  const label = `The last ${TIMELINE_MS / 1000} seconds: ${plural(shown.length, "task")} in ${plural(workers.length, "worker")}`;
   const picture = svg("svg", {
     class: "timeline",
     height: workers.length * LANE_HEIGHT,
@@ -37,7 +37,7 @@ function timeline(spans: readonly TraceSpan[]): HTMLElement {
     const bar = svg("rect", {
       x: percent(start - from),
       y: workers.indexOf(pid) * LANE_HEIGHT + 2,
-      width: percent(Math.max(ts + dur - start, SHOWN_MS)),
+      width: percent(Math.max(ts + dur - start, TIMELINE_MS)),
       height: LANE_HEIGHT - 4,
       class: args.failed ? "failed" : "done",
     });
@@ -49,7 +49,7 @@ function timeline(spans: readonly TraceSpan[]): HTMLElement {
   return el("div", {}, el("p", { class: "caption" }, label), picture as unknown as HTMLElement);
 }
 
-/** Saves the last tasks for Chrome's trace viewer. */
+/** Downloads the recent tasks in the format of Chrome's trace viewer. */
 async function download(store: string, signal: AbortSignal): Promise<void> {
   const trace = await get<TraceSpan[]>(storePath(store, "tasks/trace"), signal);
   const url = URL.createObjectURL(new Blob([JSON.stringify(trace)], { type: "application/json" }));
@@ -68,7 +68,7 @@ function drawReport({ waiting, running, done, failed, workers, tasks: found, act
     el("h2", {}, "Workers"),
     table(
       "Workers",
-      ["Process", "Has", "Has finished", "Memory"],
+      ["Process", "Assigned", "Finished", "Memory"],
       workers.map(({ pid, tasks: count, finished, rss }) => [
         String(pid),
         plural(count, "task"),
@@ -86,7 +86,7 @@ function drawReport({ waiting, running, done, failed, workers, tasks: found, act
         ),
     el("h2", {}, "Actors"),
     actors.length === 0
-      ? el("p", {}, "There is no actor.")
+      ? el("p", {}, "No actors.")
       : table(
           "Actors",
           ["Class", "Name", "Process", "Calls", "Restarts"],
@@ -112,7 +112,7 @@ export const tasks: View = {
       download(store, signal).catch(error => signal.aborted || status.replaceChildren(failure(error)));
     });
     place.append(status, picture, save, report);
-    void repeat(EVERY_MS, signal, async () => {
+    void repeat(POLL_MS, signal, async () => {
       try {
         const [found, spans] = await Promise.all([
           get<TaskReport>(storePath(store, "tasks"), signal),

@@ -16,7 +16,7 @@ export function plural(count: number, noun: string, nouns = `${noun}s`): string 
   return `${countText(count)} ${count === 1 ? noun : nouns}`;
 }
 
-/** The time since a moment, in its largest unit. */
+/** Formats the time elapsed since a timestamp, in a single unit. */
 export function ageText(since: string): string {
   const seconds = Math.max(0, Math.round((Date.now() - Date.parse(since)) / 1000));
   if (seconds < 120) return `${seconds} s`;

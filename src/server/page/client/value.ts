@@ -3,10 +3,10 @@ import { el, table } from "./elements.ts";
 import { bytesText, countText } from "./units.ts";
 import { addressOf } from "./view.ts";
 
-/** Levels of a tree that are open at first. */
-const OPEN = 2;
+/** Number of tree levels expanded initially. */
+const OPEN_LEVELS = 2;
 
-/** Shows the beginning of a value. All of it is text. */
+/** Renders a value preview. Its contents are only ever inserted as text. */
 export function valueElements(store: string, value: Preview): HTMLElement[] {
   switch (value.kind) {
     case "tree":
@@ -31,15 +31,15 @@ export function valueElements(store: string, value: Preview): HTMLElement[] {
     }
     case "message":
       return [
-        el("p", {}, `Only its program can make this value (${value.reason}). Its parts:`),
+        el("p", {}, `This value cannot be decoded here (${value.reason}). Its encoded structure:`),
         el("pre", { tabindex: "0" }, value.lines.join("\n")),
       ];
     case "too-large":
       return [el("p", {}, `The value is too large to be shown here: ${bytesText(value.bytes)} of encoded values.`)];
     case "on-disk":
-      return [el("p", {}, "The value is on disk. To show it takes space in memory.")];
+      return [el("p", {}, "The value is on disk. Showing it loads it into memory.")];
     case "structure":
-      return [el("p", {}, "Programs change it in place, so it has no value.")];
+      return [el("p", {}, "This is a shared structure that is modified in place, so it has no preview.")];
   }
 }
 
@@ -52,20 +52,20 @@ function partElement(store: string, part: TreePart, level: number): HTMLElement 
   label.push(el("small", {}, type));
   if (parts.length === 0 && more === 0) return el("div", { class: "leaf" }, ...label);
   const inner = el("details", {}, el("summary", {}, ...label));
-  inner.open = level < OPEN;
+  inner.open = level < OPEN_LEVELS;
   inner.append(...parts.map(child => partElement(store, child, level + 1)));
   if (more > 0) inner.append(el("div", { class: "leaf" }, el("small", {}, `${countText(more)} more`)));
   return inner;
 }
 
 function histogramElement({ low, high, counts, sample }: Histogram): HTMLElement {
-  const most = Math.max(...counts);
+  const max = Math.max(...counts);
   const bars = counts.map(count => {
     const bar = el("i");
-    bar.style.height = `${(count / most) * 100}%`;
+    bar.style.height = `${(count / max) * 100}%`;
     return bar;
   });
-  const at = counts.indexOf(most);
+  const at = counts.indexOf(max);
   const step = (high - low) / counts.length;
   const text = (value: number) => String(Number(value.toPrecision(4)));
   const name = `Histogram from ${text(low)} to ${text(high)}; most values are from ${text(low + at * step)} to ${text(low + (at + 1) * step)}`;

@@ -1,6 +1,6 @@
 import type { Sampler } from "./sampler.ts";
 
-/** The data of a view, and its element. */
+/** What a view needs to draw itself. */
 export interface Shown {
   store: string;
   query: URLSearchParams;
@@ -8,11 +8,11 @@ export interface Shown {
   sampler: Sampler;
   /** Whether the store belongs to a cluster. */
   isNode: boolean;
-  /** Aborted when the user goes on. */
+  /** Aborted when the user navigates away. */
   signal: AbortSignal;
 }
 
-/** A part of the page with the address `#/STORE/id?query`. */
+/** A screen of the page, at `#/STORE/id?query`. */
 export interface View {
   id: string;
   title: string;

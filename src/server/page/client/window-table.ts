@@ -1,11 +1,11 @@
 import { el } from "./elements.ts";
 
-/** The height of a row, as in style.css. */
-const ROW = 36;
-/** Rows beyond the visible ones that exist, so that the Tab key always finds the next. */
-const BESIDE = 12;
-/** Browsers do not draw much taller elements. A longer list scrolls faster than its scroll bar. */
-const TALLEST = 16_000_000;
+/** Must match the row height in style.css. */
+const ROW_HEIGHT = 36;
+/** Rows rendered beyond the visible ones, so that Tab always has a next row to focus. */
+const OVERSCAN = 12;
+/** Browsers cannot render much taller elements, so longer lists scale the scroll position. */
+const MAX_HEIGHT = 16_000_000;
 
 export interface Batch<Row> {
   rows: Row[];
@@ -16,13 +16,13 @@ interface Options<Row> {
   name: string;
   columns: readonly string[];
   cells(row: Row): (Node | string)[];
-  /** The rows that come after those before. */
+  /** Loads the next batch of rows. */
   load(): Promise<Batch<Row>>;
   onChange(count: number, isAll: boolean): void;
   onError(error: unknown): void;
 }
 
-/** A table with any number of rows. It loads them while the user scrolls, and only those in sight have elements. */
+/** A virtualized table: rows are loaded as the user scrolls, and only the visible ones are rendered. */
 export class WindowTable<Row> {
   readonly element: HTMLElement;
   readonly #options: Options<Row>;
@@ -60,7 +60,7 @@ export class WindowTable<Row> {
       const { rows, isLast } = await this.#options.load();
       for (const row of rows) this.#rows.push(row);
       this.#isAll = isLast;
-      // The number of all rows is only known at the end.
+      // The total row count is unknown until the last batch.
       this.#table.setAttribute("aria-rowcount", isLast ? String(this.#rows.length + 1) : "-1");
       this.#options.onChange(this.#rows.length, isLast);
       this.#isLoading = false;
@@ -72,18 +72,18 @@ export class WindowTable<Row> {
 
   #draw(): void {
     const { scrollTop, clientHeight } = this.element;
-    const height = (this.#rows.length + 1) * ROW; // the column names have a row, too
-    const shown = Math.min(height, TALLEST);
-    // The position in the whole list. It is scrollTop, unless the list is too long.
+    const height = (this.#rows.length + 1) * ROW_HEIGHT; // one extra row for the header
+    const shown = Math.min(height, MAX_HEIGHT);
+    // Offset into the full list. Equals scrollTop unless the list exceeds MAX_HEIGHT.
     const top = shown <= clientHeight ? scrollTop : (scrollTop / (shown - clientHeight)) * (height - clientHeight);
-    const from = Math.max(0, Math.floor(top / ROW) - BESIDE, Math.ceil((top - scrollTop) / ROW));
-    const to = Math.min(this.#rows.length, Math.ceil((top + clientHeight) / ROW) + BESIDE);
+    const from = Math.max(0, Math.floor(top / ROW_HEIGHT) - OVERSCAN, Math.ceil((top - scrollTop) / ROW_HEIGHT));
+    const to = Math.min(this.#rows.length, Math.ceil((top + clientHeight) / ROW_HEIGHT) + OVERSCAN);
     for (const [i, row] of this.#drawn) {
       if (i >= from && i < to) continue;
       row.remove();
       this.#drawn.delete(i);
     }
-    // Rows that stay are not moved, because they would lose the focus.
+    // Don't move rows that stay visible: they would lose the focus.
     let next: Element = this.#below;
     for (let i = to - 1; i >= from; i--) {
       let row = this.#drawn.get(i);
@@ -95,9 +95,9 @@ export class WindowTable<Row> {
       }
       next = row;
     }
-    const above = from * ROW - top + scrollTop;
+    const above = from * ROW_HEIGHT - top + scrollTop;
     this.#above.style.height = `${above}px`;
-    this.#below.style.height = `${Math.max(0, shown - ROW - above - (to - from) * ROW)}px`;
-    if (to > this.#rows.length - BESIDE * 2) void this.#load();
+    this.#below.style.height = `${Math.max(0, shown - ROW_HEIGHT - above - (to - from) * ROW_HEIGHT)}px`;
+    if (to > this.#rows.length - OVERSCAN * 2) void this.#load();
   }
 }
