@@ -36,8 +36,8 @@ test("no part of a password is in the printed settings", () => {
 
 test("a setting of the wrong type is not quoted with its password", () => {
   const resolve = (cluster: unknown) => () => resolveSettings(collectSettings({ cluster }, undefined, {}));
-  expect(resolve(["redis://:secret@host"])).toThrow('is ["redis://:***@host"]: give a text');
-  expect(resolve({ password: "secret" })).toThrow("is a table: give a text");
+  expect(resolve(["redis://:secret@host"])).toThrow('is ["redis://:***@host"]: expected a string');
+  expect(resolve({ password: "secret" })).toThrow("is a table: expected a string");
 });
 
 test("an error about the directory names no part of a password that a URL parser takes for the host", async () => {

@@ -13,7 +13,7 @@ test("a size or a share with a long run of spaces is refused", () => {
   expect(parseSize(`${SPACES}1${SPACES}KiB${SPACES}`)).toBe(1024);
   expect(() => parseSize(`1${SPACES}!`)).toThrow("Not a size");
   const given = collectSettings({ stores: ["main"], "spill-from": `1${SPACES}!` }, undefined, {});
-  expect(() => resolveSettings(given)).toThrow("give a share");
+  expect(() => resolveSettings(given)).toThrow("expected a percentage");
 });
 
 test("a configuration file with many unknown keys is refused", async () => {

@@ -109,7 +109,10 @@ test("serve fails with exit code 1 and the reason when another server uses the s
     code: 1,
     err: `plasmid: the store "${name}" already has a server: process ${server.pid}\n`,
   });
-  expect(await run(["serve", other])).toMatchObject({ code: 1, err: expect.stringContaining("give another --socket") });
+  expect(await run(["serve", other])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("choose another --socket"),
+  });
 });
 
 test("serve refuses a --socket path that is another kind of file, and keeps the file", async () => {
@@ -117,7 +120,7 @@ test("serve refuses a --socket path that is another kind of file, and keeps the 
   const notes = join(folder.path, "notes.txt");
   writeFileSync(notes, "mine");
   const { code, err } = await run(["serve", freshStore().name, "--socket", notes]);
-  expect([code, err]).toEqual([2, `plasmid: ${notes} exists and is no socket: give another --socket\n`]);
+  expect([code, err]).toEqual([2, `plasmid: ${notes} exists and is not a socket: choose another --socket\n`]);
   expect(readFileSync(notes, "utf8")).toBe("mine");
 });
 

@@ -74,7 +74,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     expect(ms).toBeLessThan(5000 + BUSY_MS);
     // A ref inside another value fails for the same reason, and still names the node, which may return.
     const [inside] = await c.store.get(box);
-    await expect(c.store.get(inside!)).rejects.toThrow(/^The object's node has ended/);
+    await expect(c.store.get(inside!)).rejects.toThrow(/^The object's node is gone/);
     expect(String(inside)).toBe(String(alone));
     await a.start();
     await until(async () => (await c.connection.nodes()).length === 3);
@@ -119,8 +119,8 @@ test.skipIf(withoutDirectory)(
     const { error } = await failureOf(stranger.store.get(stranger.store.parse(text)));
     expect(error).toBeInstanceOf(NodeUnavailableError);
     expect((error as Error).message).toContain("the server's log says why");
-    await stranger.server.logged("an object cannot be fetched");
-    expect(stranger.server.log).toMatch(/an object cannot be fetched.*(refuses|secret)/);
+    await stranger.server.logged("fetching an object failed");
+    expect(stranger.server.log).toMatch(/fetching an object failed.*(refuses|secret)/);
   },
   60_000,
 );

@@ -55,10 +55,10 @@ test.skipIf(withoutDirectory)(
     await Bun.write(path, 'import "@some/addon";');
     const native = task({ path } as ImportMeta, "native", () => 0, { resources: { gpu: 1 } });
     await expect(pool.get(native.submit())).rejects.toThrow(
-      /^Node .+ needs native code, which cannot travel: @some\/addon\./,
+      /^Node .+ needs native code, which cannot be sent to another node: @some\/addon\./,
     );
     const missing = placed.with({ resources: { tpu: 1 } }).submit("d");
-    await expect(pool.get(missing)).rejects.toThrow('needs 1 of "tpu", which no living node has');
+    await expect(pool.get(missing)).rejects.toThrow('needs 1 of "tpu", which no live node has');
   },
   60_000,
 );

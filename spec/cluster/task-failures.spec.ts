@@ -83,7 +83,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     await expect(rest()).rejects.toThrow(WorkerDiedError);
     const lost = await pool.get(unread).catch(error => error);
     expect(lost).toBeInstanceOf(ObjectLostError);
-    expect(lost.message).toMatch(/result of task "fill" was only on node .+, which has ended\. Submit the task again/);
+    expect(lost.message).toMatch(/result of task "fill" was only on node .+, which is gone\. Submit the task again/);
   }, 60_000);
 
   test("stay on their node without the directory, or wait if they need another one", async () => {

@@ -83,5 +83,5 @@ test("the variable of a flag turns it on only with a word for yes", () => {
     resolveSettings(collectSettings({ stores: ["a"] }, undefined, { PLASMID_ALLOW_CODE: text })).allowCode;
   for (const text of ["1", "true", "YES", "on"]) expect(flagOf(text)).toBe(true);
   for (const text of ["", "0", "False", "no", "off", "false\r"]) expect(flagOf(text)).toBe(false);
-  expect(() => flagOf("disabled")).toThrow('allow-code (PLASMID_ALLOW_CODE) is "disabled": give true or false');
+  expect(() => flagOf("disabled")).toThrow('allow-code (PLASMID_ALLOW_CODE) is "disabled": expected true or false');
 });

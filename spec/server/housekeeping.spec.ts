@@ -147,7 +147,7 @@ test("a destroyed store is reported, and the server still serves the others", as
   await until("the log has it", () => destroyed.length > 0);
   expect(destroyed).toEqual(["other"]);
   const ready = await server.fetch("/readyz");
-  expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("start the server again")]);
+  expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("restart the server")]);
 }, 60_000);
 
 test("a store that cannot be opened yet delays only its own housekeeping", async () => {
@@ -159,9 +159,9 @@ test("a store that cannot be opened yet delays only its own housekeeping", async
   const worker = new Worker(new URL("../../src/server/housekeeping-worker.ts", import.meta.url));
   const reports: Report[] = [];
   worker.onmessage = ({ data }) => reports.push(data);
-  const shares = { directory, spillFrom: 0.8, spillTo: 0.7, checkEvery: 0 };
-  worker.postMessage({ households: ["bad", "good"].map(name => ({ store: name, ...shares })) } satisfies Command);
-  worker.postMessage({ id: 7, job: { store: "good", evict: "missing" } } satisfies Command);
+  const settings = { directory, spillFrom: 0.8, spillTo: 0.7, checkEvery: 0 };
+  worker.postMessage({ configs: ["bad", "good"].map(name => ({ store: name, ...settings })) } satisfies Command);
+  worker.postMessage({ id: 7, request: { store: "good", evict: "missing" } } satisfies Command);
   await until("both are reported", () => reports.length === 2);
   expect(reports).toEqual([
     { delayed: { store: "bad", reason: expect.stringContaining("too short for a store") } },

@@ -204,7 +204,7 @@ test("a failed start keeps a new store that a program already uses", async () =>
     await Bun.stdin.text();`;
   await using child = Bun.spawn([process.execPath, "-e", program, directory], { stdin: "pipe" });
   await child.stdout.getReader().read();
-  stores.removeMade();
+  stores.removeCreated();
   stores.close();
   expect(Store.list({ directory })).toEqual(["filled", "open"]);
 });

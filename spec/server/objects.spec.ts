@@ -243,7 +243,7 @@ test("objects can be named, replaced, pinned and awaited over HTTP", async () =>
   expect((await put("/a", { "if-none-match": "*" })).status).toBe(412);
   expect((await put("/kept?pin=name")).status).toBe(201);
   expect((await put("/kept?replace&pin=name")).status).toBe(201);
-  expect(await (await put("/kept?replace&pin=names")).text()).toContain("pin is names: give true, false or name");
+  expect(await (await put("/kept?replace&pin=names")).text()).toContain("pin is names: expected true, false or name");
   using store = Store.open("main", { directory: server.directory });
   expect([...store.objects()].filter(({ pins }) => pins > 0).map(({ name }) => name)).toEqual(["kept"]);
   expect((await put("/a?replace&pin=true")).status).toBe(201);
@@ -385,7 +385,7 @@ test("a wrong cursor is refused as a cursor, with and without an order", async (
   const ofOtherSorts = ["", "&sort=name", "&sort=made"].map(sort => `cursor=${cursor}${sort}`);
   for (const query of ["cursor=null", "cursor=", "cursor=null&sort=name", ...ofOtherSorts]) {
     const response = await server.fetch(`${OBJECTS}?${query}`);
-    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("the cursor is not")]);
+    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("invalid cursor")]);
   }
 });
 

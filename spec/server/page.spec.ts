@@ -281,7 +281,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       .locator("dd", { hasText: /[1-9].*\/s/ })
       .first()
       .waitFor();
-    await page.getByText(/in one piece/).waitFor();
+    await page.getByText(/largest block/).waitFor();
     await page.getByLabel(/^Map of the heap: .*[1-9]\d* partly full/).waitFor();
     const colors = `new Set(new Uint32Array(document.querySelector(".heap").getContext("2d")
       .getImageData(0, 0, 400, 100).data.buffer)).size`;
@@ -358,7 +358,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       await page.keyboard.press("Enter");
       await page.getByText("<b>first</b> (this node), <i>second</i>").waitFor();
       await page.evaluate(`location.hash = "#/main/object?name=${encodeURIComponent(String(ref))}"`);
-      await page.getByRole("heading", { name: "Nodes that have it" }).waitFor();
+      await page.getByRole("heading", { name: "Nodes with a copy" }).waitFor();
       await page.getByText("<b>first</b> (this node), <i>second</i>").waitFor();
       store.free(ref);
       expect(faults).toEqual([]);
@@ -388,7 +388,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByRole("button", { name: "Unpin…" }).waitFor({ state: "detached" });
     await page.getByRole("button", { name: "Free…" }).click();
     await page.getByRole("button", { name: "Free", exact: true }).click();
-    await page.getByText("<script>alert(1)</script> is free.").waitFor();
+    await page.getByText("<script>alert(1)</script> was freed.").waitFor();
     expect(store.contains(kept)).toBe(false);
 
     await page.evaluate('location.hash = "#/main/object?name=models/weights"');

@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { Budget } from "../../src/base/budget.ts";
 import { Store } from "../../src/index.ts";
-import { sendLongJson } from "../../src/server/http/send.ts";
+import { sendLargeJson } from "../../src/server/http/send.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";
 import { scaled } from "../support/long.ts";
 import { TestServer } from "./client.ts";
@@ -52,7 +52,7 @@ test("the event loop gets a turn after each part for a client that keeps up", as
     end: () => response.emit("close"),
   });
   const stalls = { watch: () => () => {} } as unknown as StallWatch;
-  const sending = sendLongJson(response as unknown as ServerResponse, new Uint8Array(4 * MIB), stalls);
+  const sending = sendLargeJson(response as unknown as ServerResponse, new Uint8Array(4 * MIB), stalls);
   for (; response.listenerCount("close") > 0; turns++) await new Promise(resolve => setImmediate(resolve));
   await sending;
   expect(turnsOfParts).toHaveLength(8);

@@ -110,7 +110,11 @@ export class NodeConnection implements Disposable {
       );
     for (const ref of refs) {
       if (typeof ref === "string")
-        throw new InvalidArgumentError(`${shown(ref)} is not a ref`, { store: this.store.name }, "use store.parse(text)");
+        throw new InvalidArgumentError(
+          `${shown(ref)} is not a ref`,
+          { store: this.store.name },
+          "use store.parse(text)",
+        );
       try {
         this.store.internals.node.prefetch(this.store.internals.refs.bind(ref));
       } catch (error) {

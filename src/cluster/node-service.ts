@@ -13,6 +13,7 @@ import { PROTOCOL_VERSION } from "./link/protocol.ts";
 import type { ClusterSettings } from "./objects/cluster-settings.ts";
 import { Copies } from "./objects/copies.ts";
 import { ExportedObjects } from "./objects/exported-objects.ts";
+import type { ErrorLog } from "./objects/fetcher.ts";
 import { Fetcher, type FetcherStats } from "./objects/fetcher.ts";
 import { FreedNotices } from "./objects/freed-notices.ts";
 import { HeldReferences } from "./objects/held-references.ts";
@@ -30,7 +31,6 @@ import { ObjectReader } from "./objects/object-reader.ts";
 import { PayloadSender } from "./objects/payload-sender.ts";
 import { PublishedNames } from "./objects/published-names.ts";
 import { ReadyNotices } from "./objects/ready-notices.ts";
-import type { ErrorLog } from "./objects/fetcher.ts";
 import { Traffic, type TrafficBytes } from "./objects/traffic.ts";
 import { COLLECTION_REQUEST_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
 
@@ -248,12 +248,12 @@ export class NodeService {
   /** Verifies a signed request and returns its sender and message. @throws LinkError, DecodeError */
   open(request: SignedRequest, body: Uint8Array): { peer: string; message: unknown } {
     const peer = this.link.verify(request, body);
-    this.hear(peer);
+    this.recordMessage(peer);
     return { peer, message: decodeMessage(body) };
   }
 
   /** Records that a message from `peer` has arrived. */
-  hear(peer: string): void {
+  recordMessage(peer: string): void {
     this.#lastMessageAt.set(peer, now());
   }
 

@@ -1,7 +1,7 @@
 /**
  * Lets a thread in the core write a response body directly to its socket. Bun's `node:http` does not expose the file
- * descriptor of a connection, so the core finds it by matching the connection's endpoints against each entry of
- * /proc/self/fd (`pm_socket_find`).
+ * descriptor of a connection (Bun 1.5 has it only in the private `_handle`), so the core finds it by matching the
+ * connection's endpoints against each entry of /proc/self/fd (`pm_socket_find`).
  */
 
 import type { ServerResponse } from "node:http";

@@ -60,7 +60,7 @@ export class Bodies {
   }
 
   /** Caches the ETag of a large body, so that conditional requests don't rebuild the body each time. */
-  noteTag(key: string, etag: string): void {
+  cacheTag(key: string, etag: string): void {
     this.#tags.delete(key);
     this.#tags.set(key, etag);
     if (this.#tags.size > MAX_TAGS) this.#tags.delete(this.#tags.keys().next().value!);

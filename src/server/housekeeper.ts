@@ -8,13 +8,13 @@ import { statsOf } from "../store/admin/stats.ts";
 import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "./timeouts.ts";
 
 /** Fractions of the capacity at which spilling starts and stops. */
-export interface Shares {
+export interface SpillThresholds {
   spillFrom: number;
   spillTo: number;
 }
 
 /** Housekeeping settings for one store. */
-export interface Household extends Shares {
+export interface StoreConfig extends SpillThresholds {
   store: string;
   directory: string;
   /** Seconds between full consistency checks; 0 disables them. */
@@ -27,7 +27,7 @@ export interface FailedCheck {
   reason: string;
 }
 
-export interface Listener {
+export interface HousekeeperListener {
   failed(check: FailedCheck): void;
   /** The store was destroyed, and its housekeeping has stopped. */
   destroyed(store: string): void;
@@ -45,16 +45,16 @@ const SUM_PAUSE = 200;
  */
 export class Housekeeper {
   readonly #segment: Segment;
-  readonly #config: Household;
+  readonly #config: StoreConfig;
   readonly #stats = new Uint32Array(Stats.size / 4);
-  readonly #listener: Listener;
+  readonly #listener: HousekeeperListener;
   readonly #timers: Timeout[] = [];
   #ticks = 0;
   #isSpilling = false;
   #nextSumMs = 0;
 
   /** Runs until its thread exits or the store is destroyed. */
-  constructor(config: Household, listener: Listener) {
+  constructor(config: StoreConfig, listener: HousekeeperListener) {
     const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 1000, flags: OpenFlag.EXISTING };
     this.#segment = Segment.open(config.directory, config.store, settings);
     this.#config = config;
@@ -65,7 +65,7 @@ export class Housekeeper {
       this.#timers.push(startInterval(() => this.#check(), Math.min(checkEvery * 1000, MAX_TIMER_MS)));
   }
 
-  use(thresholds: Shares): void {
+  setThresholds(thresholds: SpillThresholds): void {
     Object.assign(this.#config, thresholds);
   }
 

@@ -1,5 +1,5 @@
 import type { Message } from "../rpc/dispatch.ts";
-import type { Household, Shares } from "./housekeeper.ts";
+import type { SpillThresholds, StoreConfig } from "./housekeeper.ts";
 
 /** Directories to clean of files left by killed processes, and how often. */
 export interface Sweep {
@@ -16,14 +16,14 @@ export interface Listing {
 }
 
 /** Work offloaded from an HTTP request: evicting an object by name or ref, listing objects, or probing the lock. */
-export type Job = { store: string; evict: string } | Listing | { store: string };
+export type HousekeepingRequest = { store: string; evict: string } | Listing | { store: string };
 
 /** Messages from the server to the housekeeping thread. `configs` and `sweep` are sent once, at startup. */
 export interface Commands {
-  configs: { configs: Household[] };
+  configs: { configs: StoreConfig[] };
   sweep: { sweep: Sweep };
-  thresholds: { thresholds: Shares };
-  request: { id: number; request: Job };
+  thresholds: { thresholds: SpillThresholds };
+  request: { id: number; request: HousekeepingRequest };
   /** The id of a request whose result is no longer needed. */
   cancel: { cancel: number };
 }

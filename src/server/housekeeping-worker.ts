@@ -7,10 +7,10 @@ import { dispatcher } from "../rpc/dispatch.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
-import { type Household, Housekeeper, type Listener } from "./housekeeper.ts";
-import type { Commands, Job, Report, Sweep } from "./housekeeping-messages.ts";
+import { Housekeeper, type HousekeeperListener, type StoreConfig } from "./housekeeper.ts";
+import type { Commands, HousekeepingRequest, Report, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
-import { SMALL } from "./http/send.ts";
+import { SMALL_BODY_BYTES } from "./http/send.ts";
 import { listObjects } from "./list-objects.ts";
 import { HOUSEKEEPING_RETRY_MS } from "./timeouts.ts";
 
@@ -18,7 +18,7 @@ declare const self: Worker;
 
 const report = (message: Report) => self.postMessage(message);
 
-const listener: Listener = {
+const listener: HousekeeperListener = {
   failed: failedCheck => report({ failedCheck }),
   destroyed: destroyedStore => report({ destroyedStore }),
 };
@@ -27,7 +27,7 @@ let directory: string | undefined;
 const housekeepers = new Map<string, Housekeeper>();
 const running = new Map<number, AbortController>();
 
-function startHousekeeper(config: Household): void {
+function startHousekeeper(config: StoreConfig): void {
   try {
     housekeepers.set(config.store, new Housekeeper(config, listener));
   } catch (error) {
@@ -52,7 +52,7 @@ function sweep(options: Sweep): void {
 function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {
   const bytes = Buffer.byteLength(json);
   // The server doesn't wait for small bodies to be sent, so it would not know when the shared buffer is free again.
-  if (memory !== undefined && bytes > SMALL && bytes <= memory.byteLength) {
+  if (memory !== undefined && bytes > SMALL_BODY_BYTES && bytes <= memory.byteLength) {
     report({ id, body: Buffer.from(memory).write(json) });
     return;
   }
@@ -60,7 +60,7 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-async function run(id: number, request: Job): Promise<void> {
+async function run(id: number, request: HousekeepingRequest): Promise<void> {
   const cancelled = new AbortController();
   running.set(id, cancelled);
   try {
@@ -90,7 +90,7 @@ const dispatch = dispatcher<Commands>({
   },
   sweep: message => startInterval(() => sweep(message.sweep), message.sweep.everyMs),
   thresholds: ({ thresholds }) => {
-    for (const housekeeper of housekeepers.values()) housekeeper.use(thresholds);
+    for (const housekeeper of housekeepers.values()) housekeeper.setThresholds(thresholds);
   },
   request: ({ id, request }) => void run(id, request),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),

@@ -1,8 +1,8 @@
 import { Budget } from "../base/budget.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
-import type { Household } from "./housekeeper.ts";
-import type { Body, Command, Job, Listing, Report, Reports } from "./housekeeping-messages.ts";
+import type { StoreConfig } from "./housekeeper.ts";
+import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -37,7 +37,7 @@ export class Housekeeping {
   start(): void {
     const { stores, spill, spillFrom, spillTo, checkEvery } = this.#settings;
     const directory = directoryOf({ directory: this.#settings.directory });
-    const configs: Household[] = [...new Set(stores)].map(store => ({
+    const configs: StoreConfig[] = [...new Set(stores)].map(store => ({
       store,
       directory,
       spillFrom,
@@ -45,7 +45,9 @@ export class Housekeeping {
       checkEvery,
     }));
     const worker = new Worker(
-      import.meta.path.startsWith("/$bunfs/") ? COMPILED_WORKER_PATH : new URL("./housekeeping-worker.ts", import.meta.url),
+      import.meta.path.startsWith("/$bunfs/")
+        ? COMPILED_WORKER_PATH
+        : new URL("./housekeeping-worker.ts", import.meta.url),
     );
     worker.onerror = ({ message }) => {
       this.#log.write("housekeeping failed", { reason: message });
@@ -111,7 +113,7 @@ export class Housekeeping {
     this.#pending.clear();
   }
 
-  #run(request: Job, signal?: AbortSignal): Promise<Body | undefined> {
+  #run(request: HousekeepingRequest, signal?: AbortSignal): Promise<Body | undefined> {
     if (this.#worker === undefined) throw stoppedError();
     const id = ++this.#lastId;
     const result = Promise.withResolvers<Body | undefined>();

@@ -91,7 +91,10 @@ function* listSorted(
         if (compare(key, slot, entries[limit - 1]!.position) > 0) continue;
         entries.pop();
       }
-      entries.splice(lowerBound(entries, key, slot), 0, { position: [key, slot], json: JSON.stringify(rows.info(row)) });
+      entries.splice(lowerBound(entries, key, slot), 0, {
+        position: [key, slot],
+        json: JSON.stringify(rows.info(row)),
+      });
     }
     yield;
   }

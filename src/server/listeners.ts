@@ -41,7 +41,8 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
   const existing = lstatSync(path, { throwIfNoEntry: false });
   if (existing !== undefined) {
     if (!existing.isSocket()) throw new SettingsError(`${path} exists and is not a socket: choose another --socket`);
-    if (await isListening(path)) throw new OccupiedError(`another process is listening on ${path}: choose another --socket`);
+    if (await isListening(path))
+      throw new OccupiedError(`another process is listening on ${path}: choose another --socket`);
     rmSync(path);
   }
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -66,7 +67,8 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
 /** Listens on TCP. @throws SettingsError without a token file, or for a non-loopback address without TLS */
 export async function listenOnTcp(settings: ServeSettings & { listen: string }, handle: Handle): Promise<Listener> {
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d+)$/.exec(settings.listen);
-  if (match === null) throw new SettingsError(`listen is "${settings.listen}": expected HOST:PORT, such as 127.0.0.1:8080`);
+  if (match === null)
+    throw new SettingsError(`listen is "${settings.listen}": expected HOST:PORT, such as 127.0.0.1:8080`);
   const host = match[1] ?? (match[2] || "127.0.0.1");
   const { tlsCert, tlsKey, tokenFile, insecure, allowHost } = settings;
   if (!LOOPBACK.test(host) && tlsCert === undefined && !insecure) {

@@ -22,7 +22,7 @@ export class LockWatch {
   }
 
   /** Records an error from a store call. After a lock timeout, `check` throws until the lock is free again. */
-  note(store: string, error: unknown): void {
+  recordError(store: string, error: unknown): void {
     const httpError = httpErrorOf(error);
     if (httpError.code !== LOCK_TIMEOUT || this.#locked.has(store)) return;
     this.#locked.set(store, httpError);

@@ -29,7 +29,7 @@ export class ServedStores {
       }
       for (const store of this.#stores.values()) logIgnoredOptions(store, wanted, log);
     } catch (error) {
-      this.removeMade();
+      this.removeCreated();
       this.close();
       throw error;
     }
@@ -54,7 +54,7 @@ export class ServedStores {
         this.#locks.check(name);
         all.set(name, store.stats());
       } catch (error) {
-        this.#locks.note(name, error);
+        this.#locks.recordError(name, error);
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     }
@@ -64,7 +64,7 @@ export class ServedStores {
   /**
    * Destroys the stores created by a failed start. Otherwise the next start would reuse them and ignore its options.
    */
-  removeMade(): void {
+  removeCreated(): void {
     for (const store of this.#created) {
       try {
         store.internals.server.reap();

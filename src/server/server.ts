@@ -8,7 +8,7 @@ import { Bodies } from "./bodies.ts";
 import type { ServerContext } from "./context.ts";
 import { EventFeeds } from "./event-feeds.ts";
 import { Housekeeping } from "./housekeeping.ts";
-import { askForBody } from "./http/body.ts";
+import { sendContinue } from "./http/body.ts";
 import { checkAccess, checkSender, type Guard } from "./http/guard.ts";
 import { HttpError, httpErrorOf } from "./http/http-error.ts";
 import { checkFraming, normalizeTarget } from "./http/message.ts";
@@ -32,7 +32,7 @@ import { PROCESSES_ROUTE } from "./routes/processes.ts";
 import { STORE_ROUTES } from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
-import { type ServeSettings, takeSettings } from "./settings/resolve.ts";
+import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "./timeouts.ts";
 
@@ -110,7 +110,7 @@ export class PlasmidServer {
     } catch (error) {
       // Running workers would keep the process alive.
       await server.#context.tasks.stop(0);
-      server.#context.stores.removeMade();
+      server.#context.stores.removeCreated();
       server.#close();
       throw error;
     }
@@ -131,7 +131,7 @@ export class PlasmidServer {
     if (this.#stopping.signal.aborted) return [];
     const { settings, housekeeping } = this.#context;
     for (const listener of this.#listeners) await listener.reload(next.allowHost);
-    const needRestart = takeSettings(settings, next);
+    const needRestart = applyReloadable(settings, next);
     housekeeping.reload();
     return needRestart;
   }
@@ -178,10 +178,10 @@ export class PlasmidServer {
         store = path.store;
         if (store !== undefined) this.#locks.check(store);
         // A PUT sends 100 Continue only after checking that the body fits.
-        if (route.method !== "PUT") askForBody(request);
+        if (route.method !== "PUT") sendContinue(request);
         await route.handle({ context: this.#context, request, response, path, query });
       } catch (error) {
-        if (store !== undefined) this.#locks.note(store, error);
+        if (store !== undefined) this.#locks.recordError(store, error);
         const httpError = httpErrorOf(error);
         if (httpError.status === 500)
           this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
@@ -197,7 +197,7 @@ function tasksOf(stores: ServedStores, settings: ServeSettings): ServedTasks {
   try {
     return new ServedTasks(stores, settings);
   } catch (error) {
-    stores.removeMade();
+    stores.removeCreated();
     stores.close();
     throw error;
   }

@@ -78,7 +78,7 @@ describe.skipIf(withoutDirectory).concurrent("error replies of the directory ser
     await using server = await startDirectory();
     await using a = await joinWithName(server);
     await server.command("SET", "plasmid:tests:nodes", "x");
-    expect(await refusal(() => a.lookUp("name"))).toContain("has keys of another program under the prefix");
+    expect(await refusal(() => a.lookUp("name"))).toContain("has unrelated keys under this cluster's prefix");
     await server.command("DEL", "plasmid:tests:nodes");
     await until(() => a.isAvailable);
     expect(await a.lookUp("name")).toBe("ref");
@@ -93,7 +93,7 @@ describe.skipIf(withoutDirectory).concurrent("error replies of the directory ser
     const url = (password: string) => `redis://${password}127.0.0.1:${port}`;
     expect(await refusal(() => join(url("")))).toContain("needs a user and a password in its URL (NOAUTH)");
     const error = await join(url("default:secret@")).catch(error => error);
-    expect(error.message).toContain("refuses the user or the password of its URL (WRONGPASS)");
+    expect(error.message).toContain("rejected the user or password in its URL (WRONGPASS)");
     expect(Bun.inspect(error)).not.toContain("secret");
     await using b = await join(url("default:right@"));
     expect(await b.lookUp("name")).toBe("ref");

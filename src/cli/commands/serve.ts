@@ -67,8 +67,8 @@ serve
     }
   });
 
-function aboutOf({ about, usual }: Setting): string {
-  return typeof usual === "string" ? `${about} (default: ${usual})` : about;
+function aboutOf({ about, defaultValue }: Setting): string {
+  return typeof defaultValue === "string" ? `${about} (default: ${defaultValue})` : about;
 }
 
 /** Starts the server, and resolves once a signal has stopped it. `read` reloads the settings. */

@@ -81,7 +81,7 @@ export class Entries {
   }
 
   /** Marks every entry for rewriting, because the directory may have lost them all. */
-  doubtAll(): void {
+  markAllDirty(): void {
     for (const name of this.#names.keys()) this.#dirty.add(name);
     for (const id of this.#copies) this.#dirty.add(copyField(id));
   }

@@ -207,7 +207,7 @@ export class Registration {
     this.#members.interrupted();
     this.#lostNames = (lost as string[]).length;
     await this.#entries.lose(lost as string[]);
-    this.#entries.doubtAll();
+    this.#entries.markAllDirty();
     await this.#write();
     this.#repliedAt = now();
     this.#registered?.resolve();

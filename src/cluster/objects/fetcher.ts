@@ -250,11 +250,11 @@ export class Fetcher {
     try {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);
       const checked = checkObjectAnswers(answers, batch.length);
-      if (isHome) this.#held.told(home, at, refs);
+      if (isHome) this.#held.markReported(home, at, refs);
       // The replying node has recorded our references to its objects that these values contain.
       for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
-          this.#held.told(node, at, refsOf(node, answer.references));
+          this.#held.markReported(node, at, refsOf(node, answer.references));
       }
       return checked;
     } catch (error) {
@@ -420,7 +420,8 @@ export class Fetcher {
       if (from === before) await sleep(SILENT_NODE_RETRY_MS);
       const answer = await this.#describeOne(wanted.home, wanted);
       if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
-      if (answer?.state === "lost" && tried.size === 1) throw new ObjectLostError("the object is no longer on its node");
+      if (answer?.state === "lost" && tried.size === 1)
+        throw new ObjectLostError("the object is no longer on its node");
       next = wanted.home;
     }
   }

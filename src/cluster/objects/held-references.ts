@@ -72,7 +72,7 @@ export class HeldReferences {
   }
 
   /** Records that request number `at` has reported `refs` (five words each) to their home node. */
-  told(home: string, at: number, refs: Uint32Array): void {
+  markReported(home: string, at: number, refs: Uint32Array): void {
     const known = this.#homeOf(home);
     this.#isStale = true;
     for (let i = 0; i < refs.length; i += REF_WORDS) {
@@ -215,7 +215,7 @@ export class HeldReferences {
       const at = this.next();
       try {
         await this.#send(home, at, { add: refs });
-        this.told(home, at, refs);
+        this.markReported(home, at, refs);
       } catch {
         this.reset(home);
       }

@@ -80,7 +80,8 @@ export class ObjectReader {
         return { state: "failed", reason: `it has over ${MAX_REFERENCES} refs: split it into several containers` };
       if (info?.state !== "spilled") return this.#describeLeased(ref);
       // If the disk read is too slow, report "unsealed" so that the peer retries.
-      const answer = now() < deadline ? await race(this.#describeSpilled(ref), { timeoutMs: deadline - now() }) : undefined;
+      const answer =
+        now() < deadline ? await race(this.#describeSpilled(ref), { timeoutMs: deadline - now() }) : undefined;
       return answer ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };

@@ -98,7 +98,7 @@ export class ModuleTexts {
   }
 
   /** Fetches a bundle into a file that workers can import. `packageDirectory` is the copy of this package they use. */
-  keep(module: string, version: string, fetch: () => Promise<string>, packageDirectory: string): BundleFile {
+  saveBundle(module: string, version: string, fetch: () => Promise<string>, packageDirectory: string): BundleFile {
     if (this.#directory === undefined) {
       removeStaleDirectories();
       this.#directory = mkdtempSync(join(tmpdir(), `plasmid-modules-${process.pid}-`));
@@ -183,7 +183,8 @@ async function build(module: string): Promise<string> {
       },
     ],
   });
-  if (natives.size > 0) throw new Error(`${module} needs native code, which cannot be sent to another node: ${[...natives].join(", ")}`);
+  if (natives.size > 0)
+    throw new Error(`${module} needs native code, which cannot be sent to another node: ${[...natives].join(", ")}`);
   if (!success) throw new Error(`${module} cannot be bundled: ${logs.map(({ message }) => message).join("; ")}`);
   const assets = outputs.filter(({ kind }) => kind === "asset").map(({ path }) => path);
   if (assets.length === 0) return withFullSources(await outputs[0]!.text());
@@ -191,7 +192,7 @@ async function build(module: string): Promise<string> {
 }
 
 /** Returns the root directory of the copy of this package that contains `file`. */
-export function packageFolderOf(file: string): string {
+export function packageDirectoryOf(file: string): string {
   let directory = dirname(file);
   while (dirname(directory) !== directory) {
     try {

@@ -23,7 +23,7 @@ import {
   RESULT_HOLD_MS,
   RESULT_HOLD_POLL_MS,
 } from "../timeouts.ts";
-import { type BundleFile, type ModuleTexts, packageFolderOf } from "./module-texts.ts";
+import { type BundleFile, type ModuleTexts, packageDirectoryOf } from "./module-texts.ts";
 import { Sequencer } from "./sequencer.ts";
 import type {
   CallState,
@@ -215,7 +215,7 @@ export class RemoteExecutor {
     const known = this.#texts.fileOf(module, version);
     if (known !== undefined || bundleRef === undefined) return known ?? "unknown";
     const fetch = async () => checkStrings([await this.#store.get(this.#store.parse(bundleRef))])[0]!;
-    return this.#texts.keep(module, version, fetch, packageFolderOf(workerProgramFile(this.#host.program)));
+    return this.#texts.saveBundle(module, version, fetch, packageDirectoryOf(workerProgramFile(this.#host.program)));
   }
 
   #start(peer: string, state: PeerState, sent: SentCall, bundle: BundleFile | undefined): Reply {

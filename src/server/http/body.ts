@@ -25,7 +25,7 @@ export function isPostponed(request: IncomingMessage): boolean {
 }
 
 /** Sends 100 Continue if the client is waiting for it. */
-export function askForBody(request: IncomingMessage): void {
+export function sendContinue(request: IncomingMessage): void {
   awaitingContinue.get(request)?.writeContinue();
   awaitingContinue.delete(request);
 }
@@ -37,7 +37,7 @@ export function discard(chunk: Uint8Array): void {
 }
 
 /** Copies a chunk into `to` at offset `at`, frees it, and returns the offset for the next chunk. */
-export function copyPart(chunk: Uint8Array, to: Uint8Array, at: number): number {
+export function copyChunk(chunk: Uint8Array, to: Uint8Array, at: number): number {
   const end = at + chunk.length;
   if (end > to.length) throw new HttpError(400, "ERR_PLASMID_BODY", "the body is longer than its Content-Length");
   to.set(chunk, at);
@@ -56,12 +56,12 @@ export function checkArrayBytes(bytes: number): void {
  *
  * @throws HttpError if the client stalls or disconnects; any rejection from `onChunk`
  */
-export async function eachPart(
+export async function forEachChunk(
   request: IncomingMessage,
   stalls: StallWatch,
   onChunk: (chunk: Uint8Array) => Promise<void> | void,
 ): Promise<void> {
-  askForBody(request);
+  sendContinue(request);
   let bytes = 0;
   let stalled = false;
   const onStall = () => {
@@ -142,7 +142,7 @@ export async function readBody(
   check(lengthOf(request) ?? 0);
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  await eachPart(request, stalls, chunk => {
+  await forEachChunk(request, stalls, chunk => {
     bytes += chunk.length;
     check(bytes);
     chunks.push(chunk);

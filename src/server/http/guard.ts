@@ -31,11 +31,7 @@ export function checkSender({ headers }: IncomingMessage, { hosts }: Guard): voi
   if (hosts !== undefined) {
     const host = nameOf(headers.host ?? "");
     if (host === undefined || !hosts.has(host)) {
-      throw new HttpError(
-        421,
-        "ERR_PLASMID_HOST",
-        "the Host header does not name this server: see --allow-host",
-      );
+      throw new HttpError(421, "ERR_PLASMID_HOST", "the Host header does not name this server: see --allow-host");
     }
   }
   const { origin } = headers;

@@ -41,7 +41,9 @@ export function evaluatePreconditions({ headers, method }: IncomingMessage, curr
   const match = tagsOf(excluded).find(tag => tag === "*" || current.isCurrent(tag.replace(/^W\//, "")));
   if (match === undefined) return false;
   if (method === "GET" || method === "HEAD") return true;
-  throw failed(match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match lists an ETag of the object");
+  throw failed(
+    match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match lists an ETag of the object",
+  );
 }
 
 /** Whether the request may only create its resource. */

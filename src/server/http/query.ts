@@ -26,5 +26,9 @@ export function seconds(query: URLSearchParams, name: string): number {
   if (value === null) return 0;
   const time = (parseTime(value) ?? Number.NaN) / 1000;
   if (time <= MAX_SECONDS) return time;
-  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: expected a duration of at most an hour, such as 5s`);
+  throw new HttpError(
+    400,
+    "ERR_PLASMID_INVALID",
+    `${name} is ${value}: expected a duration of at most an hour, such as 5s`,
+  );
 }

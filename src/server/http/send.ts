@@ -7,7 +7,7 @@ import { HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
 /** Bodies up to this size are copied, so their lease need not be held until the client has read them. */
-export const SMALL = 65_536;
+export const SMALL_BODY_BYTES = 65_536;
 /** Bytes per write. A stalled client can leave up to this much buffered in the process. */
 const CHUNK_BYTES = 524_288;
 
@@ -23,10 +23,10 @@ export function sendJson(
 }
 
 /** Sends JSON in chunks, disconnecting a stalled client. Resolves when the response has closed. */
-export async function sendLongJson(response: ServerResponse, body: Uint8Array, stalls: StallWatch): Promise<void> {
+export async function sendLargeJson(response: ServerResponse, body: Uint8Array, stalls: StallWatch): Promise<void> {
   if (response.destroyed) return;
   writeJsonHead(response, 200, body, {});
-  if (body.length <= SMALL) response.end(body);
+  if (body.length <= SMALL_BODY_BYTES) response.end(body);
   else await sendChunks(response, cutPieces([body], 0, body.length, CHUNK_BYTES), stalls);
 }
 
@@ -96,11 +96,11 @@ function rangeOf({ headers, method }: IncomingMessage, length: number, etag: str
 }
 
 /** Whether the body is too large to copy and must outlive the response. @throws HttpError for an unsatisfiable range */
-export function isLong(request: IncomingMessage, body: Uint8Array | Pieces, etag: string): boolean {
+export function isLarge(request: IncomingMessage, body: Uint8Array | Pieces, etag: string): boolean {
   const length = body instanceof Uint8Array ? body.length : bytesIn(body);
-  if (length <= SMALL || request.method === "HEAD") return false;
+  if (length <= SMALL_BODY_BYTES || request.method === "HEAD") return false;
   const range = rangeOf(request, length, etag);
-  return range === undefined || range.to - range.from > SMALL;
+  return range === undefined || range.to - range.from > SMALL_BODY_BYTES;
 }
 
 /**
@@ -129,7 +129,7 @@ export function sendBytes(
     response.end();
     return undefined;
   }
-  if (to - from <= SMALL) {
+  if (to - from <= SMALL_BODY_BYTES) {
     response.end(Buffer.concat(range === undefined ? pieces : cutPieces(pieces, from, to)));
     return undefined;
   }

@@ -3,22 +3,22 @@ import { elementAt, isTemporal, primitiveText } from "../../forms/value-text.ts"
 import { Tensor } from "../../tensor/index.ts";
 import { isNumeric } from "./array.ts";
 
-export const LONGEST = 200;
+export const MAX_TEXT_LENGTH = 200;
 
-export function cut(text: string, maxLength = LONGEST): string {
+export function truncate(text: string, maxLength = MAX_TEXT_LENGTH): string {
   return text.length <= maxLength ? text : `${text.slice(0, maxLength)}…`;
 }
 
 /** Formats a value on one line, without invoking its getters. */
 export function textOf(value: unknown): string {
-  if (typeof value === "string") return cut(value);
+  if (typeof value === "string") return truncate(value);
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? "invalid date" : value.toISOString();
   if (typeof value !== "object" || value === null || isTemporal(value) || types.isBoxedPrimitive(value))
-    return cut(primitiveText(value));
+    return truncate(primitiveText(value));
   if (value instanceof Tensor)
     return `${value.dtype} [${value.shape.join(", ")}]: ${firstElements(value.size, i => elementAt(value, i))}`;
   if (isNumeric(value)) return firstElements(value.length, i => value[i]);
-  return cut(Bun.inspect(value, { depth: 2 }).replace(/\s+/g, " "));
+  return truncate(Bun.inspect(value, { depth: 2 }).replace(/\s+/g, " "));
 }
 
 function firstElements(length: number, at: (index: number) => unknown): string {

@@ -3,7 +3,7 @@ import { isTable } from "../../forms/arrow.ts";
 import { Group, rowsOf } from "../../forms/cells.ts";
 import { Scalar } from "../../forms/scalars.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import { cut, textOf } from "./text.ts";
+import { textOf, truncate } from "./text.ts";
 import type { TreePart } from "./types.ts";
 
 /** Maximum children shown per value. */
@@ -22,7 +22,8 @@ interface Container {
 
 /** Builds the preview tree breadth-first, so that a large first child does not crowd out its siblings. */
 export function treeOf(value: unknown): TreePart {
-  const root: TreePart = typeof value === "string" ? { type: "text", text: cut(value, MAX_ROOT_TEXT_LENGTH) } : partOf(value);
+  const root: TreePart =
+    typeof value === "string" ? { type: "text", text: truncate(value, MAX_ROOT_TEXT_LENGTH) } : partOf(value);
   const queue: { part: TreePart; value: unknown }[] = [{ part: root, value }];
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
@@ -39,7 +40,7 @@ export function treeOf(value: unknown): TreePart {
     for (const [key, child] of container.entries()) {
       if (part.parts.length === MAX_CHILDREN || left === 0) break;
       left--;
-      const childPart = { key: cut(key), ...partOf(child) };
+      const childPart = { key: truncate(key), ...partOf(child) };
       part.parts.push(childPart);
       queue.push({ part: childPart, value: child });
     }
@@ -56,7 +57,9 @@ function partOf(value: unknown): TreePart {
   if (value === null) return { type: "null" };
   if (value instanceof Scalar) return { type: "cell", text: value.text };
   if (typeof value === "object") return { type: value.constructor?.name ?? "object", text: textOf(value) };
-  return typeof value === "string" ? { type: "text", text: cut(value) } : { type: typeof value, text: textOf(value) };
+  return typeof value === "string"
+    ? { type: "text", text: truncate(value) }
+    : { type: typeof value, text: textOf(value) };
 }
 
 /** Describes a container and its children; undefined for any other value. */

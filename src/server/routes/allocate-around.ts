@@ -4,7 +4,7 @@ import type { Draft } from "../../store/write/draft.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
-import { endOf } from "./call.ts";
+import { requestSignal } from "./call.ts";
 
 /**
  * Allocates a draft for a value that wraps a single buffer, to be filled from the request body. `around` builds the
@@ -22,7 +22,7 @@ export function allocateAround(
     const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
     const message = { inband, buffers: [bytes], references: [] };
     return drafts
-      .allocateMessageAsync(message, options, () => ({ signal: endOf(call) }))
+      .allocateMessageAsync(message, options, () => ({ signal: requestSignal(call) }))
       .then(draft => Object.assign(draft, { condition: options[CONDITION] }));
   } finally {
     placeholder.transfer(0);

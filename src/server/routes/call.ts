@@ -4,7 +4,7 @@ import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
 
 /** Returns a signal that aborts when the client disconnects. */
-export function goneOf({ response }: Call<ServerContext>): AbortSignal {
+export function disconnectSignal({ response }: Call<ServerContext>): AbortSignal {
   if (response.destroyed) return AbortSignal.abort();
   const controller = new AbortController();
   response.once("close", () => controller.abort());
@@ -12,8 +12,8 @@ export function goneOf({ response }: Call<ServerContext>): AbortSignal {
 }
 
 /** Returns a signal that aborts when the client disconnects or the server begins to stop. */
-export function endOf(call: Call<ServerContext>): AbortSignal {
-  return AbortSignal.any([goneOf(call), call.context.stopping]);
+export function requestSignal(call: Call<ServerContext>): AbortSignal {
+  return AbortSignal.any([disconnectSignal(call), call.context.stopping]);
 }
 
 /** Returns this server's cluster node. @throws HttpError if the server is not in a cluster */

@@ -9,7 +9,7 @@ import { evaluatePreconditions, isConditional, isCreateOnly, UNTAGGED } from "..
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_NAME_WAIT_MS } from "../timeouts.ts";
-import { endOf, nodeOf } from "./call.ts";
+import { nodeOf, requestSignal } from "./call.ts";
 
 type ClusterCall = Call<ServerContext>;
 
@@ -46,7 +46,7 @@ async function lookUp(call: ClusterCall): Promise<void> {
   const name = nameOf(call);
   const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? MAX_NAME_WAIT_MS), MAX_NAME_WAIT_MS);
   if (!(timeoutMs >= 0)) throw new HttpError(400, "ERR_PLASMID_INVALID", "timeoutMs must be a number of milliseconds");
-  const signal = query.has("wait") ? AbortSignal.any([endOf(call), timeoutSignal(timeoutMs)]) : undefined;
+  const signal = query.has("wait") ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.lookUp(name, signal);
   if (ref === undefined) {
     if (call.context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");

@@ -12,8 +12,10 @@ export const HEAP_ROUTE: Route<ServerContext> = {
   path: "/v1/stores/{store}/heap",
   about: "Divides the heap into equal parts and returns the held and evictable bytes in each.",
   access: "read",
-  query: [{ name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" }],
-  answers: { 200: "as JSON" },
+  query: [
+    { name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" },
+  ],
+  answers: { 200: "the result, as JSON" },
   handle(call) {
     const { context, path, query } = call;
     const parts = wholeNumber(query, "parts", DEFAULT_PARTS, MAX_PARTS);

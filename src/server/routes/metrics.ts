@@ -40,7 +40,11 @@ function addCluster(registry: Registry, node: NodeService): void {
   const { waiting, running, fetched, failed } = node.fetches;
   const { sentBytes, receivedBytes } = node.traffic;
   gauge("nodes", "Live nodes, including this one", node.nodes().length);
-  gauge("directory_available", "1 if the cluster directory is reachable, otherwise 0", Number(node.isDirectoryAvailable));
+  gauge(
+    "directory_available",
+    "1 if the cluster directory is reachable, otherwise 0",
+    Number(node.isDirectoryAvailable),
+  );
   gauge("needed_objects", "Local objects referenced by other nodes", node.neededObjects);
   gauge("waiting_fetches", "Fetches from other nodes that are queued", waiting);
   gauge("running_fetches", "Fetches from other nodes that are in progress", running);
@@ -87,7 +91,11 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
   const processGauge = (name: string, help: string, value: number) =>
     new Gauge({ name, help, registers: [registry] }).set(value);
-  processGauge("process_start_time_seconds", "Start time of the server, in seconds since the Unix epoch", startedMs / 1000);
+  processGauge(
+    "process_start_time_seconds",
+    "Start time of the server, in seconds since the Unix epoch",
+    startedMs / 1000,
+  );
   processGauge("process_resident_memory_bytes", "Resident memory of the server", process.memoryUsage.rss());
   const { user, system } = process.cpuUsage();
   new Counter({ name: "process_cpu_seconds_total", help: "CPU time used by the server", registers: [registry] }).inc(

@@ -18,7 +18,7 @@ const MESSAGE = ["application/octet-stream"] as const;
 
 const MAX_HELLO_BYTES = 4096;
 
-const ANSWERS = { 200: "the signed reply", 401: "no node of the cluster has signed the request" } as const;
+const RESPONSES = { 200: "the signed reply", 401: "the request is not signed by a cluster node" } as const;
 
 type Answer = (node: NodeService, peer: string, message: unknown, context: ServerContext) => unknown;
 
@@ -100,7 +100,7 @@ async function channel(call: NodeCall): Promise<void> {
     answer(path, message) {
       const entry = MESSAGES[path];
       if (entry === undefined) throw new LinkError("ERR_PLASMID_ROUTE", "unknown message type");
-      node.hear(peer);
+      node.recordMessage(peer);
       return entry.answer(node, peer, message, context);
     },
   });
@@ -170,7 +170,7 @@ export const NODE_ROUTES: readonly Route<ServerContext>[] = [
     answers: {
       200: "all bytes",
       206: "the bytes from the offset on",
-      401: "no node of the cluster has signed the request",
+      401: "the request is not signed by a cluster node",
       410: "the object is gone",
     },
     handle: sendPayload,

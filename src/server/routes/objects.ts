@@ -19,7 +19,7 @@ import { flag, seconds } from "../http/query.ts";
 import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
-import { endOf, goneOf } from "./call.ts";
+import { disconnectSignal, requestSignal } from "./call.ts";
 import { formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { sendObject } from "./send-object.ts";
@@ -61,7 +61,7 @@ function waitForObject(call: ObjectCall, store: Store, text: string): Promise<un
   const timeoutMs = seconds(call.query, "wait") * 1000;
   const target = parseTarget(store.internals.server, text);
   if (timeoutMs === 0 || store.contains(target)) return undefined;
-  return store.wait([target], { timeoutMs, signal: endOf(call) });
+  return store.wait([target], { timeoutMs, signal: requestSignal(call) });
 }
 
 /** Whether `text` is a ref to an object that this cluster node does not hold. */
@@ -74,7 +74,7 @@ async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promi
   const timeoutMs = call.query.has("wait") ? seconds(call.query, "wait") * 1000 : REMOTE_OBJECT_TIMEOUT_MS;
   const ref = store.parse(text);
   try {
-    await store.wait([ref], { timeoutMs, signal: endOf(call) });
+    await store.wait([ref], { timeoutMs, signal: requestSignal(call) });
     await sendObject(call, store, localText(ref));
   } finally {
     store.internals.server.release([ref]);
@@ -277,7 +277,7 @@ async function listOrRead(call: ObjectCall): Promise<void> {
   const { stores, housekeeping } = call.context;
   const query = { store: stores.get(call.path.store!).name, list: String(call.query) };
   await housekeeping.withPageMemory(memory =>
-    sendReportText(call, signal => housekeeping.list({ ...query, memory }, signal, goneOf(call))),
+    sendReportText(call, signal => housekeeping.list({ ...query, memory }, signal, disconnectSignal(call))),
   );
 }
 

@@ -12,7 +12,7 @@ export const PROCESSES_ROUTE: Route<ServerContext> = {
   path: "/v1/stores/{store}/processes",
   about: "Lists the processes that have the store open, with their command lines, holds and waits.",
   access: "read",
-  answers: { 200: "as JSON" },
+  answers: { 200: "the result, as JSON" },
   handle: call => sendReport(call, () => processesOf(call)),
 };
 

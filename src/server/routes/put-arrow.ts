@@ -10,7 +10,7 @@ import { asBodyOf, typeOf } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
 import { allocateAround } from "./allocate-around.ts";
-import { copyBody, shareOf, withWholeBody } from "./read-body.ts";
+import { copyBody, reserveBodyMemory, withWholeBody } from "./read-body.ts";
 
 type PutCall = Call<ServerContext>;
 
@@ -35,7 +35,7 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
   }
   // Readers use the columns in place, so a compressed or big-endian body must be converted. Dispose of the draft first,
   // to release its name and space.
-  const release = await shareOf(call, memoryFor(call, draft.ownView, convertedBytes));
+  const release = await reserveBodyMemory(call, memoryFor(call, draft.ownView, convertedBytes));
   try {
     const body = draft.ownView.slice();
     draft[Symbol.dispose]();

@@ -5,7 +5,7 @@ import type { ServerContext } from "../context.ts";
 import { checkArrayBytes, lengthOf } from "../http/body.ts";
 import { ARROW, ARROW_FILE, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
 import type { Call } from "../http/router.ts";
-import { endOf } from "./call.ts";
+import { requestSignal } from "./call.ts";
 import { putArrow } from "./put-arrow.ts";
 import { putNpy } from "./put-npy.ts";
 import { copyBody, withWholeBody } from "./read-body.ts";
@@ -29,7 +29,7 @@ async function putOctets(
   options: ConditionalPutOptions,
 ): Promise<ObjectRef> {
   checkArrayBytes(length);
-  using draft = await store.internals.drafts.allocateBytes(length, options, () => ({ signal: endOf(call) }));
+  using draft = await store.internals.drafts.allocateBytes(length, options, () => ({ signal: requestSignal(call) }));
   draft.condition = options[CONDITION];
   await copyBody(call, draft.ownView);
   return draft.seal();

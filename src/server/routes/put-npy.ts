@@ -7,7 +7,7 @@ import type { Draft } from "../../store/write/draft.ts";
 import { NPY_PREFIX_BYTES, type NpyLayout, npyHeaderEnd, npyLayout, tensorOf } from "../../tensor/npy.ts";
 import type { Tensor } from "../../tensor/tensor.ts";
 import type { ServerContext } from "../context.ts";
-import { checkArrayBytes, copyPart, eachPart } from "../http/body.ts";
+import { checkArrayBytes, copyChunk, forEachChunk } from "../http/body.ts";
 import { asBodyOf, NPY } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
@@ -42,12 +42,12 @@ export async function putNpy(
       draft = await allocateAround(call, store, bytes, options, buffer => tensorOf(layout, buffer));
       elements = draft.ownView;
     }
-    at = copyPart(first, elements, 0);
+    at = copyChunk(first, elements, 0);
   };
   try {
-    await eachPart(request, context.stalls, chunk => {
+    await forEachChunk(request, context.stalls, chunk => {
       if (elements !== undefined) {
-        at = copyPart(chunk, elements, at);
+        at = copyChunk(chunk, elements, at);
         return undefined;
       }
       const found = header.add(chunk);

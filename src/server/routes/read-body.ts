@@ -1,11 +1,11 @@
 import type { Release } from "../../base/budget.ts";
 import { timeoutSignal } from "../../base/clock.ts";
 import type { ServerContext } from "../context.ts";
-import { copyPart, eachPart, lengthOf, readBody } from "../http/body.ts";
+import { copyChunk, forEachChunk, lengthOf, readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Call } from "../http/router.ts";
 import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
-import { goneOf } from "./call.ts";
+import { disconnectSignal } from "./call.ts";
 
 /**
  * Buffers a body of up to `max-body` bytes. A large body holds a reservation in the budget until `use` settles; `use`
@@ -22,7 +22,7 @@ export async function withWholeBody<T>(
   let release: Release | undefined;
   const resize = async (bytes: number) => {
     release?.();
-    release = await shareOf(call, bytes);
+    release = await reserveBodyMemory(call, bytes);
   };
   try {
     const body = await readBody(request, maxBody, context.stalls, () => resize(lengthOf(request) ?? maxBody));
@@ -33,8 +33,8 @@ export async function withWholeBody<T>(
 }
 
 /** Waits to reserve `bytes` of the budget for request bodies. @throws HttpError */
-export function shareOf(call: Call<ServerContext>, bytes: number): Promise<Release> {
-  const signal = AbortSignal.any([goneOf(call), timeoutSignal(BODY_BUDGET_TIMEOUT_MS)]);
+export function reserveBodyMemory(call: Call<ServerContext>, bytes: number): Promise<Release> {
+  const signal = AbortSignal.any([disconnectSignal(call), timeoutSignal(BODY_BUDGET_TIMEOUT_MS)]);
   return call.context.bodies.reads.take(bytes, signal).catch(() => {
     throw new HttpError(503, "ERR_PLASMID_BUSY", "too many large uploads are in progress: retry later");
   });
@@ -43,7 +43,7 @@ export function shareOf(call: Call<ServerContext>, bytes: number): Promise<Relea
 /** Copies a body into an array sized to its Content-Length. @throws HttpError */
 export function copyBody({ request, context }: Call<ServerContext>, to: Uint8Array): Promise<void> {
   let at = 0;
-  return eachPart(request, context.stalls, chunk => {
-    at = copyPart(chunk, to, at);
+  return forEachChunk(request, context.stalls, chunk => {
+    at = copyChunk(chunk, to, at);
   });
 }

@@ -3,7 +3,7 @@ import { startInterval } from "../../base/clock.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
 import { EVENT_HEARTBEAT_MS } from "../timeouts.ts";
-import { endOf } from "./call.ts";
+import { requestSignal } from "./call.ts";
 
 /** Streams a store's events until the client disconnects. A slow client gets a `gap` instead of unbounded buffering. */
 export async function sendEvents(call: Call<ServerContext>): Promise<void> {
@@ -12,7 +12,7 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
   // Throws if the store was destroyed. Do that now, since an error cannot be sent after the headers.
   store.stats();
   const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];
-  const signal = endOf(call);
+  const signal = requestSignal(call);
   response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
   if (request.method === "HEAD") {
     response.end();

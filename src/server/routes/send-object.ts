@@ -7,8 +7,8 @@ import type { ServerContext } from "../context.ts";
 import { type Body, bodyOf } from "../http/forms.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
 import type { Call } from "../http/router.ts";
-import { isLong, SMALL, sendBytes } from "../http/send.ts";
-import { endOf } from "./call.ts";
+import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
+import { requestSignal } from "./call.ts";
 import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
 type ObjectCall = Call<ServerContext>;
@@ -48,7 +48,9 @@ export function sendObject(
   } catch (error) {
     return fail(error);
   }
-  return body instanceof Promise ? body.then(body => sendNewBody(get, leased, body), fail) : sendNewBody(get, leased, body);
+  return body instanceof Promise
+    ? body.then(body => sendNewBody(get, leased, body), fail)
+    : sendNewBody(get, leased, body);
 }
 
 /** Sends a newly built body and releases its lease. */
@@ -59,15 +61,15 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
   try {
     const etag = etagOf(ref, body, lease.buffers);
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
-    if (bytesIn(pieces) > SMALL) bodies.noteTag(keyOf(call, store, ref), etag);
+    if (bytesIn(pieces) > SMALL_BODY_BYTES) bodies.cacheTag(keyOf(call, store, ref), etag);
     if (sendNotModified(call, ref, etag)) return undefined;
-    if (!isLong(call.request, body.bytes, etag)) return sendBody(call, body, etag);
+    if (!isLarge(call.request, body.bytes, etag)) return sendBody(call, body, etag);
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // An object that is still spilled was read into process memory, so all of it counts as copied.
     const copied = bytesIn(store.internals.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
     // Don't charge the budget for small copies, such as a .npy header.
-    const bytes = copied > SMALL ? copied : 0;
+    const bytes = copied > SMALL_BODY_BYTES ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
     if (release === undefined) return sendLater(get, bytes);
     // Views of the store need the lease until all responses have closed, since the socket may read them late. A body
@@ -85,7 +87,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
 
 /** Waits for the copy budget while holding neither body nor lease, then retries. */
 async function sendLater({ call, store, name }: Get, bytes: number): Promise<void> {
-  const reserved = await call.context.bodies.copies.take(bytes, endOf(call));
+  const reserved = await call.context.bodies.copies.take(bytes, requestSignal(call));
   try {
     await sendObject(call, store, name, reserved);
   } finally {

@@ -1,8 +1,8 @@
 import type { Release } from "../../base/budget.ts";
 import type { ServerContext } from "../context.ts";
 import type { Call } from "../http/router.ts";
-import { jsonOf, SMALL, sendLongJson } from "../http/send.ts";
-import { endOf } from "./call.ts";
+import { jsonOf, SMALL_BODY_BYTES, sendLargeJson } from "../http/send.ts";
+import { requestSignal } from "./call.ts";
 
 type Build<T> = (signal: AbortSignal) => T | Promise<T>;
 
@@ -15,11 +15,11 @@ export function sendReport(call: Call<ServerContext>, build: Build<unknown>): Pr
 export async function sendReportText(call: Call<ServerContext>, build: Build<Uint8Array>): Promise<void> {
   const { response, context } = call;
   const { copies } = context.bodies;
-  const signal = endOf(call);
+  const signal = requestSignal(call);
   let release: Release | undefined;
   try {
     let body: Uint8Array | undefined = await build(signal);
-    const bytes = body.length > SMALL ? body.length : 0;
+    const bytes = body.length > SMALL_BODY_BYTES ? body.length : 0;
     release = copies.tryTake(bytes);
     if (release === undefined) {
       // Drop the body while waiting, so that it can be collected.
@@ -27,7 +27,7 @@ export async function sendReportText(call: Call<ServerContext>, build: Build<Uin
       release = await copies.take(bytes, signal);
       body = await build(signal);
     }
-    await sendLongJson(response, body, context.stalls);
+    await sendLargeJson(response, body, context.stalls);
   } finally {
     release?.();
   }

@@ -18,7 +18,7 @@ function reportRoute(about: string, path: string, build: (call: StoreCall) => un
     path: `/v1/stores/{store}/${path}`,
     about,
     access: "read",
-    answers: { 200: "as JSON" },
+    answers: { 200: "the result, as JSON" },
     handle: call => sendReport(call, () => build(call)),
   };
 }
@@ -29,7 +29,7 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
     path: "/v1/stores",
     about: "Lists the stores of this server, with their size and use.",
     access: "read",
-    answers: { 200: "as JSON" },
+    answers: { 200: "the result, as JSON" },
     handle({ context, response }) {
       const all = [...context.stores.stats()];
       const stores = all.map(([name, { capacity, used, objects, clients, diskBytes }]) => ({
@@ -62,7 +62,8 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/events",
-    about: "Streams the store's events as server-sent events, resuming from Last-Event-ID if given. Missed events are reported as one `gap`.",
+    about:
+      "Streams the store's events as server-sent events, resuming from Last-Event-ID if given. Missed events are reported as one `gap`.",
     access: "read",
     gives: ["text/event-stream"],
     answers: { 200: "the events, until the client closes" },

@@ -3,7 +3,7 @@ import type { ServerContext } from "../context.ts";
 import type { Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 
-const RESPONSES = { 200: "as JSON", 404: "the server runs no tasks for this store" } as const;
+const RESPONSES = { 200: "the result, as JSON", 404: "the server runs no tasks for this store" } as const;
 
 export const TASK_ROUTES: readonly Route<ServerContext>[] = [
   {
@@ -17,7 +17,7 @@ export const TASK_ROUTES: readonly Route<ServerContext>[] = [
       101: "messages about its tasks follow, after `Upgrade: plasmid-rpc`",
       200: "messages about its tasks in the body, without Upgrade",
       400: "the client uses another version of the task protocol",
-      404: ANSWERS[404],
+      404: RESPONSES[404],
     },
     handle: ({ context, path, request, response }) => context.tasks.connect(path.store!, request, response),
   },

@@ -11,7 +11,7 @@ export const CONFIG_VARIABLE = "PLASMID_CONFIG";
 export interface FromFile {
   value: unknown;
   /** The file and the line: `plasmid.toml:3`. */
-  place: string;
+  location: string;
   /** 1-based column; undefined if the line is unknown. */
   column?: number;
 }
@@ -43,7 +43,7 @@ export function readConfigFile(file: string): Map<string, FromFile> {
 }
 
 /** @throws SettingsError for an unknown key, suggesting the closest known one */
-function checkKey(key: string, { place, column }: FromFile): void {
+function checkKey(key: string, { location, column }: FromFile): void {
   const known = SETTINGS.map(({ name }) => name as string);
   if (known.includes(key)) return;
   const nearest = nearestOf(known, key);
@@ -51,7 +51,7 @@ function checkKey(key: string, { place, column }: FromFile): void {
     distance(nearest, key) <= Math.max(2, key.length / 2)
       ? `did you mean "${nearest}"?`
       : `valid keys are ${known.join(", ")}`;
-  const where = column === undefined ? place : `${place}:${column}`;
+  const where = column === undefined ? location : `${location}:${column}`;
   throw new SettingsError(`${where}: unknown key ${JSON.stringify(key)}; ${hint}`);
 }
 
@@ -59,15 +59,15 @@ function checkKey(key: string, { place, column }: FromFile): void {
  * Locates a top-level key, however it is quoted: prepends a definition of the same key, and reads the position from the
  * parser's duplicate-key error.
  */
-function locateKey(file: string, text: string, key: string): Pick<FromFile, "place" | "column"> {
+function locateKey(file: string, text: string, key: string): Pick<FromFile, "location" | "column"> {
   try {
     parse(`${JSON.stringify(key)} = 0\n${text}`);
   } catch (error) {
     if (error instanceof TomlError && error.line > 1) {
-      return { place: `${file}:${error.line - 1}`, column: error.column };
+      return { location: `${file}:${error.line - 1}`, column: error.column };
     }
   }
-  return { place: file };
+  return { location: file };
 }
 
 /**

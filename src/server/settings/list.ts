@@ -8,13 +8,18 @@ export interface Setting {
   /** Placeholder shown in the help, such as SIZE in `--capacity SIZE`. */
   readonly value?: string;
   readonly about: string;
-  readonly usual?: string | boolean | readonly string[];
+  readonly defaultValue?: string | boolean | readonly string[];
   /** Whether a reload applies changes without a restart. */
   readonly reloads?: true;
 }
 
 const DEFINITIONS = [
-  { name: "stores", kind: "list", about: "the stores to serve; positional arguments on the command line", usual: [] },
+  {
+    name: "stores",
+    kind: "list",
+    about: "the stores to serve; positional arguments on the command line",
+    defaultValue: [],
+  },
   {
     name: "capacity",
     kind: "size",
@@ -32,13 +37,13 @@ const DEFINITIONS = [
     kind: "list",
     value: "DIR",
     about: "directory on disk for objects that do not fit in memory; can be repeated",
-    usual: [],
+    defaultValue: [],
   },
   {
     name: "checksum",
     kind: "flag",
     about: "checksum each object in memory, in all clients, to detect corruption",
-    usual: false,
+    defaultValue: false,
   },
   {
     name: "socket",
@@ -55,13 +60,18 @@ const DEFINITIONS = [
   },
   { name: "tls-cert", kind: "text", value: "FILE", about: "TLS certificate for TCP, in PEM format" },
   { name: "tls-key", kind: "text", value: "FILE", about: "private key of the TLS certificate, in PEM format" },
-  { name: "insecure", kind: "flag", about: "allow listening on a non-loopback address without TLS", usual: false },
+  {
+    name: "insecure",
+    kind: "flag",
+    about: "allow listening on a non-loopback address without TLS",
+    defaultValue: false,
+  },
   {
     name: "allow-host",
     kind: "list",
     value: "HOST",
     about: "additional host name that clients may use to reach the server; can be repeated",
-    usual: [],
+    defaultValue: [],
     reloads: true,
   },
   {
@@ -75,7 +85,7 @@ const DEFINITIONS = [
     kind: "text",
     value: "NAME",
     about: "name of the cluster, if several share a directory",
-    usual: "main",
+    defaultValue: "main",
   },
   { name: "cluster-ca", kind: "text", value: "FILE", about: "CA certificate for verifying other nodes, in PEM format" },
   { name: "node-name", kind: "text", value: "NAME", about: "display name of this node (default: the host name)" },
@@ -90,28 +100,28 @@ const DEFINITIONS = [
     kind: "text",
     value: "COUNT",
     about: "number of worker processes per store for running clients' tasks",
-    usual: "0",
+    defaultValue: "0",
   },
   {
     name: "modules",
     kind: "list",
     value: "DIR",
     about: "directory whose modules may define tasks and actors; can be repeated",
-    usual: [],
+    defaultValue: [],
   },
   {
     name: "resources",
     kind: "list",
     value: "NAME=AMOUNT",
     about: "a named resource that tasks share, such as gpu=2; can be repeated",
-    usual: [],
+    defaultValue: [],
   },
   {
     name: "worker-tasks",
     kind: "text",
     value: "COUNT",
     about: "replace a worker after this many tasks; 0: never",
-    usual: "0",
+    defaultValue: "0",
   },
   {
     name: "worker-memory",
@@ -119,46 +129,59 @@ const DEFINITIONS = [
     value: "SIZE",
     about: "replace a worker that uses more than this after a task (default: never)",
   },
-  { name: "allow-code", kind: "flag", about: "also run functions that clients send by value", usual: false },
-  { name: "log", kind: "text", value: "FORMAT", about: "text or json", usual: "text" },
+  { name: "allow-code", kind: "flag", about: "also run functions that clients send by value", defaultValue: false },
+  { name: "log", kind: "text", value: "FORMAT", about: "text or json", defaultValue: "text" },
   {
     name: "spill-from",
     kind: "share",
     value: "PERCENT",
     about: "spill to disk when the store is this full",
-    usual: "80%",
+    defaultValue: "80%",
     reloads: true,
   },
-  { name: "spill-to", kind: "share", value: "PERCENT", about: "stop spilling when usage falls to this level", usual: "70%", reloads: true },
+  {
+    name: "spill-to",
+    kind: "share",
+    value: "PERCENT",
+    about: "stop spilling when usage falls to this level",
+    defaultValue: "70%",
+    reloads: true,
+  },
   {
     name: "check-every",
     kind: "seconds",
     value: "SECONDS",
     about: "interval between consistency checks, which block the store; 0: never",
-    usual: "0",
+    defaultValue: "0",
   },
   {
     name: "max-body",
     kind: "size",
     value: "SIZE",
     about: "largest body that must be decoded; octet streams, .npy files and Arrow streams with a length have no limit",
-    usual: "64MiB",
+    defaultValue: "64MiB",
     reloads: true,
   },
-  { name: "max-connections", kind: "text", value: "COUNT", about: "maximum number of concurrent connections", usual: "20000" },
+  {
+    name: "max-connections",
+    kind: "text",
+    value: "COUNT",
+    about: "maximum number of concurrent connections",
+    defaultValue: "20000",
+  },
   {
     name: "idle-timeout",
     kind: "seconds",
     value: "SECONDS",
     about: "close connections that have been idle this long",
-    usual: "60",
+    defaultValue: "60",
   },
   {
     name: "stall-timeout",
     kind: "seconds",
     value: "SECONDS",
     about: "disconnect clients whose request or response makes almost no progress for this long",
-    usual: "30",
+    defaultValue: "30",
   },
 ] as const satisfies readonly Setting[];
 

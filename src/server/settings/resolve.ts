@@ -71,8 +71,8 @@ export function collectSettings(
       given.set(setting.name, { value: options[setting.name], from: optionOf(setting) });
     else if (environment[variable])
       given.set(setting.name, { value: parseVariable(setting, environment[variable]), from: variable });
-    else if (inFile !== undefined) given.set(setting.name, { value: inFile.value, from: inFile.place });
-    else given.set(setting.name, { value: setting.usual, from: "default" });
+    else if (inFile !== undefined) given.set(setting.name, { value: inFile.value, from: inFile.location });
+    else given.set(setting.name, { value: setting.defaultValue, from: "default" });
   }
   return given;
 }
@@ -148,8 +148,7 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   if (settings.log !== "text" && settings.log !== "json")
     fail(`${from("log")} is "${settings.log}": expected text or json`);
   if (settings.spillTo >= settings.spillFrom) fail(`${from("spill-to")} must be smaller than ${from("spill-from")}`);
-  if (Boolean(settings.tlsCert) !== Boolean(settings.tlsKey))
-    fail("tls-cert and tls-key must be set together");
+  if (Boolean(settings.tlsCert) !== Boolean(settings.tlsKey)) fail("tls-cert and tls-key must be set together");
   settings.maxConnections = Number(settings.maxConnections);
   if (!isIntegerIn(settings.maxConnections, 1)) fail(`${from("max-connections")} must be a positive integer`);
   settings.workers = Number(settings.workers);
@@ -213,7 +212,7 @@ function formatValue(value: unknown): string {
 }
 
 /** Copies the reloadable settings from `next` to `current`. Returns the names of the other settings that changed. */
-export function takeSettings(current: ServeSettings, next: ServeSettings): SettingName[] {
+export function applyReloadable(current: ServeSettings, next: ServeSettings): SettingName[] {
   const valueIn = (settings: ServeSettings, setting: Setting) => settings[keyOf(setting) as keyof ServeSettings];
   const different = SETTINGS.filter(setting => !Bun.deepEquals(valueIn(current, setting), valueIn(next, setting)));
   const reloadable = different.filter(({ reloads }) => reloads);

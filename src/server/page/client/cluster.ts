@@ -54,7 +54,8 @@ class TransferRates {
 export function holdersOf(ref: string, signal: AbortSignal): HTMLElement {
   const list = el("div", {}, "Loading…");
   get<ClusterNode[]>(`v1/cluster/objects?ref=${encodeURIComponent(ref)}`, signal).then(
-    nodes => list.replaceChildren(nodes.length === 0 ? "No live node holds this object." : nodes.map(nameOf).join(", ")),
+    nodes =>
+      list.replaceChildren(nodes.length === 0 ? "No live node holds this object." : nodes.map(nameOf).join(", ")),
     error => signal.aborted || list.replaceChildren(failure(error)),
   );
   return list;
@@ -89,13 +90,13 @@ function finder(signal: AbortSignal): HTMLElement {
 export const cluster: View = {
   id: "cluster",
   title: "Cluster",
-  draw({ place, signal }) {
+  draw({ container, signal }) {
     const top = el("div", {}, el("p", {}, "Loading…"));
     const list = table("Nodes", COLUMNS, []);
     list.classList.add("nodes");
     const body = list.querySelector("tbody")!;
     const rates = new TransferRates();
-    place.append(top, el("h2", {}, "Nodes"), list, finder(signal));
+    container.append(top, el("h2", {}, "Nodes"), list, finder(signal));
     void repeat(POLL_MS, signal, async () => {
       try {
         const found = await get<Cluster>("v1/cluster", signal);

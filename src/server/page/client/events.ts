@@ -37,7 +37,7 @@ function cellsOf(
 export const events: View = {
   id: "events",
   title: "Events",
-  draw({ store, place, signal }) {
+  draw({ store, container, signal }) {
     const list = table("Events, newest first", ["Time", "Event", "Object", "Size", "Process"], []);
     const body = list.querySelector("tbody")!;
     list.classList.add("events");
@@ -87,7 +87,7 @@ export const events: View = {
         status.textContent = "Paused. The server buffers new events for a short time.";
       }
     });
-    place.append(el("div", { class: "fields" }, pause), status, list);
+    container.append(el("div", { class: "fields" }, pause), status, list);
     void read();
   },
 };

@@ -17,7 +17,7 @@ const IN_NAVIGATION: readonly View[] = [overview, objects, processes, events];
 const VIEWS: readonly View[] = [...IN_NAVIGATION, tasks, cluster, object];
 
 const nav = document.getElementById("nav")!;
-const place = document.getElementById("view")!;
+const container = document.getElementById("view")!;
 const chooser = document.getElementById("stores")!;
 const select = chooser.querySelector("select")!;
 
@@ -72,14 +72,14 @@ async function show(): Promise<void> {
   nav.replaceChildren(...links);
   // On a phone, only some of the links fit on screen.
   nav.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
-  place.replaceChildren();
+  container.replaceChildren();
   // Move screen readers to the new view, except on first load, when they start from the top.
-  if (!isFirst) place.focus();
+  if (!isFirst) container.focus();
   isFirst = false;
   try {
-    await view.draw({ store, query, place, sampler: samplerOf(store), isNode, signal });
+    await view.draw({ store, query, container, sampler: samplerOf(store), isNode, signal });
   } catch (error) {
-    if (!signal.aborted) place.replaceChildren(failure(error));
+    if (!signal.aborted) container.replaceChildren(failure(error));
   }
 }
 
@@ -100,7 +100,7 @@ async function start(): Promise<void> {
     hasTasks = found.some(store => store.hasTasks);
   } catch (error) {
     // A 401 fires SIGNED_OUT, whose handler below asks for a token.
-    if (!(error instanceof ApiError && error.status === 401)) place.replaceChildren(failure(error));
+    if (!(error instanceof ApiError && error.status === 401)) container.replaceChildren(failure(error));
     return;
   }
   select.replaceChildren(...stores.map(name => el("option", { value: name }, name)));
@@ -113,8 +113,8 @@ addEventListener(SIGNED_OUT, () => {
   if (document.getElementById("token") !== null) return;
   const hadToken = stores.length > 0 || sessionStorage.length > 0;
   stop();
-  signIn(place, hadToken ? "The server does not accept the token." : "", () => {
-    place.replaceChildren();
+  signIn(container, hadToken ? "The server does not accept the token." : "", () => {
+    container.replaceChildren();
     void start();
   });
 });
@@ -127,6 +127,6 @@ select.addEventListener("change", () => {
 document.getElementById("skip")!.addEventListener("click", event => {
   // Don't change the URL hash, which identifies the view.
   event.preventDefault();
-  place.focus();
+  container.focus();
 });
 void start();

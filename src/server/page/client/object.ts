@@ -6,7 +6,7 @@ import { button, el, facts, failure, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
 import { bytesText, countText } from "./units.ts";
 import { valueElements } from "./value.ts";
-import { addressOf, type Shown, type View } from "./view.ts";
+import { addressOf, type View, type ViewContext } from "./view.ts";
 
 const KINDS: Record<string, string> = {
   lease: "leases",
@@ -21,13 +21,13 @@ const MAX_LINKS = 50;
 export const object: View = {
   id: "object",
   title: "Object",
-  async draw(shown) {
-    await show(shown, false);
+  async draw(context) {
+    await show(context, false);
   },
 };
 
-async function show(shown: Shown, restore: boolean): Promise<void> {
-  const { place, store, query, isNode, signal } = shown;
+async function show(context: ViewContext, restore: boolean): Promise<void> {
+  const { container, store, query, isNode, signal } = context;
   const name = query.get("name") ?? "";
   const path = storePath(store, "preview", { name, ...(restore && { restore: "true" }) });
   const [details, { processes }] = await Promise.all([
@@ -36,8 +36,11 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
   ]);
   const { object, holders, contains, containedIn, value } = details;
   const commands = new Map(processes.map(({ pid, command }) => [pid, command ?? "unknown"]));
-  const more = button("Load from disk", () => void show(shown, true).catch(error => place.append(failure(error))));
-  place.replaceChildren(
+  const more = button(
+    "Load from disk",
+    () => void show(context, true).catch(error => container.append(failure(error))),
+  );
+  container.replaceChildren(
     el("h2", { class: "name" }, titleOf(object)),
     facts({
       Size:
@@ -48,7 +51,7 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
       ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
-    actions(shown, object),
+    actions(context, object),
     el("h2", {}, "Value"),
     ...valueElements(store, value),
     ...(value.kind === "on-disk" ? [more] : []),
@@ -73,23 +76,24 @@ async function show(shown: Shown, restore: boolean): Promise<void> {
 }
 
 function withoutSite(): HTMLElement {
-  const text = "The call site is unknown. It is available while the process that created the object has the store open with ";
+  const text =
+    "The call site is unknown. It is available while the process that created the object has the store open with ";
   return el("p", {}, text, el("code", {}, "callSites: true"), ".");
 }
 
 /** Links to related objects. `objects` may be a subset of the `count` that exist. */
 function related(store: string, title: string, objects: readonly Related[], count: number): HTMLElement[] {
   if (objects.length === 0) return [];
-  const shown = objects.slice(0, MAX_LINKS);
-  const items = shown.map(each =>
+  const listed = objects.slice(0, MAX_LINKS);
+  const items = listed.map(each =>
     el("li", {}, el("a", { href: addressOf(store, "object", { name: each.ref }) }, titleOf(each))),
   );
-  if (count > shown.length) items.push(el("li", {}, `${countText(count - shown.length)} more`));
+  if (count > listed.length) items.push(el("li", {}, `${countText(count - listed.length)} more`));
   return [el("h2", {}, title), el("ul", { class: "refs" }, ...items)];
 }
 
-function actions(shown: Shown, row: ObjectRow): HTMLElement {
-  const { store, place } = shown;
+function actions(context: ViewContext, row: ObjectRow): HTMLElement {
+  const { store, container } = context;
   const status = el("div", { role: "status" });
   const run = async (question: string, about: string, action: string, method: string, rest: string) => {
     if (!(await confirmed(question, about, action))) return false;
@@ -105,7 +109,7 @@ function actions(shown: Shown, row: ObjectRow): HTMLElement {
   };
   const unpin = async () => {
     const about = "Without a pin, the store may evict the object when it needs the space.";
-    if (await run(`Unpin ${titleOf(row)}?`, about, "Unpin", "POST", "objects/unpin")) await show(shown, false);
+    if (await run(`Unpin ${titleOf(row)}?`, about, "Unpin", "POST", "objects/unpin")) await show(context, false);
   };
   const evict = async () => {
     const isHeld = reasonsOf(row) !== "nothing";
@@ -113,18 +117,18 @@ function actions(shown: Shown, row: ObjectRow): HTMLElement {
       ? "The object will be spilled to disk. The next read waits until it is restored."
       : "The object is unreferenced, so it will be removed from the store permanently.";
     if (!(await run(`Evict ${titleOf(row)}?`, about, "Evict", "POST", "objects/evict"))) return;
-    if (isHeld) await show(shown, false);
+    if (isHeld) await show(context, false);
     else showRemoved("was evicted");
   };
   const showRemoved = (state: string) => {
     const back = el("a", { href: addressOf(store, "objects") }, "Back to objects");
-    place.replaceChildren(el("p", { role: "status" }, `${titleOf(row)} ${state}. `, back));
+    container.replaceChildren(el("p", { role: "status" }, `${titleOf(row)} ${state}. `, back));
   };
   const free = async () => {
     const about = "The object will be removed permanently. Existing views remain valid.";
     if (await run(`Free ${titleOf(row)}?`, about, "Free", "DELETE", "objects")) showRemoved("was freed");
   };
-  const refresh = () => void show(shown, false).catch(error => status.replaceChildren(failure(error)));
+  const refresh = () => void show(context, false).catch(error => status.replaceChildren(failure(error)));
   return el(
     "div",
     {},

@@ -2,7 +2,7 @@ import { get, storePath } from "./api.ts";
 import type { ObjectPage, ObjectRow, StructureName } from "./data.ts";
 import { button, el, failure } from "./elements.ts";
 import { ageText, bytesText, countText, plural } from "./units.ts";
-import { addressOf, type Shown, type View } from "./view.ts";
+import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
 
 /** A small first page loads quickly; larger later pages need fewer requests. */
@@ -29,7 +29,7 @@ export function titleOf({ name, ref, structure }: { name?: string; ref?: string;
   return name ?? (ref === undefined ? "" : `${ref.slice(0, 16)}…`);
 }
 
-function tableOf({ store, signal }: Shown, prefix: string, sort: string, status: HTMLElement): HTMLElement {
+function tableOf({ store, signal }: ViewContext, prefix: string, sort: string, status: HTMLElement): HTMLElement {
   let cursor: string | undefined;
   const windowTable = new WindowTable<ObjectRow>({
     name: "Objects",
@@ -64,8 +64,8 @@ function tableOf({ store, signal }: Shown, prefix: string, sort: string, status:
 export const objects: View = {
   id: "objects",
   title: "Objects",
-  draw(shown) {
-    const { place, query, store } = shown;
+  draw(context) {
+    const { container, query, store } = context;
     const search = el("input", { type: "search", id: "prefix", value: query.get("prefix") ?? "", autocomplete: "off" });
     const order = el("select", { id: "sort" });
     for (const [value, text] of Object.entries(ORDERS)) order.append(el("option", { value }, text));
@@ -75,7 +75,7 @@ export const objects: View = {
     const load = () => {
       // replaceState doesn't redraw the view, so the search field keeps the focus.
       history.replaceState(null, "", addressOf(store, "objects", { prefix: search.value, sort: order.value }));
-      list.replaceChildren(tableOf(shown, search.value, order.value, status));
+      list.replaceChildren(tableOf(context, search.value, order.value, status));
     };
     let timer = 0;
     search.addEventListener("input", () => {
@@ -90,7 +90,7 @@ export const objects: View = {
       el("label", {}, "Order ", order),
       button("Refresh", load),
     );
-    place.append(fields, status, list);
+    container.append(fields, status, list);
     load();
   },
 };

@@ -47,11 +47,11 @@ function summary(stats: Stats): HTMLElement {
 export const overview: View = {
   id: "overview",
   title: "Overview",
-  draw({ place, store, sampler, signal }) {
+  draw({ container, store, sampler, signal }) {
     const drawn = charts();
     const heap = new HeapPicture(store, signal);
     const top = el("div", {}, el("p", {}, "Loading…"));
-    place.append(top, el("div", { class: "charts" }, ...drawn.map(({ element }) => element), heap.element));
+    container.append(top, el("div", { class: "charts" }, ...drawn.map(({ element }) => element), heap.element));
     signal.addEventListener("abort", () => {
       for (const chart of drawn) chart.destroy();
     });

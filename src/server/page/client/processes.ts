@@ -25,13 +25,17 @@ function rowOf({ pid, command, isServer, waitsFor, ...held }: Process): string[]
 export const processes: View = {
   id: "processes",
   title: "Processes",
-  draw({ store, place, signal }) {
+  draw({ store, container, signal }) {
     const list = table("Processes", ["Process", "Leases", "Refs", "Drafts", "Waiting for", "Command"], []);
     list.classList.add("processes");
     const body = list.querySelector("tbody")!;
     const status = el("div");
-    place.append(
-      el("p", { class: "caption" }, "Processes that have the store open, what they hold, and what they are waiting for."),
+    container.append(
+      el(
+        "p",
+        { class: "caption" },
+        "Processes that have the store open, what they hold, and what they are waiting for.",
+      ),
       status,
       list,
     );

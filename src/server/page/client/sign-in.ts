@@ -2,7 +2,7 @@ import { useToken } from "./api.ts";
 import { el } from "./elements.ts";
 
 /** Shows the token form, and calls `done` once it is submitted. */
-export function signIn(place: HTMLElement, reason: string, done: () => void): void {
+export function signIn(container: HTMLElement, reason: string, done: () => void): void {
   const input = el("input", { type: "password", id: "token", autocomplete: "off", required: "", spellcheck: "false" });
   const form = el(
     "form",
@@ -20,6 +20,6 @@ export function signIn(place: HTMLElement, reason: string, done: () => void): vo
     useToken(input.value.trim().replace(/^(read|write)\s+/, ""));
     done();
   });
-  place.replaceChildren(form);
+  container.replaceChildren(form);
   input.focus();
 }

@@ -104,14 +104,14 @@ function drawReport({ waiting, running, done, failed, workers, tasks: found, act
 export const tasks: View = {
   id: "tasks",
   title: "Tasks",
-  draw({ store, place, signal }) {
+  draw({ store, container, signal }) {
     const status = el("div");
     const picture = el("div");
     const report = el("div", {}, el("p", {}, "Loading…"));
     const save = button("Save the trace", () => {
       download(store, signal).catch(error => signal.aborted || status.replaceChildren(failure(error)));
     });
-    place.append(status, picture, save, report);
+    container.append(status, picture, save, report);
     void repeat(POLL_MS, signal, async () => {
       try {
         const [found, spans] = await Promise.all([

@@ -1,10 +1,10 @@
 import type { Sampler } from "./sampler.ts";
 
 /** What a view needs to draw itself. */
-export interface Shown {
+export interface ViewContext {
   store: string;
   query: URLSearchParams;
-  place: HTMLElement;
+  container: HTMLElement;
   sampler: Sampler;
   /** Whether the store belongs to a cluster. */
   isNode: boolean;
@@ -16,7 +16,7 @@ export interface Shown {
 export interface View {
   id: string;
   title: string;
-  draw(shown: Shown): void | Promise<void>;
+  draw(context: ViewContext): void | Promise<void>;
 }
 
 export function addressOf(store: string, view: string, query: Record<string, string> = {}): string {
