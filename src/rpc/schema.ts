@@ -6,6 +6,14 @@ export type Schema<T> = (value: unknown) => value is T;
 /** One schema per key, so the compiler rejects a set that misses a field or a message. */
 export type Schemas<T> = { readonly [Key in keyof T]-?: Schema<T[Key]> };
 
+/** The type that a schema accepts. */
+export type Infer<S> = S extends Schema<infer T> ? T : never;
+
+/** The type that an object schema accepts, with read-only fields. Those that may be undefined are optional. */
+export type Shape<S, T = Infer<S>> = Readonly<
+  Partial<T> & { [K in keyof T as undefined extends T[K] ? never : K]: T[K] }
+>;
+
 export const anything = (_: unknown): _ is unknown => true;
 export const absent = (value: unknown) => value === undefined;
 export const string = (value: unknown) => typeof value === "string";

@@ -14,98 +14,68 @@ export const REMOTE_WORDS = 7;
 /** 32-bit words in a ref whose node is implied by the message: slot and id. */
 export const REF_WORDS = 5;
 
-/** The reply for one ref. */
-export type ObjectAnswer =
-  | { state: "freed" | "lost" | "unsealed" }
-  /** The node has the object but cannot read it. */
-  | { state: "failed"; reason: string }
-  | {
-      state: "sealed";
-      /** Bytes of the encoded value. */
-      inband: number;
-      /** The lengths of the buffers. */
-      buffers: number[];
-      /** The refs that the value contains, seven words each. */
-      references: Uint32Array;
-      /** The encoded value and the buffers, if they are small. */
-      payload?: Uint8Array;
-    };
-
-/** Replies for many refs. Small objects without buffers or refs are packed: a record each would outweigh their bytes. */
-export interface PackedAnswers {
-  /** For each ref, the length of its encoded value in `payload`, or -1 if its reply is the next entry of `objects`. */
-  small: Int32Array;
-  payload: Uint8Array;
-  objects: ObjectAnswer[];
-}
-
-/** `POST /v1/cluster/objects`: the sender holds references to these objects from now on. */
-export interface ObjectsRequest {
-  refs: Uint32Array;
-  /** Sequence number of the sender's request. */
-  at: number;
-}
-
-/** `POST /v1/cluster/references`: refs to objects on the receiving node, five words each. */
-export interface ReferencesRequest {
-  /** Sequence number of the sender's request. */
-  at: number;
-  /** True if `add` and `cache` list all of the sender's refs. */
-  whole: boolean;
-  /** Objects that the sender needs. */
-  add: Uint32Array;
-  /** Objects of which the sender has only evictable copies. It wants to be notified when they are freed. */
-  cache: Uint32Array;
-  drop: Uint32Array;
-  /** Objects that the sender has freed cluster-wide. */
-  free: Uint32Array;
-}
-
-/** `POST /v1/cluster/freed` and `/v1/cluster/ready`: the sender's objects that were freed or sealed, five words each. */
-export interface RefsMessage {
-  refs: Uint32Array;
-}
-
 const isRefs = (words: number) =>
-  is.where(is.instanceOf(Uint32Array), ({ length }) => length % words === 0 && length / words <= MAX_REFS);
+  is.where(is.instanceOf<Uint32Array>(Uint32Array), ({ length }) => length % words === 0 && length / words <= MAX_REFS);
 const refs = isRefs(REF_WORDS);
 
-export const checkObjectsRequest = validator(
-  "a request for objects",
-  is.object<ObjectsRequest>({ refs, at: is.count }),
-);
+const isSealed = is.object({
+  state: is.oneOf("sealed"),
+  /** Bytes of the encoded value. */
+  inband: is.count,
+  /** The lengths of the buffers. */
+  buffers: is.array(is.count),
+  /** The refs that the value contains, seven words each. */
+  references: isRefs(REMOTE_WORDS),
+  /** The encoded value and the buffers, if they are small. */
+  payload: is.optional(is.instanceOf<Uint8Array>(Uint8Array)),
+});
 
-export const checkReferencesRequest = validator(
-  "an update of references",
-  is.object<ReferencesRequest>({ at: is.count, whole: is.boolean, add: refs, cache: refs, drop: refs, free: refs }),
-);
-
-export const checkRefsMessage = validator("a list of refs", is.object<RefsMessage>({ refs }));
-
+/** The reply for one ref. `failed` means that the node has the object but cannot read it. */
+export type ObjectAnswer =
+  | is.Shape<typeof isSealed>
+  | { state: "freed" | "lost" | "unsealed" }
+  | { state: "failed"; reason: string };
 const isObjectAnswer = is.union<ObjectAnswer>(
   is.where(
-    is.object<Extract<ObjectAnswer, { state: "sealed" }>>({
-      state: is.oneOf("sealed"),
-      inband: is.count,
-      buffers: is.array(is.count),
-      references: isRefs(REMOTE_WORDS),
-      payload: is.optional(is.instanceOf(Uint8Array)),
-    }),
-    ({ inband, buffers, payload }) =>
-      payload === undefined || payload.length === buffers.reduce((sum, length) => sum + length, inband),
+    isSealed,
+    ({ inband, buffers, payload }) => !payload || payload.length === buffers.reduce((a, b) => a + b, inband),
   ),
   is.object({ state: is.oneOf("freed", "lost", "unsealed") }),
   is.object({ state: is.oneOf("failed"), reason: is.string }),
 );
 
-const checkPackedAnswers = validator(
-  "descriptions of objects",
-  is.object<PackedAnswers>({
-    small: is.instanceOf(Int32Array),
-    payload: is.instanceOf(Uint8Array),
-    objects: is.array(isObjectAnswer),
-  }),
-);
+/** Replies for many refs. Small objects without buffers or refs are packed: a record each would outweigh their bytes. */
+export type PackedAnswers = is.Shape<typeof isPackedAnswers>;
+const isPackedAnswers = is.object({
+  /** For each ref, the length of its encoded value in `payload`, or -1 if its reply is the next entry of `objects`. */
+  small: is.instanceOf<Int32Array>(Int32Array),
+  payload: is.instanceOf<Uint8Array>(Uint8Array),
+  objects: is.array(isObjectAnswer),
+});
+const checkPackedAnswers = validator("descriptions of objects", isPackedAnswers);
+
+/** `POST /v1/cluster/references`: refs to objects on the receiving node, five words each. */
+export type ReferencesRequest = is.Shape<typeof isReferencesRequest>;
+const isReferencesRequest = is.object({
+  /** Sequence number of the sender's request. */
+  at: is.count,
+  /** True if `add` and `cache` list all of the sender's refs. */
+  whole: is.boolean,
+  /** Objects that the sender needs. */
+  add: refs,
+  /** Objects of which the sender has only evictable copies. It wants to be notified when they are freed. */
+  cache: refs,
+  drop: refs,
+  /** Objects that the sender has freed cluster-wide. */
+  free: refs,
+});
+export const checkReferencesRequest = validator("an update of references", isReferencesRequest);
+
+/** `POST /v1/cluster/objects`: the sender holds references to these objects from now on. `at` is a sequence number. */
+export const checkObjectsRequest = validator("a request for objects", is.object({ refs, at: is.count }));
+
+/** `POST /v1/cluster/freed` and `/v1/cluster/ready`: the sender's objects that were freed or sealed, five words each. */
+export const checkRefsMessage = validator("a list of refs", is.object({ refs }));
 
 /** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */
 export function refsOf(node: string, remotes: Uint32Array): Uint32Array {

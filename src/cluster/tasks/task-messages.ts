@@ -2,8 +2,6 @@
 
 import * as is from "../../rpc/schema.ts";
 import { isJobOptions } from "../../tasks/link/schemas.ts";
-import type { JobOptions } from "../../tasks/protocol/job-options.ts";
-import type { Printed } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
 
 /** A message's path is its tag. */
@@ -34,90 +32,34 @@ export const TaskPath = {
 
 export const ASK_LOAD = "load";
 
+const isStrings = is.array(is.string);
+const isNumbers = is.array(is.count);
+
 /** Worker counts of a node. */
-export interface Load {
+export type Load = is.Shape<typeof isLoad>;
+const isLoad = is.object({
   /** 0 while the node accepts no tasks from other nodes. */
-  readonly workers: number;
+  workers: is.count,
   /** Workers that could start a task now. */
-  readonly free: number;
+  free: is.count,
   /** Workers that have been free for a while. */
-  readonly idle: number;
-}
+  idle: is.count,
+});
 
 /** A batch of items about one host's calls. `epoch` changes when the host restarts, so call numbers stay unique. */
 export interface CallsOf<Part> {
   readonly epoch: string;
   readonly parts: readonly Part[];
 }
+const isCallsOf = <Part>(part: is.Schema<Part>) => is.object({ epoch: is.string, parts: is.array(part) });
 
 /** A task call that is forwarded to another node. */
-export interface SentCall {
+export type SentCall = is.Shape<typeof isSentCall>;
+const isSentCall = is.object({
   /** The sender's number for the call. */
-  readonly number: number;
-  readonly module: string;
-  /** Hash of the source of the module and its imports. */
-  readonly version: string;
-  readonly task: string;
-  readonly code: boolean;
-  readonly each: boolean;
-  readonly stream: boolean;
-  readonly args: string;
-  readonly results: readonly string[];
-  readonly needs: readonly string[];
-  readonly options: JobOptions;
-  /** The sender's number for the client that submitted the call. Default: 0, which all actors share. */
-  readonly program?: number;
-  /** Ref to a bundle of the module and its imports. Sent after the reply "unknown". */
-  readonly bundleRef?: string;
-}
-
-/** A call of an actor that lives on the receiver. */
-export interface SentActorCall {
-  readonly number: number;
-  readonly actor: number;
-  readonly method: string;
-  readonly args: string;
-  readonly result: string;
-}
-
-/**
- * The reply to each call.
- * - `unknown`: the node lacks this version of the module, but would accept a bundle.
- * - `refused`: it will not run the module.
- * - `lacking`: it has too few workers or resources.
- * - `absent`: it accepts no tasks right now, because it cannot reach the directory or is stopping.
- */
-export type Reply = "taken" | "unknown" | "refused" | "lacking" | "absent";
-
-/** A finished call. */
-export interface DoneCall {
-  readonly number: number;
-  /** The slots of the results on the node that ran the call. */
-  readonly slots: readonly number[];
-  readonly hasFailed?: boolean;
-}
-
-/** Console output for a client of the receiver. */
-export interface SentLines extends Printed {
-  readonly program: number;
-}
-
-/** Finished calls and console output, sent back to the node that forwarded the calls. */
-export interface DoneCalls extends CallsOf<DoneCall> {
-  readonly lines?: readonly SentLines[];
-}
-
-/** The state of a call on the node that it was forwarded to. */
-export type CallState = "running" | "unknown" | DoneCall;
-
-const isStrings = is.array(is.string);
-const isNumbers = is.array(is.count);
-const isCallsOf = <Part>(part: is.Schema<Part>) =>
-  is.object<CallsOf<Part>>({ epoch: is.string, parts: is.array(part) });
-
-const isSentCall = is.object<SentCall>({
   number: is.count,
   module: is.string,
+  /** Hash of the source of the module and its imports. */
   version: is.string,
   task: is.string,
   code: is.boolean,
@@ -127,11 +69,48 @@ const isSentCall = is.object<SentCall>({
   results: is.array(is.string, 1),
   needs: isStrings,
   options: isJobOptions,
+  /** The sender's number for the client that submitted the call. Default: 0, which all actors share. */
   program: is.optional(is.count),
+  /** Ref to a bundle of the module and its imports. Sent after the reply "unknown". */
   bundleRef: is.optional(is.string),
 });
 
-const isDoneCall = is.object<DoneCall>({ number: is.count, slots: isNumbers, hasFailed: is.optional(is.boolean) });
+/** A call of an actor that lives on the receiver. */
+export type SentActorCall = is.Shape<typeof isActorCall>;
+const isActorCall = is.object({
+  number: is.count,
+  actor: is.count,
+  method: is.string,
+  args: is.string,
+  result: is.string,
+});
+
+/**
+ * The reply to each forwarded call.
+ * - `unknown`: the node lacks this version of the module, and would accept a bundle.
+ * - `refused`: the node will never run the module.
+ * - `lacking`: the node has too few workers or resources.
+ * - `absent`: the node accepts no tasks for now, because it has lost the cluster directory or is stopping.
+ */
+export type Reply = is.Infer<typeof isReply>;
+const isReply = is.oneOf("taken", "unknown", "refused", "lacking", "absent");
+
+/** A finished call. `slots` are those of its results on the node that ran it. */
+export type DoneCall = is.Shape<typeof isDoneCall>;
+const isDoneCall = is.object({ number: is.count, slots: isNumbers, hasFailed: is.optional(is.boolean) });
+
+/** Console output for a client of the receiver. */
+export type SentLines = is.Shape<typeof isLines>;
+const isLines = is.object({ program: is.count, printed: is.string, isError: is.boolean });
+
+/** Finished calls and console output, sent back to the node that forwarded the calls. */
+export interface DoneCalls extends CallsOf<DoneCall> {
+  readonly lines?: readonly SentLines[];
+}
+
+/** The state of a call on the node that it was forwarded to. */
+export type CallState = "running" | "unknown" | DoneCall;
+const isCallState = is.union<CallState>(is.oneOf("running", "unknown"), isDoneCall);
 
 const REQUEST_SCHEMAS = {
   [TaskPath.IDLE]: is.anything,
@@ -140,16 +119,14 @@ const REQUEST_SCHEMAS = {
   [TaskPath.DONE]: is.object<DoneCalls>({
     epoch: is.string,
     parts: is.array(isDoneCall),
-    lines: is.optional(is.array(is.object({ program: is.count, printed: is.string, isError: is.boolean }))),
+    lines: is.optional(is.array(isLines)),
   }),
   [TaskPath.STATES]: isCallsOf(is.count),
   [TaskPath.CANCEL]: isCallsOf(is.count),
   [TaskPath.ENDED]: isCallsOf(is.count),
   [TaskPath.GATE]: is.object({ gate: is.string, goesOn: is.boolean }),
   [TaskPath.FIND_ACTOR]: isStrings,
-  [TaskPath.CALL_ACTOR]: isCallsOf<SentActorCall>(
-    is.object({ number: is.count, actor: is.count, method: is.string, args: is.string, result: is.string }),
-  ),
+  [TaskPath.CALL_ACTOR]: isCallsOf(isActorCall),
   [TaskPath.END_ACTOR]: isNumbers,
   [TaskPath.KEEP]: isStrings,
 };
@@ -157,9 +134,7 @@ const REQUEST_SCHEMAS = {
 export type TaskPath = (typeof TaskPath)[keyof typeof TaskPath];
 
 /** The type of the request for each path. */
-export type TaskRequests = {
-  [Path in TaskPath]: (typeof REQUEST_SCHEMAS)[Path] extends is.Schema<infer T> ? T : never;
-};
+export type TaskRequests = { [Path in TaskPath]: is.Infer<(typeof REQUEST_SCHEMAS)[Path]> };
 
 /** @throws ClusterProtocolError */
 export function checkRequest<Path extends TaskPath>(path: Path, message: unknown): TaskRequests[Path] {
@@ -167,20 +142,10 @@ export function checkRequest<Path extends TaskPath>(path: Path, message: unknown
 }
 
 export const checkNumbers = validator("a list of numbers", isNumbers);
-
 export const checkStrings = validator("a list of strings", isStrings);
-
-export const checkReplies = validator<Reply[]>(
-  "replies to calls",
-  is.array(is.oneOf("taken", "unknown", "refused", "lacking", "absent")),
-);
-
-export const checkStates = validator(
-  "states of calls",
-  is.array(is.union<CallState>(is.oneOf("running", "unknown"), isDoneCall)),
-);
-
-const checkCounts = validator("worker counts", is.object<Load>({ workers: is.count, free: is.count, idle: is.count }));
+export const checkReplies = validator("replies to calls", is.array(isReply));
+export const checkStates = validator("states of calls", is.array(isCallState));
+const checkCounts = validator("worker counts", isLoad);
 
 /** An older server reports only its number of idle workers. @throws ClusterProtocolError */
 export function checkLoad(message: unknown): Load {
