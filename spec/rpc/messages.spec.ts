@@ -4,7 +4,7 @@ import { ClusterProtocolError } from "../../src/cluster/objects/protocol-error.t
 import { checkLoad, checkRequest, TaskPath } from "../../src/cluster/tasks/task-messages.ts";
 import { dispatcher } from "../../src/rpc/dispatch.ts";
 import { readJsonLines } from "../../src/rpc/json-lines.ts";
-import { isClientRequest } from "../../src/tasks/link/schemas.ts";
+import { isClientRequest } from "../../src/tasks/protocol/messages.ts";
 
 const REF = [1, 2, 3, 4, -5];
 const CALL = { module: "m", task: "t", args: REF, results: [REF], options: { idempotent: false, retries: 0 } };

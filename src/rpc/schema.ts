@@ -14,7 +14,10 @@ export type Shape<S, T = Infer<S>> = Readonly<
   Partial<T> & { [K in keyof T as undefined extends T[K] ? never : K]: T[K] }
 >;
 
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
+
 export const anything = (_: unknown): _ is unknown => true;
+export const never = (_: unknown): _ is never => false;
 export const absent = (value: unknown) => value === undefined;
 export const string = (value: unknown) => typeof value === "string";
 export const boolean = (value: unknown) => typeof value === "boolean";
@@ -64,8 +67,4 @@ export function object<T>(fields: Schemas<T>): Schema<T> {
 export function tagged<Table extends MessageTable<Table>>(schemas: Schemas<Table>): Schema<Message<Table>> {
   const byTag = new Map(Object.entries<Schema<unknown>>(schemas));
   return (value): value is Message<Table> => isObject(value) && lookUpTag(byTag, value)?.(value) === true;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null;
 }

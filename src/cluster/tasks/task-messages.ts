@@ -1,7 +1,7 @@
 /** Messages about tasks between the servers of a cluster. Refs are sent as strings, which include the object's node. */
 
 import * as is from "../../rpc/schema.ts";
-import { isJobOptions } from "../../tasks/link/schemas.ts";
+import { isJobOptions } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
 
 /** A message's path is its tag. */

@@ -15,6 +15,7 @@ import { nodeOf } from "./call.ts";
 type NodeCall = Call<ServerContext>;
 
 const MESSAGE = ["application/octet-stream"] as const;
+const POST = { method: "POST", access: null, accepts: MESSAGE, gives: MESSAGE } as const;
 
 const MAX_HELLO_BYTES = 4096;
 
@@ -70,12 +71,9 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
 
 const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
   ([path, { about, answer }]): Route<ServerContext> => ({
-    method: "POST",
+    ...POST,
     path,
     about,
-    access: null,
-    accepts: MESSAGE,
-    gives: MESSAGE,
     answers: RESPONSES,
     async handle(call) {
       const { request, response, context } = call;
@@ -132,24 +130,18 @@ async function sendPayload(call: NodeCall): Promise<void> {
 /** Routes for other nodes. Each request is signed with the cluster's secret, so no token is needed. */
 export const NODE_ROUTES: readonly Route<ServerContext>[] = [
   {
-    method: "POST",
+    ...POST,
     path: HELLO_PATH,
     about: "Authenticates a peer.",
-    access: null,
-    accepts: MESSAGE,
-    gives: MESSAGE,
     answers: { 200: "a session", 401: "the node does not have the cluster's secret" },
     handle: hello,
   },
   ...MESSAGE_ROUTES,
   {
-    method: "POST",
+    ...POST,
     path: CHANNEL_PATH,
     about:
       "Opens a channel that carries another node's signed messages and their replies, until either side closes it.",
-    access: null,
-    accepts: MESSAGE,
-    gives: MESSAGE,
     answers: {
       101: "signed frames follow, after `Upgrade: plasmid-rpc`",
       200: "signed frames in the body, without Upgrade",

@@ -2,8 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { accept } from "../../rpc/accept.ts";
 import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
-import { isClientRequest } from "../../tasks/link/schemas.ts";
-import { PROTOCOL_HEADER, TASK_PROTOCOL, UNDECLARED_PROTOCOL } from "../../tasks/protocol/messages.ts";
+import { isClientRequest, PROTOCOL_HEADER, TASK_PROTOCOL, UNDECLARED_PROTOCOL } from "../../tasks/protocol/messages.ts";
 import { HttpError } from "../http/http-error.ts";
 
 /** Console output for a client is dropped beyond this backlog, which would otherwise fill the server's memory. */

@@ -27,12 +27,9 @@ export async function openServerLink(
   const timeout = new AbortController();
   const timer = startTimeout(() => timeout.abort(), SERVER_CONNECT_TIMEOUT_MS);
   try {
-    const endpoint = {
-      path: `/v1/stores/${encodeURIComponent(store)}/tasks`,
-      dial: () => createConnection(path),
-      headers: () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) }),
-    };
-    const connection = await connect(endpoint, timeout.signal);
+    const route = `/v1/stores/${encodeURIComponent(store)}/tasks`;
+    const headers = () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) });
+    const connection = await connect({ path: route, dial: () => createConnection(path), headers }, timeout.signal);
     return await new Promise((resolve, reject) => {
       // The server's first message is the welcome.
       let receive = (welcome: unknown) => {

@@ -4,6 +4,7 @@
  */
 
 import type { Message } from "../../rpc/dispatch.ts";
+import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
 import type { JobOptions } from "./job-options.ts";
 
@@ -173,19 +174,58 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
 export type ToClient = Message<HostEvents>;
 export type ToWorker = Message<WorkerCommands> | ToClient;
 
-/** A client's call of a task. */
-export interface SubmitMessage extends NamedTask {
-  readonly args: RefWords;
-  readonly results: readonly RefWords[];
-  readonly options: JobOptions;
-  /** See `TaskCall`. */
-  readonly stream?: boolean;
-  readonly consumes?: boolean;
-  readonly needs?: readonly RefWords[];
-  readonly near?: RefWords;
+/** Maximum results per call. Each takes an entry in the store. */
+const MAX_RESULTS = 10_000;
+
+const isRef = (value: unknown): value is RefWords =>
+  Array.isArray(value) && value.length === 5 && value.every(word => word === (word | 0));
+
+export const isJobOptions = is.object<JobOptions>({
+  idempotent: is.boolean,
+  retries: is.count,
+  timeoutMs: is.optional(is.count),
+  cpus: is.optional(is.count),
+  resources: is.optional(is.record(is.where(is.number, amount => amount > 0))),
+});
+
+/** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
+export type SubmitMessage = Omit<is.Shape<typeof isSubmit>, "file" | "isGuest"> & NamedTask;
+const isSubmit = is.object({
+  // Only the server may set these two.
+  file: is.absent,
+  isGuest: is.absent,
+  module: is.string,
+  task: is.string,
+  code: is.optional(is.boolean),
+  each: is.optional(is.boolean),
+  stream: is.optional(is.boolean),
+  consumes: is.optional(is.boolean),
+  args: isRef,
+  results: is.array(isRef, 1, MAX_RESULTS),
+  options: isJobOptions,
+  needs: is.optional(is.array(isRef)),
+  near: is.optional(isRef),
   /** The job that submitted this call. */
-  readonly parent?: number;
-}
+  parent: is.optional(is.count),
+});
+
+/** An actor's number on its host, and the host's node if it is in a cluster. */
+export type ActorAddress = is.Shape<typeof isActorAddress>;
+const isActorAddress = is.object({ number: is.count, node: is.optional(is.string) });
+
+/** A request to create an actor. */
+export type ActorRequest = is.Shape<typeof isActorRequest>;
+const isActorRequest = is.object({
+  module: is.string,
+  type: is.string,
+  /** The host validates the individual rules. */
+  rules: is.record(is.anything) as is.Schema<ActorRules>,
+  /** Ref to the array of constructor arguments. */
+  args: isRef,
+  /** The job that creates the actor. */
+  parent: is.optional(is.count),
+  answer: isRef,
+});
 
 /** Requests to a host from an application, a task or an actor. `answer` is a promised object for the reply. */
 export interface ClientRequests {
@@ -203,6 +243,21 @@ export interface ClientRequests {
   callActor: { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
   endActor: { endActor: ActorAddress; answer: RefWords };
 }
+
+/** Validates a message that a client has sent to a server. */
+export const isClientRequest = is.tagged<ClientRequests>({
+  submit: is.object({ submit: is.array(isSubmit) }),
+  cancel: is.object({ cancel: isRef }),
+  gate: is.object({ gate: is.string, goesOn: is.boolean }),
+  printed: is.never,
+  createActor: is.object({ createActor: isActorRequest }),
+  findActor: is.object({ findActor: is.string, answer: isRef }),
+  trace: is.object({ trace: is.oneOf(true), answer: isRef }),
+  callActor: is.object({
+    callActor: is.object({ actor: isActorAddress, method: is.string, args: isRef, result: isRef }),
+  }),
+  endActor: is.object({ endActor: isActorAddress, answer: isRef }),
+});
 
 /** Status messages from a child process to its host. */
 export interface WorkerReports {
@@ -223,29 +278,10 @@ export interface WorkerReports {
 export type FromClient = Message<ClientRequests>;
 export type FromWorker = Message<WorkerReports> | FromClient;
 
-/** An actor's host, and its number there. */
-export interface ActorAddress {
-  readonly number: number;
-  /** Undefined outside a cluster. */
-  readonly node?: string;
-}
-
 /** The options of an actor, without its constructor arguments. */
 export interface ActorRules {
   readonly name?: string;
   readonly restarts?: number;
   readonly concurrency?: number;
   readonly detached?: boolean;
-}
-
-/** A request to create an actor. */
-export interface ActorRequest {
-  readonly module: string;
-  readonly type: string;
-  readonly rules: ActorRules;
-  /** Ref to the array of constructor arguments. */
-  readonly args: RefWords;
-  /** The job that creates the actor. */
-  readonly parent?: number;
-  readonly answer: RefWords;
 }
