@@ -26,29 +26,29 @@ import type { TaskCall } from "./protocol/task-call.ts";
 import { type TraceEvent, traceOf } from "./protocol/trace.ts";
 
 /**
- * How a pool is opened: the options of `Store.open`, and those of the workers.
+ * Options of `Pool.open`: those of `Store.open`, plus the worker settings.
  *
  * @example `const options: PoolOptions = { workers: 8, capacity: "4GiB" };`
  */
 export interface PoolOptions extends OpenOptions {
   /**
-   * Processes that run tasks. 0: tasks run in this process, one after another, for debuggers and tests. Default: one for each processor. It is
-   * always 0 where other processes cannot open the store: see `Store.shared`.
+   * The number of worker processes. With 0, tasks run one at a time in this process, for debugging and tests. Default:
+   * one per CPU. Always 0 where other processes cannot open the store: see `Store.shared`.
    */
   workers?: number;
-  /** The most tasks that are not done. Tasks that other tasks submit do not count. Default: 100,000. */
+  /** Maximum number of unfinished tasks, not counting those submitted by other tasks. Default: 100,000. */
   queue?: number;
-  /** The amounts of named resources, of which tasks take a part. Default: none. */
+  /** The available amounts of named resources that tasks can reserve. Default: none. */
   resources?: Readonly<Record<string, number>>;
-  /** Replaces a worker after so many tasks, in case they leak memory. Default: never. */
+  /** Replaces a worker after this many tasks, to contain memory leaks. Default: never. */
   maxTasksPerWorker?: number;
-  /** Replaces a worker after a task when it takes more bytes of memory. Default: never. */
+  /** Replaces a worker between tasks once it uses more than this many bytes of memory. Default: never. */
   maxMemory?: number;
-  /** Draws a progress bar while tasks run, if the standard error is a terminal. Default: false. */
+  /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
 }
 
-/** `Store.open` checks the others. */
+/** The remaining options are validated by `Store.open`. */
 const OPEN_OPTION_NAMES = new OptionNames<Omit<PoolOptions, keyof OpenOptions>>("Pool.open", {
   workers: 1,
   queue: 1,
@@ -58,11 +58,11 @@ const OPEN_OPTION_NAMES = new OptionNames<Omit<PoolOptions, keyof OpenOptions>>(
   progress: 1,
 });
 
-/** The host's number for the program that opened the pool. */
+/** The client number of the process that opened the pool. */
 const SELF = 0;
 
 /**
- * Processes that run tasks on the objects of a store. Parameters and results are objects: large arrays are read in place.
+ * Worker processes that run tasks on a store. Arguments and results are stored, so large arrays are read in place.
  *
  * @example
  * ```ts
@@ -115,7 +115,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * The pool that was opened last; in a worker, the pool that it belongs to.
+   * The most recently opened pool; in a worker, the pool that the worker belongs to.
    *
    * @throws InvalidArgumentError if there is none.
    * @example `const { store } = Pool.current;`
@@ -125,9 +125,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * Opens the store of this name, or makes it, and starts the workers.
+   * Opens or creates the named store and starts the workers.
    *
-   * @throws InvalidArgumentError, also in a worker that imports a module which opens a pool; the errors of `Store.open`.
+   * @throws InvalidArgumentError for invalid options or when called in a worker; the errors of `Store.open`.
    * @example `await using one = await Pool.open("more", { workers: 1, capacity: "64MiB", lifetime: "last-close" });`
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
@@ -148,16 +148,16 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     for (const [resource, amount] of Object.entries(resources ?? {}))
       if (!(Number.isFinite(amount) && amount >= 0))
         throw new InvalidArgumentError(`there is ${amount} of "${resource}"`, { store: name }, "give a number");
-    // The program runs as it is, only with one task at a time.
+    // If other processes cannot open the store, the same application still works, one task at a time.
     const workers = isInProcess() ? 0 : asked;
     if (workers > 0) checkProgram(name);
     return new Pool(Store.open(name, { maxClients: POOL_CLIENTS, ...opening }), workers, directoryOf(opening), options);
   }
 
   /**
-   * Uses the workers of `plasmid serve NAME --workers N`. Several programs can share them.
+   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them.
    *
-   * @throws NodeUnavailableError if no server with workers answers; the errors of `Store.open`.
+   * @throws NodeUnavailableError if no server with workers responds; the errors of `Store.open`.
    * @example
    * ```ts
    * await Pool.connect("nobody-serves-this"); // throws a NodeUnavailableError
@@ -189,7 +189,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * The numbers of tasks.
+   * Returns the current task counts.
    *
    * @example
    * ```ts
@@ -201,7 +201,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * When and where the last 10,000 tasks ran, in the format of Chrome's trace viewer.
+   * Returns when and where the last 10,000 tasks ran, in Chrome's trace event format.
    *
    * @example `await Bun.write("/tmp/trace.json", JSON.stringify(pool.trace()));`
    */
@@ -233,7 +233,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * Ends the workers, and closes the store. Tasks that are not done are cancelled.
+   * Stops the workers and closes the store. Unfinished tasks are cancelled.
    *
    * @example
    * ```ts
@@ -260,7 +260,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     await this.close();
   }
 
-  /** @internal The scheduler makes a ref for each call that becomes a job. */
+  /** @internal The scheduler creates a full ref only when a call becomes a job. */
   protected override get takesBareRefs(): boolean {
     return this.#inline === undefined;
   }

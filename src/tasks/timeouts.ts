@@ -51,7 +51,7 @@ export const BLOCKED_REPORT_DELAY_MS = 2;
 /** The window of the rate limit on a worker's forwarded output. */
 export const OUTPUT_WINDOW_MS = 1000;
 
-/** How often clients are sent their number of running tasks. A message per start would slow short tasks. */
+/** How often clients are sent their count of running tasks. A message per start would slow short tasks. */
 export const RUNNING_REPORT_INTERVAL_MS = 100;
 
 // Polling and retries

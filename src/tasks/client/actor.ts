@@ -10,27 +10,27 @@ import { currentPool, poolWith } from "./current.ts";
 import type { Submitted } from "./task.ts";
 
 /**
- * A class that an actor can have.
+ * A class that can be used as an actor.
  *
  * @example `const type: ActorType = class {};`
  */
 export type ActorType = new (...args: never[]) => object;
 
 /**
- * How an actor is made.
+ * Options for creating an actor.
  *
  * @example `const options: ActorOptions<[string]> = { args: ["one"], name: "counter", restarts: 2 };`
  */
 export interface ActorOptions<A extends unknown[] = unknown[]> {
-  /** The parameters of the constructor. Default: none. */
+  /** The constructor's arguments. Default: none. */
   args?: A;
-  /** The name for `lookup`. Default: none. */
+  /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
-  /** How often the actor is made again after its process has died. Its constructor then runs again, and after it `onRestart` if there is one. Default: 0. */
+  /** Maximum restarts after a crash. Each reruns the constructor, then `onRestart` if defined. Default: 0. */
   restarts?: number;
-  /** Calls that run at once, for methods that wait. Default: 1, so that calls run in order. */
+  /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
   concurrency?: number;
-  /** The actor lives on when the program that created it ends, until its `using` block or its pool does. It needs a name. Default: false. */
+  /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
 }
 
@@ -42,26 +42,25 @@ const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", {
   detached: 1,
 });
 
-/** The options may be left out if the constructor needs no parameters. */
+/** The options can be omitted if the constructor has no required parameters. */
 type CreateParameters<A extends unknown[]> = [] extends A
   ? [options?: ActorOptions<A>]
   : [options: ActorOptions<A> & { args: A }];
 
-/** An actor, as messages name it. */
+/** Identifies an actor in messages. */
 export interface ActorId extends ActorAddress {
-  /** The store of its pool. */
+  /** The name of the store that the actor's pool uses. */
   readonly store?: string;
-  /** An actor without a name lives as long as somebody has a ref to this object. */
+  /** An unnamed actor lives as long as any ref to this object exists. */
   readonly token?: ObjectRef;
 }
 
 type Method = (...args: never[]) => unknown;
 
-/** The names of the methods. */
 type Methods<T> = { [K in keyof T]: T[K] extends Method ? K : never }[keyof T] & string;
 
 /**
- * The methods of an actor, which return refs to their future results.
+ * An actor's methods, in the form that returns refs to future results.
  *
  * @example `const calls: ActorCalls<{ add(by: number): number }> = (await Counter.create()).call;`
  */
@@ -72,7 +71,7 @@ export type ActorCalls<T> = {
 };
 
 /**
- * An actor, as other processes use it. Its methods return promises; those of `call` return refs.
+ * A handle to an actor. Its methods return promises; the same methods under `call` return refs.
  *
  * @example
  * ```ts
@@ -86,11 +85,9 @@ export type ActorProxy<T> = {
     : never;
 } & { readonly call: ActorCalls<T> } & AsyncDisposable;
 
-/** The calls of a pool that actors need. */
+/** The pool operations that actors need. */
 export interface ActorPool extends PoolClient {
-  /** Starts an actor. */
   createActor(module: string, type: string, options: ActorOptions): Promise<ActorId>;
-  /** A named actor; undefined if there is none. */
   findActor(name: string): Promise<ActorId | undefined>;
   endActor(actor: ActorAddress): Promise<void>;
 }
@@ -101,7 +98,7 @@ const poolOf = ({ store, token }: ActorId) => poolWith(store, token) as unknown 
 
 const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
 
-/** The target of an actor's proxy. The codec recognizes values by their classes. */
+/** The target of an actor proxy. It is a class because the codec recognizes values by class. */
 class Reference {
   readonly #actor: ActorId;
 
@@ -111,25 +108,25 @@ class Reference {
 
   [REDUCE] = () => [actorProxy, [this.#actor]];
 
-  // As a text, an actor must not be asked for its methods `toString` and `valueOf`, which return promises.
+  // Without this, string conversion would call the remote `toString` and `valueOf`, which return promises.
   [Symbol.toPrimitive] = () => `actor ${this.#actor.number}`;
 
   [Symbol.asyncDispose] = () => poolOf(this.#actor).endActor(addressOf(this.#actor));
 }
 
-// A loop over a promise would only say that it is not iterable.
+// Replaces the generic "not iterable" error of a `for await` over a method's result.
 function refuseLoop(this: Promise<unknown>): never {
   this.catch(() => undefined);
   const advice = "return a list, or write a task that is a generator";
   throw new InvalidArgumentError("a method of an actor cannot be a generator", {}, advice);
 }
 
-/** The proxies that keep actors in this process: those that it has ever had, and those that no garbage collection has found yet. */
+/** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
 export const proxyCounts = { made: 0, living: 0 };
 
 const dropped = new FinalizationRegistry(() => proxyCounts.living--);
 
-/** @internal Messages name this function, so that an actor can be a parameter or a result. */
+/** @internal Creates or deserializes an actor proxy. Encoded data refers to this function by name. */
 export function actorProxy(actor: ActorId): object {
   const pool = poolOf(actor);
   const callOf =
@@ -140,7 +137,7 @@ export function actorProxy(actor: ActorId): object {
     (method: string) =>
     (...args: readonly unknown[]) =>
       Object.assign(pool.get(callOf(method)(...args)), { [Symbol.asyncIterator]: refuseLoop });
-  // The class may have a method of this name, too.
+  // `call` is callable too, because the class may have a method named `call`.
   const calls = new Proxy(methodOf("call"), {
     get: (_, name) => (typeof name === "string" ? callOf(name) : undefined),
   });
@@ -154,7 +151,7 @@ export function actorProxy(actor: ActorId): object {
     get(target, name) {
       if (name === "call") return calls;
       if (typeof name !== "string") return Reflect.get(target, name);
-      // An actor is no promise, though it would have a method of any name.
+      // Every other name is a remote method. These must not be, or `await` and JSON.stringify would call them.
       if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
       return methodOf(name);
     },
@@ -162,12 +159,13 @@ export function actorProxy(actor: ActorId): object {
 }
 
 /**
- * A class whose objects live in processes of their own. State that cannot be stored, such as a connection or a lock, belongs there.
+ * A class whose instances each run in their own process. Use it for state that cannot be stored, such as a connection
+ * or a lock.
  *
  * @example `const Counter = actor(import.meta, "Counter", class { count = () => 1; });`
  */
 export class Actor<C extends ActorType> {
-  /** The name within its module. */
+  /** The actor's name within its module. */
   readonly name: string;
   /** The path of the module that defines it. */
   readonly module: string;
@@ -176,7 +174,7 @@ export class Actor<C extends ActorType> {
   /** @internal */
   readonly identity: Identity;
 
-  /** @internal Made by `actor`. */
+  /** @internal Use `actor`. */
   constructor(module: string, identity: Identity, type: C) {
     this.module = module;
     this.identity = identity;
@@ -184,15 +182,16 @@ export class Actor<C extends ActorType> {
     this.type = type;
   }
 
-  /** @internal The definition can be a parameter, as a task can. */
+  /** @internal Serializes the definition, so it can be passed as an argument. */
   [REDUCE](): unknown[] {
     return [sentActor, [this.module, this.identity.key]];
   }
 
   /**
-   * Starts a process with one object of the class.
+   * Starts a process that holds one instance of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken; DirectoryUnavailableError if a cluster cannot check it.
+   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken;
+   * DirectoryUnavailableError if the cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
@@ -204,9 +203,9 @@ export class Actor<C extends ActorType> {
   }
 
   /**
-   * The actor with a name, in any process of the pool.
+   * Finds a named actor, from any process of the pool.
    *
-   * @throws (rejects) InvalidArgumentError if there is none; in a cluster also DirectoryUnavailableError and NodeUnavailableError.
+   * @throws (rejects) InvalidArgumentError if not found; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
   async lookup(name: string): Promise<ActorProxy<InstanceType<C>>> {
@@ -221,10 +220,10 @@ export class Actor<C extends ActorType> {
 const actors = new Definitions<Actor<ActorType>>();
 
 /**
- * Defines the class of actors. Their processes import the module, so define it at the top.
+ * Defines an actor class. Actor processes import the module, so define it at the top level.
  *
  * @param meta the module's `import.meta`
- * @param name the name of the class, which is unique in the module
+ * @param name the name of the class; must be unique in the module
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
  * ```ts
@@ -252,7 +251,7 @@ export function actor<C extends ActorType>(meta: ImportMeta, name: string, type:
   ) as unknown as Actor<C>;
 }
 
-/** @internal Messages name this function, so that the definition of an actor can be a parameter. */
+/** @internal Deserializes an actor definition. Encoded data refers to this function by name. */
 export function sentActor(module: string, key: string): Actor<ActorType> {
   const known = actors.find(module, key);
   if (known !== undefined) return known;
@@ -271,7 +270,6 @@ export function sentActor(module: string, key: string): Actor<ActorType> {
   );
 }
 
-/** The class of this process with that key. */
 export function findActorType(module: string, key: string): ActorType | undefined {
   return actors.find(module, key)?.type;
 }

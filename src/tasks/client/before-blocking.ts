@@ -2,7 +2,7 @@ import { isRef, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 
-/** Calls `prepare` before `store.getSync` blocks this thread. It gets the promised results that are not there yet. */
+/** Patches `store.getSync` to call `prepare` with the still pending results before it blocks the thread. */
 export function beforeBlocking(store: Store, prepare: (missing: readonly ObjectRef[]) => void): void {
   const getSync = store.getSync.bind(store) as (...args: unknown[]) => unknown;
   store.getSync = ((target: unknown, ...rest: unknown[]) => {

@@ -17,28 +17,28 @@ import { jobOptionsOf } from "./submit-options.ts";
 import { isGenerator, type OrRef, type RefsOfCall, type SubmitOptions, type Task, type TaskPool } from "./task.ts";
 import { endWhenDropped } from "./unread-streams.ts";
 
-/** Refs whose objects are there, the last one first, and others. */
+/** The state of `asCompleted`. `ready` is in reverse order, so it can be popped. */
 interface Found<T> {
   ready: ObjectRef<T>[];
   pending: ObjectRef<T>[];
 }
 
-/** `asCompleted` looks at all of its refs again for each result. With more refs than these, it pauses for a millisecond for each so many. */
+/** `asCompleted` rescans all pending refs per result. Above this count it pauses 1 ms per `REFS_PER_MS` refs. */
 const FEW_REFS = 1000;
 const REFS_PER_MS = 500;
 
-/** A call of a task, before its parameters are in the store. */
+/** A task call whose arguments are not stored yet. */
 interface Submission {
   readonly task: Task;
   readonly args: readonly unknown[];
-  /** What the worker reads: the parameters, after the function of a task with `code`. Or a snapshot of that list. */
+  /** The argument list to store, or a snapshot of it. For a `code` task, it starts with the function. */
   readonly list: unknown;
   readonly options: SubmitOptions;
-  /** The task runs once for each parameter, and the only result is a list. */
+  /** Runs the task once per argument and returns one array of results. Used by `map`. */
   readonly each: boolean;
 }
 
-/** A call of an actor that cannot be sent yet. */
+/** An actor call that waits for store space, or for an earlier call that does. */
 interface DelayedCall {
   readonly actor: ActorAddress;
   readonly method: string;
@@ -47,37 +47,37 @@ interface DelayedCall {
 }
 
 /**
- * The calls of a pool that programs and tasks share.
+ * The pool API that is available both in applications and inside tasks.
  *
  * @example `const client: PoolClient = Pool.current;`
  */
 export abstract class PoolClient implements TaskPool {
-  /** The store with the parameters and results. */
+  /** The store that holds arguments and results. */
   abstract readonly store: Store;
   /** The number of workers. */
   abstract readonly workers: number;
 
-  /** @internal The workers of other nodes, which `map` keeps busy, too. */
+  /** @internal The number of workers on other nodes, which `map` also keeps busy. */
   protected otherWorkers = 0;
 
   readonly #functions = new SentFunctions();
-  /** For each actor, the last of its calls that could not be sent at once. */
+  /** The most recent delayed call of each actor. */
   readonly #delayed = new Map<string, Promise<void>>();
-  /** All such calls, unless they are cancelled. */
+  /** All delayed calls that have not been cancelled. */
   readonly #unsent = new Set<DelayedCall>();
   readonly #signals = new Signals(this);
-  /** Calls of `submitAsync` that wait for space in the queue. */
+  /** `submitAsync` calls waiting for space in the queue. */
   readonly #waiting: (() => void)[] = [];
 
-  /** @internal Whether the tasks may run on other nodes. */
+  /** @internal Whether the host is a cluster node, so tasks may run on other nodes. */
   protected get isNode(): boolean {
     return false;
   }
 
-  /** @internal Takes a call, or throws. */
+  /** @internal Hands a call to the host, or throws. */
   protected abstract add(call: TaskCall): void;
 
-  /** @internal Whether `add` takes parameters with a `BareRef`. */
+  /** @internal Whether `add` accepts a `BareRef` as the argument list. */
   protected get takesBareRefs(): boolean {
     return false;
   }
@@ -99,17 +99,17 @@ export abstract class PoolClient implements TaskPool {
     return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, each: false });
   }
 
-  // Captures the parameters before it returns. Only a call that waits, for the queue or the store, returns a promise.
+  // Captures the arguments synchronously. Returns a promise only if the call must wait for the queue or the store.
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
     const { writer } = this.store.internals;
     if (this.isQueueFull) {
-      // In the store, the parameters of waiting calls would take the space that running tasks need to finish.
+      // Snapshot the arguments instead of storing them: running tasks need that store space to finish.
       const later = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
       return this.#whenQueueHasSpace(() => this.#submitWhenFits(later));
     }
     this.checkSpace();
     const send = this.#prepare(call);
-    // Tasks that end make space for the parameters of others.
+    // Store space frees up as other tasks finish.
     const given = writer.putWhenFits(call.list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, isBare: this.takesBareRefs });
     if (!(given instanceof Promise)) return send(given);
     return given.then(stored =>
@@ -122,35 +122,35 @@ export abstract class PoolClient implements TaskPool {
 
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
     try {
-      // Other calls may take the space between the end of a wait and this turn.
+      // Recheck after waking, because another call may have taken the slot first.
       while (this.isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
       return await submit();
     } catch (error) {
-      // This call leaves its space to the next one.
+      // Pass the unused slot on to the next waiter.
       this.wake(1);
       throw error;
     }
   }
 
-  /** @internal Lets so many of the calls that wait for space in the queue look again. */
+  /** @internal Wakes up to `count` of the calls that wait for space in the queue. */
   protected wake(count: number): void {
     for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
   }
 
-  // Captures the function of a task with `code`. The returned function builds the list of a `Submission`.
+  // Returns a function that builds `Submission.list`. The function of a `code` task is captured now.
   #listOf(task: Task): (args: readonly unknown[]) => readonly unknown[] {
     if (!task.options.code) return args => args;
     const code = this.#functions.put(this.store, task);
     return args => [code, ...args];
   }
 
-  // Makes the promises for the results. The returned function takes the stored list of parameters.
+  // Creates the promised results, and returns a function that submits the call given its stored argument list.
   #prepare({ task, args, options, each }: Submission): (given: ObjectRef) => RefsOfCall {
     const { code = false } = task.options;
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
     const chosen = jobOptionsOf(task.options, options);
-    // Its reader may have begun, and a second run would make other values.
+    // Never retry a generator: its reader may have consumed values, and a rerun could yield different ones.
     const rules = isStream ? { ...chosen, idempotent: false, retries: 0 } : chosen;
     const count = returns ?? (isStream ? 2 : 1);
     const results = [this.store.internals.refs.promise()];
@@ -184,11 +184,7 @@ export abstract class PoolClient implements TaskPool {
     };
   }
 
-  /**
-   * Calls a method of an actor. `token` keeps the actor until the call is sent.
-   *
-   * @internal
-   */
+  /** @internal Calls an actor's method. `token` keeps the actor alive until the call is sent. */
   callActor(actor: ActorAddress, method: string, args: readonly unknown[], token?: ObjectRef): ObjectRef {
     this.checkOpen();
     const given = this.putForActor(args);
@@ -206,7 +202,7 @@ export abstract class PoolClient implements TaskPool {
     return result;
   }
 
-  // The calls of a program run in order. So those behind one whose parameters wait for space wait, too.
+  // A client's calls run in order, so a call that waits for store space also delays the later ones.
   async #callLater(call: DelayedCall, given: ObjectRef | Promise<ObjectRef>, before?: Promise<void>): Promise<void> {
     this.#unsent.add(call);
     const [args] = await Promise.allSettled([given, before]);
@@ -221,7 +217,7 @@ export abstract class PoolClient implements TaskPool {
     }
   }
 
-  /** @internal Cancels the call of an actor with this result if it is not sent yet. Returns whether it did. */
+  /** @internal Cancels the unsent actor call with this result. Returns false if there is none. */
   protected cancelDelayed(result: ObjectRef): boolean {
     const call = this.#unsent.values().find(call => call.result.equals(result));
     if (call === undefined) return false;
@@ -229,7 +225,7 @@ export abstract class PoolClient implements TaskPool {
     return this.#unsent.delete(call);
   }
 
-  /** @internal The parameters of an actor. */
+  /** @internal Stores the arguments of an actor's constructor or method, waiting for space if needed. */
   protected putForActor(args: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
     return this.store.internals.writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS });
   }
@@ -240,25 +236,25 @@ export abstract class PoolClient implements TaskPool {
   /** @internal @throws InvalidArgumentError if the pool is closed */
   protected checkOpen(): void {}
 
-  /** @internal Lets a generator go on, or end. */
+  /** @internal Tells a generator that waits at `gate` to continue or stop. */
   openGate(gate: ObjectRef, goesOn: boolean): void {
     openGate(this.store, gate, goesOn);
   }
 
-  /** @internal Whether `submitAsync` must wait. False after the end of the pool, so that the call fails. */
+  /** @internal Whether `submitAsync` must wait. False once the pool is closed, so the call fails instead. */
   protected abstract get isQueueFull(): boolean;
 
   /**
-   * Ends a task: one that waits never runs, and one that runs gets a signal (see `taskContext`). A second call ends the worker of a task that
-   * goes on. Its result is then a TaskCancelledError. Without effect on a task that is done. The same holds for the call of an actor, but its
-   * process never ends for it.
+   * Cancels a task, whose result becomes a TaskCancelledError. A queued task never runs. A running task has its signal
+   * aborted (see `taskContext`); if it keeps running, a second `cancel` kills its worker. No-op for a finished task.
+   * Actor calls can be cancelled too, but an actor's process is never killed for that.
    *
    * @example `pool.cancel(ref);`
    */
   abstract cancel(result: ObjectRef): void;
 
   /**
-   * The result of a task, or any other object of the store.
+   * Waits for and returns a task's result, or any other object in the store.
    *
    * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; the errors of `Store.get`.
    * @example `const value = await pool.get(double.submit(21));`
@@ -268,8 +264,8 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
-   * Gives refs in the order in which their objects are there. Failed tasks count, too. After `timeoutMs` without a result, the loop ends
-   * without the remaining refs.
+   * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
+   * `timeoutMs`, the loop ends without the remaining refs.
    *
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
@@ -277,8 +273,8 @@ export abstract class PoolClient implements TaskPool {
     return this.#eachCompleted({ ready: [], pending: [...refs] }, options);
   }
 
-  // The engine keeps what a generator has had in its variables. So refs are only in `found`, which loses each one that the caller gets: the
-  // results of many tasks may need more space than the store has.
+  // JavaScriptCore retains values that a generator's locals once held. Refs therefore live only in `found`, which drops
+  // each one as it is yielded: all the results together may not fit in the store.
   async *#eachCompleted<T>(found: Found<T>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
     while (found.pending.length > 0) {
       await this.#findCompleted(found, options);
@@ -296,11 +292,11 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
-   * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
-   * the store. The task gets the value of an item that is a ref. After a failure, the remaining tasks are cancelled.
+   * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
+   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks.
    *
-   * An iterator's items are captured as it yields them. Those of an array, Set or Map are captured at the call, up to 32 MiB of waiting
-   * items: do not change the objects in a larger collection until the promise settles.
+   * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
+   * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
    *
    * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
@@ -324,7 +320,7 @@ export abstract class PoolClient implements TaskPool {
   }
 }
 
-/** Whether the end of a task with this parameter may free space: it is a ref, a generator's results, or a list that begins with one. */
+/** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */
 function mayFreeSpace(parameter: unknown): boolean {
   const first = Array.isArray(parameter) ? parameter[0] : parameter;
   return isRef(first) || first instanceof RefStream;

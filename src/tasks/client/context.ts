@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 
 /**
- * The running task, as its function sees it.
+ * Information about the running task, available inside its function.
  *
  * @example
  * ```ts
@@ -18,7 +18,7 @@ export interface TaskContext {
   readonly signal: AbortSignal;
 }
 
-/** The context with the host's number of the job. */
+/** A `TaskContext` plus the job number that the host assigned. */
 export interface JobContext extends TaskContext {
   readonly job: number | undefined;
 }
@@ -26,7 +26,7 @@ export interface JobContext extends TaskContext {
 const running = new AsyncLocalStorage<JobContext>();
 
 /**
- * The task in which this code runs; undefined outside of a worker.
+ * Returns the context of the current task, or undefined outside a task.
  *
  * @example `const signal = taskContext()?.signal;`
  */
@@ -34,14 +34,13 @@ export function taskContext(): TaskContext | undefined {
   return running.getStore();
 }
 
-/** The host's number of the running job. */
 export function currentJob(): number | undefined {
   return running.getStore()?.job;
 }
 
 /**
- * The context of a call. Timers and promises that begin in the call keep it, maybe for ever. So it is made here, where it cannot keep the
- * parameters and the result.
+ * Creates the context of a call. Timers and promises started by the call may retain it indefinitely, so it is built in
+ * this separate function, where its closures cannot capture the arguments or the result.
  */
 export function contextOf(
   task: string,

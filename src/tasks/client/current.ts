@@ -2,7 +2,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 
-/** What every pool offers to the code that looks it up here. */
+/** The interface that every registered pool provides. */
 export interface OpenPool {
   /** The store that holds arguments and results. */
   readonly store: Store;
@@ -12,14 +12,14 @@ export interface OpenPool {
 
 const pools: OpenPool[] = [];
 
-/** The pool that was opened last and is still open. @throws InvalidArgumentError if there is none */
+/** The most recently opened pool that is still open. @throws InvalidArgumentError if there is none */
 export function currentPool(): OpenPool {
   const pool = pools.at(-1);
   if (pool !== undefined) return pool;
   throw new InvalidArgumentError("no pool is open", {}, 'open one first: await Pool.open("name")');
 }
 
-/** The pool of a ref, or else the one with a store of this name that was opened last, or the current one. */
+/** Finds the pool that owns `ref`, else the newest pool on the named store, else the current pool. */
 export function poolWith(store: string | undefined, ref?: ObjectRef): OpenPool {
   const own = ref && pools.findLast(pool => pool.store.internals === ref.home);
   return own ?? pools.findLast(pool => pool.store.name === store) ?? currentPool();

@@ -3,33 +3,33 @@ import { payloadBytes } from "../../object/item.ts";
 import { isImmutable, type Preserved, type Snapshot } from "../../object/snapshot.ts";
 import { isThenable } from "./returned.ts";
 
-/** Limits the snapshots of a collection's waiting items. Without a limit, a `map` over gigabytes would double the program's memory. */
+/** Caps the snapshots of a collection's waiting items, so a `map` over gigabytes does not double memory use. */
 const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;
-/** The approximate memory of a snapshot beside its payload. */
+/** Approximate memory per snapshot, on top of its payload. */
 const SNAPSHOT_OVERHEAD_BYTES = 200;
 
 export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 
-/** Takes the chunks of a `map`. */
+/** Receives the chunks of a `map`. */
 export interface ChunkSink {
-  /** Preserves an item until its chunk is complete. */
+  /** Copies an item, so it cannot change while its chunk fills up. */
   preserve(item: unknown): Preserved;
-  /** Preserves a chunk until it is sent. */
+  /** Copies a chunk, so it cannot change before it is sent. */
   snapshot(chunk: readonly unknown[]): Snapshot;
-  /** Captures a chunk, or uses its snapshot. Returns a promise if the next chunk must wait. */
+  /** Submits a chunk, from its snapshot if given. Returns a promise if the next chunk must wait. */
   send(chunk: readonly unknown[], snapshot?: Snapshot): Promise<void> | undefined;
 }
 
-/** Sends items in chunks. The items of a collection are sent as they are at this call, and those of an iterator as it yields them. */
+/** Sends items in chunks. A collection's items are captured now, and an iterator's as they are yielded. */
 export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise<void> {
-  // Unlike a Buffer's own `slice`, this one copies.
+  // Uint8Array's `slice` copies, whereas Buffer's returns a view.
   if (isTypedArray(items)) return sendYielded(Uint8Array.prototype.slice.call(items), size, sink);
   if (!(Array.isArray(items) || items instanceof Set || items instanceof Map)) return sendYielded(items, size, sink);
   const list = Array.from(items as Iterable<unknown>);
   return list.some(isThenable) ? sendYielded(preserveAll(list, sink), size, sink) : sendCollected(list, size, sink);
 }
 
-/** Preserves the items that have to wait for promises among them. */
+/** Copies the items up front, because they could be mutated while the promises among them are awaited. */
 function preserveAll(items: readonly unknown[], sink: ChunkSink): Iterable<unknown> {
   let bytes = 0;
   const preserved = items.map(item => {
@@ -47,13 +47,13 @@ async function sendCollected(items: readonly unknown[], size: number, sink: Chun
     const waiting = sink.send(items.slice(start, start + size), snapshots?.get(start));
     snapshots?.delete(start);
     if (waiting === undefined) continue;
-    // The program runs again during the first wait.
+    // The caller's code resumes at the first wait and could mutate the remaining items.
     snapshots ??= snapshotsFrom(items, start + size, size, sink);
     await waiting;
   }
 }
 
-/** Returns snapshots of the chunks that can change, by the index of their first item. */
+/** Snapshots the mutable chunks, keyed by the index of their first item. */
 function snapshotsFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Map<number, Snapshot> {
   const snapshots = new Map<number, Snapshot>();
   for (let start = first, bytes = 0; start < items.length && bytes < MAX_SNAPSHOT_BYTES; start += size) {
@@ -64,7 +64,7 @@ function snapshotsFrom(items: readonly unknown[], first: number, size: number, s
       snapshots.set(start, snapshot);
       bytes += payloadBytes(snapshot) + SNAPSHOT_OVERHEAD_BYTES;
     } catch {
-      // It fails again when it is sent, after the errors of earlier items.
+      // The error recurs when this chunk is sent, so errors of earlier items are reported first.
       break;
     }
   }
@@ -76,7 +76,7 @@ async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise
   const takeChunk = () => chunk.splice(0).map(one => one.restore());
   const add = (item: unknown) => {
     if (chunk.length + 1 >= size) return sink.send([...takeChunk(), item]);
-    // The iterator may reuse the item for the next one.
+    // Copy the item, because the iterator may reuse the object.
     chunk.push(sink.preserve(item));
     return undefined;
   };

@@ -9,34 +9,34 @@ import { ResultReader } from "./result-reader.ts";
 import { isGenerator, type Task } from "./task.ts";
 
 /**
- * How `map` divides its items.
+ * Options of `map`.
  *
  * @example `const options: MapOptions = { chunk: 16 };`
  */
 export interface MapOptions {
-  /** Items that one task gets. Default: 1. */
+  /** Items per task. Default: 1. */
   chunk?: number;
 }
 
 const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1 });
 
-/** Chunks that are queued or running, per worker. Short ones may exceed the minimum, up to `AHEAD_MS` of work. */
+/** Bounds on the chunks in flight per worker. Within them, `map` submits about `AHEAD_MS` of work ahead. */
 const MIN_AHEAD = 2;
 const MAX_AHEAD = 64;
 const AHEAD_MS = 10;
-/** More than a program can put in a millisecond, and a margin: the items that are sent ahead take a small part of the free space. */
+/** A generous upper bound on write throughput, so chunks sent ahead use only a small part of the free space. */
 const BYTES_PER_MS = 2 ** 26;
-/** The weight of the last chunk in the mean time of a chunk. */
+/** The weight of the newest sample in the moving average of the time per chunk. */
 const NEWEST = 0.1;
 
-/** What `map` needs of a pool. */
+/** The pool operations that `map` needs. */
 export interface MapPool {
   readonly store: Store;
-  /** The workers of all nodes. */
+  /** The number of workers across all nodes. */
   workers(): number;
-  /** The list that a worker gets for these items. */
+  /** Builds the argument list to store for these items. */
   listOf(items: readonly unknown[]): readonly unknown[];
-  /** Submits a chunk. `list` is the result of `listOf`, or its snapshot. Only a call that has to wait returns a promise. */
+  /** Submits a chunk. `list` comes from `listOf`, or is a snapshot of it. Returns a promise only if it must wait. */
   submit(items: readonly unknown[], list: unknown): ObjectRef | Promise<ObjectRef>;
   cancel(result: ObjectRef): void;
 }
@@ -81,12 +81,12 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
     while (running.length > 0) await take();
     return results;
   } finally {
-    // The last one first, because the end of a task starts the next one.
+    // Cancel in reverse order, because cancelling a task lets the next one start.
     while (running.length > 0 && !store.closed) pool.cancel(running.pop()!);
   }
 }
 
-/** Checks the arguments of `map`, and returns the items for each task. @throws InvalidArgumentError */
+/** Validates the arguments of `map` and returns the chunk size. @throws InvalidArgumentError */
 export function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
   if (typeof (task as Task | undefined)?.run !== "function")
     throw new InvalidArgumentError(

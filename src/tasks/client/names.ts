@@ -1,4 +1,4 @@
-/** The functions of this module that messages name. */
+/** Registers the functions that encoded data refers to by name. */
 import { registerModule } from "../../codec/index.ts";
 import { failedTask } from "../protocol/failure.ts";
 import { actorProxy, sentActor } from "./actor.ts";

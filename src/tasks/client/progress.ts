@@ -2,16 +2,16 @@ import { startInterval, type Timeout } from "../../base/clock.ts";
 import { ProgressLine, progressBar, type Terminal } from "../../base/progress-line.ts";
 
 /**
- * The numbers of a pool's tasks.
+ * A pool's task counts.
  *
  * @example `const { running, failed }: Progress = pool.progress();`
  */
 export interface Progress {
-  /** Tasks that no worker has yet. */
+  /** Tasks not yet assigned to a worker. */
   readonly waiting: number;
-  /** Tasks that a worker has. */
+  /** Tasks assigned to a worker. */
   readonly running: number;
-  /** Tasks that have ended, failed ones included. */
+  /** Finished tasks, including failed ones. */
   readonly done: number;
   readonly failed: number;
 }
@@ -23,7 +23,7 @@ export function progressOf({ waiting, running, done, failed }: Progress): Progre
 const EVERY_MS = 100;
 const WIDTH = 30;
 
-/** One line of a terminal that shows how many tasks are done. */
+/** A one-line terminal display of how many tasks are done. */
 export class ProgressBar {
   readonly #line: ProgressLine;
   readonly #progress: () => Progress;
@@ -36,7 +36,7 @@ export class ProgressBar {
     this.#timer.unref();
   }
 
-  /** Shows the last numbers, and ends the line. */
+  /** Draws the final counts and ends the line. */
   end(): void {
     this.#timer.cancel();
     this.#draw();

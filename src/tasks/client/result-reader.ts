@@ -2,10 +2,10 @@ import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 
-/** The share of the free space that the views among the results may keep. */
+/** The fraction of free store space that zero-copy results may hold. */
 const VIEW_SHARE = 0.25;
 
-/** Reads results that the program keeps all at once. Views would fill the store, so later results are copies. */
+/** Reads results that the caller holds all at once. Past a budget it copies them, as views would fill the store. */
 export class ResultReader {
   readonly #store: Store;
   #viewBytesLeft: number;
@@ -15,7 +15,7 @@ export class ResultReader {
     this.#viewBytesLeft = freeBytes * VIEW_SHARE;
   }
 
-  /** Ends the ref. @throws (rejects) as `Store.get` */
+  /** Reads a result and disposes its ref. @throws (rejects) the errors of `Store.get` */
   async read(ref: ObjectRef): Promise<unknown> {
     using result = ref;
     const store = this.#store;

@@ -1,15 +1,15 @@
 /**
- * Captures what the program's functions return before other calls can change it. Calls that run at the same time in one process may all use
- * one buffer for their results.
+ * Captures the return values of user functions before other calls can mutate them. Concurrent calls in one process may
+ * all reuse the same buffer for their results.
  */
 import { nextTurn } from "../../base/clock.ts";
 
-/** The promises that functions returned in this turn of the event loop, until their values are captured. */
+/** Promises returned in the current event loop turn whose values have not been captured yet. */
 const uncaptured = new Set<Promise<unknown>>();
 let isClearScheduled = false;
 let waitingCalls = 0;
 
-/** Calls `run`, and passes its result to `capture` as early as possible: at once, unless it is a pending promise. */
+/** Calls `run` and passes its result to `capture`: synchronously, unless the result is a pending promise. */
 export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (value: V) => T): T | Promise<T> {
   let returned: V | PromiseLike<V>;
   try {
@@ -37,14 +37,14 @@ async function clearAfterTurn(): Promise<void> {
 }
 
 /**
- * Returns a promise to await before the next call, if a function has just thrown or an async one has just begun. Otherwise the two would advance in alternating
- * microtasks, and this call could run between the other's `return` and the capture of its value.
+ * Returns a promise to await before the next call if a function has just thrown or an async one has just started.
+ * Otherwise their microtasks would interleave, and this call could run between the other's `return` and its capture.
  */
 export function ownTurn(): Promise<void> | undefined {
   return uncaptured.size === 0 && waitingCalls === 0 ? undefined : countedTurn();
 }
 
-// The engine runs all microtasks after each immediate, and immediates keep their order.
+// Each waiter gets its own turn: immediates run in order, and microtasks are drained after each one.
 async function countedTurn(): Promise<void> {
   waitingCalls++;
   await nextTurn();

@@ -5,32 +5,32 @@ import type { Task, TaskOptions } from "./task.ts";
 
 type Run = (...args: never[]) => unknown;
 
-/** A function, with the options of its task that a worker applies. */
+/** A task's function, with the options that are applied in the worker. */
 export interface TaskFunction {
   readonly run: Run;
   readonly options: Pick<TaskOptions, "retryOn" | "retries" | "returns">;
 }
 
-/** Functions that a process keeps, because making one takes longer than a short task. */
+/** Decoded functions are cached, because compiling one takes longer than a short task. */
 const MOST = 1000;
 
 const functions = new Map<string, TaskFunction>();
 
-/** A larger function is encoded only once: its variables would make each call slow. */
+/** A larger function is encoded only once, because re-encoding its captured variables would slow every call. */
 const MAX_CURRENT_BYTES = 256 * 1024;
 
 interface SentFunction {
   readonly ref: ObjectRef<Uint8Array>;
-  /** The encoded function. Undefined if it is not encoded again. */
+  /** The encoded function. Undefined once it is frozen and no longer re-encoded. */
   bytes: Uint8Array | undefined;
 }
 
-/** The functions of tasks with the option `code`, as objects of a store. */
+/** Stores the functions of `code` tasks as objects. */
 export class SentFunctions {
   readonly #last = new WeakMap<Task, SentFunction>();
   #encoder: Encoder | undefined;
 
-  /** Returns an object with the function and the current values of its variables. Calls with equal values share it. @throws EncodeError */
+  /** Stores the function with its current captured values, reusing the last object if unchanged. @throws EncodeError */
   put(store: Store, task: Task): ObjectRef<Uint8Array> {
     const last = this.#last.get(task);
     if (last !== undefined && last.bytes === undefined) return last.ref;
@@ -52,7 +52,7 @@ export class SentFunctions {
   }
 }
 
-/** Uses this version of a function for all further calls. */
+/** Warns, and uses the last stored version of the function for all further calls. */
 function keep({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uint8Array> {
   const text = `task "${name}" will not see changes of its captured variables, because ${reason}. Pass them as arguments or refs.`;
   process.emitWarning(text, "PlasmidWarning");
@@ -60,7 +60,7 @@ function keep({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uin
   return sent.ref;
 }
 
-/** The function that `SentFunctions.put` has put. */
+/** Loads a function that `SentFunctions.put` stored. */
 export async function functionOf(store: Store, ref: ObjectRef<Uint8Array>): Promise<TaskFunction> {
   const key = String(ref);
   const known = functions.get(key);

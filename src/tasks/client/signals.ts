@@ -5,7 +5,7 @@ import type { RefWords } from "../protocol/messages.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 
-/** A signal with so many results forgets those that are there. */
+/** Minimum length at which a signal's list is pruned of finished results. */
 const LEAST_LIMIT = 64;
 
 interface Canceller {
@@ -13,13 +13,13 @@ interface Canceller {
   cancel(result: ObjectRef): void;
 }
 
-/** The results of the calls with one signal. They are numbers, because refs would keep the objects. */
+/** The results of the calls that share a signal. Stored as words, because refs would keep the objects alive. */
 interface Watched {
   results: RefWords[];
   limit: number;
 }
 
-/** Cancels the tasks of a pool when their signals are aborted. A signal may outlive millions of tasks, so it has one listener for all. */
+/** Cancels tasks when their signal aborts. Uses one listener per signal, which may be shared by millions of tasks. */
 export class Signals {
   readonly #pool: Canceller;
   readonly #watched = new WeakMap<AbortSignal, Watched>();
@@ -51,7 +51,7 @@ export class Signals {
       for (const words of this.#open(results)) this.#pool.cancel(refOf(words));
     };
     cancel();
-    // The second time ends the worker of a task that goes on.
+    // The second cancel kills the worker of a task that is still running.
     startTimeout(cancel, ABORT_GRACE_MS).unref();
   }
 

@@ -6,20 +6,20 @@ import { wordsOf } from "../protocol/ref-words.ts";
 import { poolWith } from "./current.ts";
 import { keepUnread } from "./unread-streams.ts";
 
-/** The most values between two gates. Large ones have more gates. */
+/** Maximum number of values between two gates. Groups of large values are shorter. */
 export const MOST_IN_GROUP = 16;
 
-/** One value of a stream. The last cell of a stream is null. */
+/** A node in the linked list of a stream's values. A null cell ends the list. */
 export interface StreamCell {
   readonly item: ObjectRef;
   readonly next: ObjectRef;
-  /** The reader makes this object true when it arrives here, or false if it wants no more. */
+  /** Backpressure: a promised object that the reader sets to true to request more values, or to false to stop. */
   readonly gate: ObjectRef | undefined;
 }
 
 /**
- * The results of a task that is a generator, as refs. They arrive while the task runs, which stays at most 32 values ahead, or two if they
- * are large. One reader can read a stream, once.
+ * The values of a generator task, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
+ * reader (two if they are large). A stream can be read once, by one reader.
  *
  * @example
  * ```ts
@@ -28,7 +28,7 @@ export interface StreamCell {
  */
 export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   readonly #end: ObjectRef<number>;
-  /** The next cell. */
+  /** The next cell to read. */
   #cell: ObjectRef<StreamCell | null>;
   #isBeingRead = false;
 
@@ -39,7 +39,7 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   }
 
   /**
-   * A ref to the number of values, which is there when the task is done. Cancel the task with it.
+   * A ref to the number of values, ready when the task finishes. Pass it to `cancel` to stop the task.
    *
    * @example `pool.cancel(stream.done);`
    */
@@ -48,14 +48,14 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   }
 
   /**
-   * Gives a ref to each value.
+   * Yields a ref to each value.
    *
-   * @throws TaskError and the other errors of tasks, after the values that came before; InvalidArgumentError if there is another reader.
+   * @throws TaskError or another task error, after the preceding values; InvalidArgumentError for a second reader.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<ObjectRef<T>, void> {
     if (this.#isBeingRead) throw hasReader();
     this.#isBeingRead = true;
-    // Its refs belong to the store of the pool, which may not be the current one any more.
+    // Use the pool that the refs belong to, which may no longer be the current pool.
     const pool = poolWith(this.#end.home?.name, this.#end);
     let gate: ObjectRef | undefined;
     let isDone = false;
@@ -83,12 +83,12 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     return [refStream, [this.#end, this.#cell]];
   }
 
-  // The worker's death loses the next cell. The end then has the reason.
+  // If the worker dies, the next cell is lost, and reading `#end` throws the real cause.
   async #take(store: Store): Promise<StreamCell | null> {
     const cell = this.#cell;
     try {
       const value = await store.get(cell);
-      // It contains refs to the values, which could not leave the store otherwise, least of all that of another node.
+      // Free the cell, or its refs would keep the values in the store, especially in that of another node.
       if (value !== null) store.free(cell);
       return value;
     } catch (error) {
@@ -104,17 +104,17 @@ function hasReader(): Error {
   return new InvalidArgumentError(what, {}, "read it in one place, and send the refs to the others");
 }
 
-/** @internal Messages name this function, so that a stream can be a parameter or a result. */
+/** @internal Deserializes a stream. Encoded data refers to this function by name. */
 export function refStream(end: ObjectRef<number>, first: ObjectRef<StreamCell | null>): RefStream {
   return new RefStream(end, first);
 }
 
-/** The results of a generator, for everybody but its reader. Each cell keeps the next one, so the first one would keep all values. */
+/** A generator's results with a non-owning ref to the first cell, which would otherwise keep every value alive. */
 export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]): ObjectRef[] {
   return [end!, store.internals.refs.borrow(wordsOf(first!))];
 }
 
-/** Tells a generator at the gate whether its reader wants more. Nobody waits at the gate of a worker that has ended. */
+/** Tells the generator waiting at `gate` whether to continue. No-op if its worker has exited. */
 export function openGate(store: Store, gate: ObjectRef, goesOn: boolean): void {
   try {
     store.internals.writer.fulfil(store.internals.refs.promise(wordsOf(gate)), goesOn);

@@ -5,20 +5,20 @@ import type { JobOptions } from "../protocol/job-options.ts";
 import { checkRef } from "../protocol/ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 
-/** A time limit in whole milliseconds. @throws InvalidArgumentError */
+/** Rounds a timeout up to whole milliseconds; one too long for a timer means none. @throws InvalidArgumentError */
 function limitOf(timeoutMs: number | undefined): number | undefined {
   if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
   throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give a number of milliseconds");
 }
 
-/** @throws InvalidArgumentError if the amounts have no names */
+/** @throws InvalidArgumentError unless `resources` is a non-iterable object */
 export function checkResources(resources: unknown): void {
   if (typeof resources === "object" && resources !== null && !(Symbol.iterator in resources)) return;
   throw new InvalidArgumentError(`resources is ${shown(resources)}`, {}, "give an object, such as { gpu: 1 }");
 }
 
-/** One object for most calls, because each of 100,000 waiting tasks has its options. */
+/** Shared by all calls with default options, to save an allocation per queued task. */
 const PLAIN: JobOptions = { idempotent: false, retries: 0 };
 
 /** @throws InvalidArgumentError */

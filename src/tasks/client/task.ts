@@ -8,10 +8,10 @@ import { Definitions, type Identity, withoutFingerprints } from "../protocol/def
 import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
 
-/** The ref to the result of a task, the refs to its results, or those of a generator. */
+/** What a submission returns: one ref, a ref per result (`returns`), or the stream of a generator. */
 export type RefsOfCall = ObjectRef | ObjectRef[] | RefStream;
 
-/** Accepts calls of tasks: a pool, or a worker of one. */
+/** Accepts task submissions: a pool, or a worker's link to its pool. */
 export interface TaskPool extends OpenPool {
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options?: SubmitOptions): RefsOfCall;
@@ -22,23 +22,23 @@ export interface TaskPool extends OpenPool {
 const taskPool = (): TaskPool => currentPool() as TaskPool;
 
 /**
- * A parameter, or a ref to it.
+ * An argument value, or a ref to it.
  *
  * @example `const parameter: OrRef<number> = pool.store.put(1);`
  */
 export type OrRef<T> = T | ObjectRef<T>;
 
 /**
- * The parameters of a task as `submit` takes them.
+ * A task's arguments as `submit` accepts them: each one can be a value or a ref.
  *
  * @example `const parameters: Submitted<[number, string]> = [pool.store.put(1), "a"];`
  */
 export type Submitted<A extends readonly unknown[]> = { [K in keyof A]: OrRef<A[K]> };
 
-/** `any` and `never` extend each type, also that of generators. */
+/** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 
-/** TypeScript makes no much longer tuples. */
+/** Keeps `Repeat` within TypeScript's recursion limit. */
 type MostRefs = 500;
 
 type Repeat<T, N extends number, L extends T[] = []> = number extends N
@@ -49,7 +49,7 @@ type Repeat<T, N extends number, L extends T[] = []> = number extends N
       ? T[]
       : Repeat<T, N, [...L, T]>;
 
-/** The length of a tuple, or any number. */
+/** The length of a tuple type, or `number` for other types. */
 type LengthOf<V> = V extends readonly unknown[] ? V["length"] : number;
 
 type RefsOf<V, N extends number> = V extends readonly unknown[]
@@ -59,8 +59,8 @@ type RefsOf<V, N extends number> = V extends readonly unknown[]
   : never;
 
 /**
- * What `submit` returns for a function that returns `R`: a ref to its future result. A generator gives a `RefStream`, and a task with the
- * option `returns: N` a list of N refs.
+ * What `submit` returns for a function that returns `R`: a ref to the future result, a `RefStream` for a generator, or
+ * an array of N refs for a task with `returns: N`.
  *
  * @example `const result: Results<Promise<number>> = double.submit(1);`
  */
@@ -73,47 +73,47 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
       : ObjectRef<Awaited<R>>;
 
 /**
- * The rules of a task. Its definition has them.
+ * Options of a task definition.
  *
  * @example `const options: TaskOptions = { idempotent: true, retries: 3 };`
  */
 export interface TaskOptions {
-  /** How often a task may run again after the death of its worker, or after an error of `retryOn`. Default: 3 with `idempotent` or `retryOn`, otherwise 0. */
+  /** Maximum retries after a worker crash or a `retryOn` error. Default: 3 with `idempotent` or `retryOn`, else 0. */
   retries?: number;
-  /** Running the task twice does no harm, so it runs again if its worker dies. Default: false. */
+  /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
-  /** Whether the task runs again after this error. It is called in the worker. Default: never. */
+  /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
   retryOn?: (error: unknown) => boolean;
-  /** The function returns a list of so many values, and `submit` a ref to each. Default: one ref to the whole result. */
+  /** The function returns an array of this length, and `submit` returns a ref per element. Default: a single ref. */
   returns?: number;
   /**
-   * Sends the function itself, with the variables that it captures, instead of the name of its module. Then the task may be defined anywhere.
-   * See `capture`. Default: false.
+   * Serializes the function and its captured variables instead of referring to its module, so the task can be defined
+   * anywhere. See `capture`. Default: false.
    */
   code?: boolean;
-  /** The workers that one call takes at once, for functions with threads of their own. 0: it only waits, so it takes none. Default: 1. */
+  /** Workers reserved per call, for multithreaded functions. Use 0 for a task that only waits. Default: 1. */
   cpus?: number;
-  /** The part of the pool's `resources` that one call takes. Default: nothing. */
+  /** How much of the pool's `resources` each call reserves. Default: none. */
   resources?: Readonly<Record<string, number>>;
 }
 
 /**
- * How one call of a task runs.
+ * Options for a single call of a task.
  *
  * @example `const options: SubmitOptions = { timeoutMs: 5000 };`
  */
 export interface SubmitOptions {
-  /** The pool. Default: the one that was opened last; in a worker, its own. */
+  /** The pool to submit to. Default: the most recently opened one; in a worker, the worker's pool. */
   pool?: TaskPool;
-  /** Cancels the task so many milliseconds after it has begun. Default: never. */
+  /** Cancels the task this many milliseconds after it starts. Default: no timeout. */
   timeoutMs?: number;
-  /** Cancels the task when it is aborted. Default: none. */
+  /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
-  /** In a cluster, runs the task on the node that has this object. Default: on the one that has most bytes of its parameters. */
+  /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
   near?: ObjectRef;
-  /** As in `TaskOptions`. Default: that of the task. */
+  /** Overrides `TaskOptions.cpus`. Default: the task's value. */
   cpus?: number;
-  /** As in `TaskOptions`. Default: that of the task. */
+  /** Overrides `TaskOptions.resources`. Default: the task's value. */
   resources?: Readonly<Record<string, number>>;
 }
 
@@ -137,14 +137,14 @@ const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
 });
 
 /**
- * A call of a task with options.
+ * A task bound to call options by `Task.with`.
  *
  * @example `const bound: BoundTask<[number], number> = double.with({ timeoutMs: 1000 });`
  */
 export interface BoundTask<A extends unknown[], R, N extends number | undefined = undefined> {
-  /** As `Task.submit`. */
+  /** See `Task.submit`. */
   submit(...args: Submitted<A>): Results<R, N>;
-  /** As `Task.submitAsync`. */
+  /** See `Task.submitAsync`. */
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
 }
 
@@ -160,18 +160,18 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
 export class Task<A extends unknown[] = never[], R = unknown, N extends number | undefined = undefined>
   implements BoundTask<A, R, N>
 {
-  /** The name within its module. */
+  /** The task's name within its module. */
   readonly name: string;
   /** The path of the module that defines it. */
   readonly module: string;
-  /** The function. A call runs it here. */
+  /** The underlying function. Calling it runs it in the current process. */
   readonly run: (...args: A) => R;
   /** @internal */
   readonly options: TaskOptions;
   /** @internal */
   readonly identity: Identity;
 
-  /** @internal Made by `task`. */
+  /** @internal Use `task`. */
   constructor(module: string, identity: Identity, run: (...args: A) => R, options: TaskOptions) {
     this.module = module;
     this.identity = identity;
@@ -181,10 +181,10 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 
   /**
-   * Runs the function in a worker, and returns a ref to its future result at once. Each parameter may be a ref, also to a result that is not
-   * there yet; the task then starts when it is.
+   * Queues the function to run in a worker and immediately returns a ref to its future result. Any argument can be a
+   * ref, even to a pending result; the task starts once that is ready.
    *
-   * @throws InvalidArgumentError without a pool; TaskQueueFullError; EncodeError if a parameter cannot be encoded; StoreFullError.
+   * @throws InvalidArgumentError if no pool is open; TaskQueueFullError; EncodeError; StoreFullError.
    * @example
    * ```ts
    * const five = sum.submit(2, 3);
@@ -196,9 +196,9 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 
   /**
-   * As `submit`, but waits while the pool has too many tasks, or the store no space for the parameters.
+   * Like `submit`, but waits while the queue is full or the store has no space for the arguments.
    *
-   * @throws (rejects) as `submit`, without TaskQueueFullError; StoreFullError after 10 minutes.
+   * @throws (rejects) the errors of `submit` except TaskQueueFullError; StoreFullError only after 10 minutes.
    * @example
    * ```ts
    * for (let i = 0; i < 10; i++) await double.submitAsync(i);
@@ -208,21 +208,21 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
     return (await taskPool().submitAsync(this as unknown as Task, args)) as Results<R, N>;
   }
 
-  /** @internal A task can be a parameter. The other process finds it by its name, or can only submit it. */
+  /** @internal Serializes the task. A receiver that has not imported its module can submit it, but not run it. */
   [REDUCE](): unknown[] {
     const { module, run, options } = this;
     const name = this.identity.key;
     if (options.code) return [sentTask, [{ module, name, options, run }]];
     const { retryOn, ...rest } = options;
-    // Its worker finds the rule for errors in the module.
+    // `retryOn` is not sent: the worker gets it by importing the module.
     const retries = retryOn === undefined ? {} : { retries: retriesOf(options) };
     return [sentTask, [{ module, name, options: { ...rest, ...retries }, isStream: isGenerator(run) }]];
   }
 
   /**
-   * The same task with options for one call.
+   * Binds call options to the task.
    *
-   * @throws InvalidArgumentError if the options are no object, or `pool` is no pool.
+   * @throws InvalidArgumentError if `options` is not an object or `pool` is not a pool.
    * @example
    * ```ts
    * await pool.get(slow.with({ timeoutMs: 10 }).submit(60_000)); // throws a TaskCancelledError
@@ -241,20 +241,20 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 }
 
-/** Each result needs an entry of the store. */
+/** Upper bound of `returns`. Each result takes an entry in the store. */
 const MOST_RESULTS = 10_000;
 
 const tasks = new Definitions<Task>();
 
-/** The functions of the tasks that were defined in this turn of the event loop. */
+/** The task functions defined in the current event loop turn, to detect duplicate names. */
 const fresh = new Map<string, unknown>();
 
 /**
- * Defines a task. Workers import the module and find the task by its name, so define it at the top of the module. A module that opens a pool
- * does that only `if (import.meta.main)`.
+ * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
+ * also opens a pool, guard that with `if (import.meta.main)`.
  *
  * @param meta the module's `import.meta`
- * @param name the task's name, which is unique in the module unless the task has the option `code`
+ * @param name the task's name; must be unique in the module unless the task has the `code` option
  * @throws InvalidArgumentError if an argument is invalid.
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */
@@ -297,10 +297,10 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
   if ((options.returns ?? 0) > MOST_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `give at most ${MOST_RESULTS}`);
   const create = (identity: Identity) => new Task(meta.path, identity, run, options);
-  // Nobody finds such a task by its name, so a loop or a function may define it again and again.
+  // A `code` task is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
   const key = `${meta.path}\n${name}`;
-  // A module that is evaluated again, as with --hot, defines its tasks again.
+  // Only duplicates within one turn are errors, because --hot re-evaluates modules and redefines their tasks.
   if (fresh.has(key) && fresh.get(key) !== run)
     throw new InvalidArgumentError(`two tasks have the name "${name}" in ${meta.path}`, {}, "give each its own name");
   if (fresh.size === 0) startTimeout(() => fresh.clear(), 0);
@@ -310,30 +310,30 @@ export function task(meta: ImportMeta, name: string, run: (...args: never[]) => 
 
 const RETRIES = 3;
 
-/** How often a task may run again. */
+/** The task's retry limit, with the default applied. */
 export function retriesOf({ retries, idempotent = false, retryOn }: TaskOptions): number {
   return retries ?? (idempotent || retryOn !== undefined ? RETRIES : 0);
 }
 
-/** A task as a value. */
+/** The serialized form of a task. */
 interface SentTask {
   readonly module: string;
   readonly name: string;
   readonly options: TaskOptions;
-  /** Only with the option `code`. */
+  /** Only set with the `code` option. */
   readonly run?: (...args: never[]) => unknown;
   /** The function is a generator. */
   readonly isStream?: boolean;
 }
 
-/** @internal Messages name this function, so that a task can be a parameter. */
+/** @internal Deserializes a task. Encoded data refers to this function by name. */
 export function sentTask({ module, name, options, run, isStream = false }: SentTask): Task {
   if (run !== undefined) return new Task(module, { key: name }, run, options);
   const missing = missingFunction(module, withoutFingerprints(name), isStream);
   return findTask(module, name) ?? new Task(module, { key: name }, missing, options);
 }
 
-/** Stands for a function of a module that this process has not imported. It is a generator if that is, because a pool looks for this. */
+/** A throwing placeholder for a task whose module is not imported. Pools check whether it is a generator. */
 function missingFunction(module: string, name: string, isStream: boolean): () => unknown {
   const refuse = (): never => {
     const advice = `import ${module} to run it here, or submit it`;
@@ -345,12 +345,10 @@ function missingFunction(module: string, name: string, isStream: boolean): () =>
   };
 }
 
-/** Whether a function has several results. */
 export function isGenerator(run: unknown): boolean {
   return /Generator/.test(Object.prototype.toString.call(run));
 }
 
-/** The task of this process with that key. */
 export function findTask(module: string, key: string): Task | undefined {
   return tasks.find(module, key);
 }

@@ -8,12 +8,12 @@ const unread = new FinalizationRegistry(
   ({ pool, end }: { readonly pool: WeakRef<Canceller>; readonly end: ObjectRef }) => pool.deref()?.cancel(end),
 );
 
-/** Ends the task of a stream when nobody can read it any more. `end`: the result of the task, which must not keep its object. */
+/** Cancels a stream's task once the stream is garbage collected. `end` is the task's result, as a non-owning ref. */
 export function endWhenDropped(stream: object, pool: Canceller, end: ObjectRef): void {
   unread.register(stream, { pool: new WeakRef(pool), end }, stream);
 }
 
-/** Another process may read the stream from now on. */
+/** Undoes `cancelWhenDropped`, because the stream was serialized and another process may read it. */
 export function keepUnread(stream: object): void {
   unread.unregister(stream);
 }

@@ -13,12 +13,12 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
 
-/** So many calls leave before the end of their turn, so that the actor works while its caller makes the next ones. */
+/** A batch of this size is sent immediately, so the actor can work while the caller submits more. */
 const MOST_UNSENT = 256;
 
-/** How an actor is made, as its host keeps it. */
+/** What the host needs to start or restart an actor. */
 export interface ActorSettings extends ActorSource {
-  /** The list of the constructor's parameters. */
+  /** The constructor's stored argument list. */
   readonly args: ObjectRef;
   readonly restarts: number;
   readonly concurrency: number;
@@ -32,10 +32,10 @@ interface Call {
   isCancelled: boolean;
 }
 
-/** The process of an actor, or its replacement within this process. */
+/** An actor's process, or its in-process stand-in. */
 export type ActorProcess = Child | InlineActor;
 
-/** One actor: its process, and the calls that have no result yet. */
+/** Manages one actor's process and its pending calls. */
 export class ActorHost {
   readonly #store: Store;
   readonly #workers: WorkerSettings;
@@ -45,21 +45,20 @@ export class ActorHost {
   /** Tracks `#calls` while `end` waits for them. */
   readonly #draining = new WaitGroup();
   readonly #unsent: Call[] = [];
-  /** Called when its process has died for the last time. */
+  /** Called when the process has died and will not be restarted. */
   onEnd: () => void = () => undefined;
-  /** Called when a call has its result. */
+  /** Called when a call has finished. */
   onResult: (result: ObjectRef) => void = () => undefined;
   #child: ActorProcess;
   #numbers = 0;
   #restarts: number;
   #hasEnded = false;
-  /** Why it has ended. */
+  /** The reason reported to calls after the actor has stopped. */
   #why = "its block, its program or its pool has ended";
 
-  /** The object that is there when the constructor has run. */
+  /** A promised object that is fulfilled when the constructor returns, or rejected if it throws. */
   readonly #made: ObjectRef;
 
-  /** `made` gets the actor's state when its constructor has run. */
   constructor(
     store: Store,
     workers: WorkerSettings,
@@ -85,7 +84,6 @@ export class ActorHost {
     return { type, pid: this.#child.pid, calls: this.#calls.size, restarts: restarts - Math.max(0, this.#restarts) };
   }
 
-  /** The reason for calls that come after its end. */
   get endedActor(): EndedActor {
     return { type: this.#settings.type, why: this.#why, pid: this.#child.pid };
   }
@@ -97,18 +95,18 @@ export class ActorHost {
       return;
     }
     this.#calls.set(call.number, call);
-    // Calls of the same turn share a message.
+    // Batch the calls of one turn into one message.
     const count = this.#unsent.push(call);
     if (count === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
     else if (count === MOST_UNSENT && this.#child instanceof Child) this.#send(this.#unsent.splice(0));
   }
 
-  /** Cancels the call with this result. Only the actor knows whether it has begun. Returns false if it has no such call. */
+  /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
   cancel(result: ObjectRef): boolean {
     const call = this.#calls.values().find(call => call.result.equals(result));
     if (call === undefined) return false;
     call.isCancelled = true;
-    // The actor must not begin a call before it has read the message that cancels it.
+    // Drop an unsent call here. If it were sent, the actor could start it before reading the cancellation.
     const at = this.#unsent.indexOf(call);
     if (at < 0) this.#child.send({ cancel: call.number });
     else this.#drop(this.#unsent.splice(at, 1)[0]!);
@@ -120,7 +118,7 @@ export class ActorHost {
     this.#finish(number);
   }
 
-  /** Ends the process. Its calls have a moment to end before. `why`: the reason that later calls get. */
+  /** Stops the process after a grace period for pending calls. `why` is the reason reported to later calls. */
   async end(why = this.#why): Promise<void> {
     this.#why = why;
     const graceMs = this.#hasEnded ? 0 : ACTOR_STOP_GRACE_MS;
@@ -179,7 +177,7 @@ export class ActorHost {
     this.onResult(call.result);
   }
 
-  // The actor begins its calls in order. So those behind the first ones without a result have not begun.
+  // Calls start in order, so only the first `concurrency` pending ones can have started. A restart resends the rest.
   #died(child: ActorProcess): void {
     this.#draining.set(0);
     if (this.#store.closed) return;
@@ -213,14 +211,14 @@ export class ActorHost {
   }
 }
 
-/** The facts about an ended actor that later calls get in their error. */
+/** Details of a stopped actor, for the errors of later calls. */
 export interface EndedActor {
   readonly type: string;
   readonly why: string;
   readonly pid: number;
 }
 
-/** The result of a call that its actor cannot answer. */
+/** The failure of a call whose actor has stopped or died. */
 export function actorGone(task: string, why: string, pid: number): Failure {
   return new Failure({ kind: "actor", message: `the actor of call "${task}" is gone: ${why}`, task, pid });
 }

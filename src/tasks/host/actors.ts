@@ -13,39 +13,39 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
 
-/** Containers of containers of an actor's proxy, behind which the search ends. */
+/** Maximum nesting depth searched for objects that contain an actor's proxy. */
 const MOST_DEPTH = 5;
 
-/** Other nodes must say so often in a row that they do not need an actor, because its proxies may travel between them. */
+/** Consecutive "unused" replies from other nodes needed to stop an actor, since a proxy may be in transit. */
 const DENIALS = 2;
 
-/** Ended actors whose later calls get the reason. */
+/** The number of stopped actors remembered, so late calls can be told why they fail. */
 const MOST_ENDED = 1000;
 
 interface Row {
   readonly host: ActorHost;
   readonly name: string | undefined;
-  /** The client with whose end a named actor ends; undefined for a detached one. */
+  /** The client whose disconnect stops a named actor; undefined if the actor is detached. */
   readonly owner: number | undefined;
-  /** Its client has ended. From then on only proxies keep it, because a call of that client may never end. */
+  /** The owner has disconnected. Pending calls then no longer keep the actor alive, as they might never finish. */
   isOrphan: boolean;
-  /** Proxies hold this object, and the host does not. Undefined for a named actor, which lives without proxies. */
+  /** The object that proxies hold, as a non-owning ref. Undefined for a named actor, which lives without proxies. */
   readonly token: ObjectRef | undefined;
-  /** The object that kept the token at the last look: the token, or one that contains it. */
+  /** The object that kept the token alive at the last check: the token itself, or one that contains it. */
   keeper: ObjectRef | undefined;
-  /** How often in a row other nodes have said that only their caches contain the token. */
+  /** Consecutive replies from other nodes that only evictable objects contain the token. */
   denials: number;
   isAsking: boolean;
 }
 
-/** An actor whose constructor may still run. `made` is there afterwards. */
+/** An actor whose constructor may still be running. `made` is fulfilled when it returns. */
 interface Started {
   readonly number: number;
   readonly made: ObjectRef;
   readonly token: ObjectRef | undefined;
 }
 
-/** Takes a message of an actor. `owner`: the client that has created it; undefined for a detached one. `file`: its bundle. */
+/** Handles an actor's request. `owner` is the client that created it (undefined if detached); `file` is its bundle. */
 type ActorListener = (
   message: FromClient,
   child: ActorProcess,
@@ -53,45 +53,45 @@ type ActorListener = (
   file: string | undefined,
 ) => void;
 
-/** The needs of other nodes in a cluster. */
+/** The cluster operations that actor management needs. */
 export interface OtherNodes {
-  /** The nodes that need an object of this one. */
+  /** The nodes that hold a reference to this local object. */
   neededBy(ref: ObjectRef): readonly string[];
-  /** Whether more than cached objects keeps one of the objects there. @throws (rejects) if a node does not say */
+  /** Whether another node really uses one of the objects, not just caches it. @throws (rejects) if one doesn't reply */
   keep(refs: readonly ObjectRef[]): Promise<boolean>;
-  /** Claims the name of an actor for this node. False if another node has it. @throws (rejects) DirectoryUnavailableError */
+  /** Claims an actor name for this node. False if another node holds it. @throws (rejects) DirectoryUnavailableError */
   claimName(name: string): Promise<boolean>;
   releaseName(name: string): Promise<void>;
 }
 
-/** An actor at one moment. */
+/** A snapshot of an actor's status. */
 export interface ActorReport {
   readonly type: string;
   readonly name: string | undefined;
   readonly pid: number;
-  /** Its calls that have no result yet. */
+  /** The number of pending calls. */
   readonly calls: number;
   readonly restarts: number;
 }
 
-/** The actors of a host. */
+/** Creates and tracks a host's actors, and stops those that become unreachable. */
 export class Actors {
   readonly #store: Store;
   readonly #workers: WorkerSettings;
   readonly #onMessage: ActorListener;
   readonly #rows = new Map<number, Row>();
-  /** The names that this node is claiming for new actors, with their clients as in `Row`. */
+  /** Names being claimed in the cluster for new actors. `owner` is as in `Entry`. */
   readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
-  /** The last actors that have ended. */
+  /** The most recently stopped actors. */
   readonly #ended = new Map<number, EndedActor>();
-  /** Actors that have a moment for their last calls. They need the store for so long. */
+  /** Actors in their shutdown grace period. The store must stay open until these settle. */
   readonly #ending = new Set<Promise<void>>();
-  // A number of an earlier host must not lead to another actor.
+  // Start at a random number, so a proxy from an earlier host cannot reach an unrelated actor.
   #numbers = Math.floor(Math.random() * 2 ** 40);
   #timer: Timeout | undefined;
-  /** Undefined if there are none. */
+  /** Undefined outside a cluster. */
   others: OtherNodes | undefined;
-  /** Called when a call has its result. */
+  /** Called when a call has finished. */
   onResult: (result: ObjectRef) => void = () => undefined;
 
   constructor(store: Store, workers: WorkerSettings, onMessage: ActorListener) {
@@ -117,7 +117,7 @@ export class Actors {
     const creator = detached ? undefined : owner;
     let started: Started;
     try {
-      // The constructor of a creator that loses must not run.
+      // Claim the name first, so the loser of a race never runs its constructor.
       if (name !== undefined && this.others !== undefined) await this.#claim(name, creator);
       started = this.#start({ ...source, args, restarts, concurrency }, name, creator);
     } finally {
@@ -142,7 +142,7 @@ export class Actors {
     host.onEnd = this.#release.bind(this, name);
     host.onResult = this.onResult;
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
-    // The token in the row holds nothing, so that the end of the proxies shows.
+    // Use a non-owning ref, so the host can detect when the last proxy is gone.
     const held = token && refOf(wordsOf(token));
     const keepers = { token: held, keeper: held, denials: 0, isAsking: false };
     const row = { host, name, owner: creator, isOrphan: false, ...keepers };
@@ -161,12 +161,12 @@ export class Actors {
     return this.#claims.has(name) || this.find(name) !== undefined;
   }
 
-  // A new actor of this node may have the name by now.
+  // Checks first, because a new local actor may have taken the name in the meantime.
   async #release(name: string | undefined): Promise<void> {
     if (name !== undefined && !this.#isUsed(name)) await this.others?.releaseName(name);
   }
 
-  // A function that `#start` makes would keep all of its variables, the token among them.
+  // A separate method, because a closure created in `#start` would capture the token and keep the actor alive.
   #listenerFor(
     owner: number | undefined,
     file: string | undefined,
@@ -174,7 +174,6 @@ export class Actors {
     return (message, child) => this.#onMessage(message, child, owner, file);
   }
 
-  /** The living actor with a name. */
   find(name: string): ActorId | undefined {
     for (const [number, row] of this.#living) if (row.name === name) return { number };
     return undefined;
@@ -196,7 +195,7 @@ export class Actors {
     return this.#rows.values().some(({ host }) => host.cancel(result));
   }
 
-  /** `why`: the reason that later calls get, if it is not the usual one. */
+  /** Stops an actor. `why` overrides the reason reported to later calls. */
   async end(actor: number, why?: string): Promise<void> {
     const row = this.#rows.get(actor);
     if (row === undefined) return;
@@ -209,7 +208,7 @@ export class Actors {
     this.#ending.delete(ended);
   }
 
-  /** Ends the named actors of a client that has ended. Other programs may have proxies of those without a name. */
+  /** Stops a disconnected client's named actors. Unnamed ones stay, because other clients may hold proxies to them. */
   async endAllOf(owner: number): Promise<void> {
     for (const row of this.#rows.values()) if (row.owner === owner) row.isOrphan = true;
     for (const claim of this.#claims.values()) if (claim.owner === owner) claim.isAbandoned = true;
@@ -245,7 +244,7 @@ export class Actors {
   }
 
   #endDropped(): void {
-    // A process that has ended keeps its refs until then.
+    // The refs of dead processes count until they are reaped.
     this.#store.internals.server.reap();
     for (const [number, row] of this.#rows) {
       const { host, token } = row;
@@ -267,7 +266,7 @@ export class Actors {
     if (row.denials >= DENIALS && !isKeptByCall(row)) await this.end(number);
   }
 
-  /** Whether more than cached objects keeps an object of another node here. */
+  /** Whether this node really uses another node's object, rather than only holding it in evictable objects. */
   keeps(ref: ObjectRef): boolean {
     this.#store.internals.server.reap();
     const here = this.#store.internals.server.localRef(ref);
@@ -279,18 +278,18 @@ export class Actors {
     return this.others !== undefined && this.others.neededBy(ref).length > 0;
   }
 
-  /** Whether a process, a pin or a name keeps an object. */
+  /** Whether a process, a pin or a name keeps an object alive. */
   #isKept(ref: ObjectRef | undefined): boolean {
     const info = ref && this.#store.internals.server.objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
-    // All other nodes have one pin together.
+    // Discount the single pin that is held on behalf of all other nodes.
     const pins = info.pins - Number(this.#isNeededElsewhere(ref!));
     return info.state === "created" || info.name !== undefined || pins + info.leases + info.handles > 0;
   }
 
   /**
-   * The object, or one that contains it, if that is kept. An actor must not live as long as the cached parameters and results that contain its
-   * proxies. `needed` gets those that other nodes need.
+   * Finds what keeps `ref` alive: the object itself or one that contains it. Evictable arguments and results don't
+   * count, or they would prolong an actor's life. Visited objects that other nodes hold are added to `needed`.
    */
   #keeperOf(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
     if (this.#isKept(ref) || depth === MOST_DEPTH) return ref;
@@ -311,7 +310,7 @@ export class Actors {
   }
 }
 
-// A call may outlive the proxy that made it.
+// A pending call keeps its actor alive, even after the calling proxy is dropped.
 function isKeptByCall({ host, isOrphan }: Row): boolean {
   return !isOrphan && host.report.calls > 0;
 }

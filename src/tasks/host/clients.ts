@@ -3,35 +3,34 @@ import type { ToClient } from "../protocol/messages.ts";
 import type { Job } from "../scheduler/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
-/** A program, a worker or another node whose requests the host serves. */
+/** An application, worker or other node that sends requests to the host. */
 export interface Client {
   send(message: ToClient): void;
-  /** Called at the end of each job of a call that is not nested. */
+  /** Called when one of the client's top-level jobs finishes. */
   onEnd?(job: Job): void;
 }
 
 interface Row {
   readonly client: Client;
-  /** The ends that it has not heard of, and the failures among them. */
+  /** Finished jobs not yet reported to the client, and how many of them failed. */
   ended: number;
   failed: number;
-  /** The number that it has heard last. */
+  /** The running count last reported to the client. */
   running: number;
 }
 
-/** The clients of a host by their numbers. It tells them about their tasks, but not about nested ones. */
+/** A host's clients, by number. Reports the progress of their top-level tasks to them. */
 export class Clients {
   readonly #rows = new Map<number, Row>();
   readonly #jobs: () => ReadonlyMap<number, Job>;
   #owners = 0;
   #timer: Timeout | undefined;
 
-  /** `jobs`: those that are not done. */
+  /** `jobs` returns the unfinished jobs. */
   constructor(jobs: () => ReadonlyMap<number, Job>) {
     this.#jobs = jobs;
   }
 
-  /** Returns the client's number. */
   add(client: Client): number {
     this.#rows.set(++this.#owners, { client, ended: 0, failed: 0, running: 0 });
     return this.#owners;
@@ -45,12 +44,12 @@ export class Clients {
     this.#rows.delete(owner);
   }
 
-  /** Without effect if the client has ended. */
+  /** No-op if the client has disconnected. */
   send(owner: number, message: ToClient): void {
     this.#rows.get(owner)?.client.send(message);
   }
 
-  /** Tells how many tasks run, from now until all jobs are done. */
+  /** Reports the running counts periodically until all jobs are done. */
   watch(): void {
     if (this.#rows.size > 0)
       this.#timer ??= startTimeout(() => this.#tellRunning(), RUNNING_REPORT_INTERVAL_MS).unref();
@@ -67,7 +66,7 @@ export class Clients {
     if (row === undefined) return;
     if (hasFailed) row.failed++;
     if (row.ended++ > 0) return;
-    // Ends of the same turn share a message.
+    // Batch the completions of one turn into one message.
     queueMicrotask(() => {
       row.client.send({ ended: row.ended, ...(row.failed > 0 && { failed: row.failed }) });
       row.ended = 0;

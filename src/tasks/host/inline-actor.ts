@@ -3,10 +3,10 @@ import type { Store } from "../../store/store.ts";
 import type { ActorCommands, FromWorker, ToWorker } from "../protocol/messages.ts";
 import { ActorRunner } from "../worker/actor-runner.ts";
 
-/** An actor within this process, where no other one can open its store. Its host uses it like a `Child`. */
+/** Runs an actor in this process when other processes cannot open the store. Mirrors the interface of `Child`. */
 export class InlineActor {
   readonly pid = process.pid;
-  /** Why it answers no calls after its end. */
+  /** See `Child.reason`. */
   readonly reason = "it ended before the call did";
   readonly #store: Store;
   readonly #onMessage: (message: FromWorker) => void;
@@ -24,7 +24,7 @@ export class InlineActor {
     return this.#hasEnded;
   }
 
-  /** Without effect on an actor that has ended. */
+  /** No-op if the actor has stopped. */
   send(message: ToWorker): void {
     if (!this.#hasEnded) this.#dispatch(message);
   }
@@ -39,7 +39,7 @@ export class InlineActor {
     cancel: ({ cancel }) => this.#runner?.cancel(cancel),
   });
 
-  /** Begins no further calls. Nothing can end one that runs, so its result no longer counts. */
+  /** Stops the actor. A running call cannot be interrupted, so its result is ignored. */
   async end(): Promise<void> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;

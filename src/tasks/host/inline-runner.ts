@@ -15,16 +15,16 @@ import { type CallOutcome, runCall } from "../worker/run-call.ts";
 interface Job {
   readonly call: TaskCall;
   readonly controller: AbortController;
-  /** The signal of the task that submitted it; undefined if a program did. */
+  /** The signal of the task that submitted this one; undefined for a top-level task. */
   readonly parent: AbortSignal | undefined;
   hasBegun: boolean;
-  /** It took longer than its `timeoutMs`. */
+  /** The task exceeded its `timeoutMs`. */
   isLate: boolean;
-  /** Resolves when the next task may begin, although this one may go on. */
+  /** Resolves when the task has finished or been abandoned, so the next one can start. */
   readonly left: PromiseWithResolvers<void>;
 }
 
-/** Runs tasks in this process, one after another. */
+/** Runs tasks in this process, one at a time. */
 export class InlineRunner {
   readonly #store: Store;
   readonly #jobs = new Set<Job>();
@@ -48,7 +48,7 @@ export class InlineRunner {
     return { waiting: this.#jobs.size - running, running, done: this.#doneCount, failed: this.#failedCount };
   }
 
-  /** `isNested`: an actor has submitted it, and a running task may wait for that actor. */
+  /** `isNested` marks a call from a task or an actor, which the running task may be waiting for. */
   add(call: TaskCall, isNested = taskContext() !== undefined): void {
     const left = Promise.withResolvers<void>();
     const job = {
@@ -60,17 +60,17 @@ export class InlineRunner {
       left,
     };
     this.#jobs.add(job);
-    // A task that waits for another one must not be in its way.
+    // Subtasks bypass the queue, or they would deadlock with a parent that waits for them.
     if (isNested || call.options.cpus === 0) void this.#run(job);
     else this.#last = this.#last.then(() => this.#turnOf(job));
   }
 
-  /** Whether the task with this result is not done. */
+  /** Whether the task with this result is unfinished. */
   isWaiting(result: ObjectRef): boolean {
     return [...this.#jobs].some(({ call }) => call.results.some(ref => ref.equals(result)));
   }
 
-  /** As for a worker. The second call leaves a task that goes on to itself, because nothing can end it in this process. */
+  /** See `PoolClient.cancel`. A second call abandons a running task, because there is no worker to kill. */
   cancel(result: ObjectRef): void {
     for (const job of this.#jobs) if (job.call.results.some(ref => ref.equals(result))) this.#cancel(job);
   }
@@ -84,7 +84,7 @@ export class InlineRunner {
     for (const job of this.#jobs) if (!job.hasBegun) this.#drop(job);
   }
 
-  // A generator waits for its reader, which may be a later task.
+  // Don't wait for a generator to finish: its reader may be a later task.
   async #turnOf(job: Job): Promise<void> {
     const end = this.#run(job);
     if (!job.call.stream) await Promise.race([end, job.left.promise]);
@@ -102,7 +102,7 @@ export class InlineRunner {
       timer.unref();
     };
     let timer: Timeout | undefined;
-    // As in a worker, each run has the whole time, which begins when the parameters are there.
+    // As in a worker, each attempt gets the full timeout, counted from when its arguments are ready.
     const mayBegin = () => {
       timer?.cancel();
       if (timeoutMs !== undefined) timer = startUserTimeout(late, timeoutMs);
@@ -122,7 +122,7 @@ export class InlineRunner {
       do outcome = await runCall(this.#store, { ...call, mayRetry: retries-- > 0 }, job.controller);
       while (outcome === "retry" && this.#jobs.has(job));
     } catch (error) {
-      // The pool may have been closed meanwhile.
+      // Ignore errors caused by the pool closing in the meantime.
       if (!this.#store.closed) throw error;
     }
     timer?.cancel();
@@ -130,7 +130,7 @@ export class InlineRunner {
     else this.#end(job, outcome === "failed");
   }
 
-  // Gives the results before the task ends, if it ever does.
+  // Rejects the results as cancelled without waiting for the function, which may never return.
   #drop(job: Job): void {
     if (!this.#jobs.has(job)) return;
     const { task, results, options } = job.call;
@@ -146,7 +146,7 @@ export class InlineRunner {
 
   #end(job: Job, hasFailed: boolean): void {
     job.left.resolve();
-    // One that was left to itself has ended before.
+    // An abandoned task has already been counted.
     if (!this.#jobs.delete(job)) return;
     freeParameters(this.#store, job.call.args);
     this.#doneCount++;
@@ -157,7 +157,7 @@ export class InlineRunner {
 
 // An actor may submit tasks of modules that this process has not imported.
 async function functionOf({ call }: Job): Promise<TaskFunction | undefined> {
-  // The parameters bring the function.
+  // Placeholder: the real function is sent with the arguments.
   if (call.code) return { run: () => undefined, options: {} };
   const found = findTask(call.module, call.task);
   if (found !== undefined) return found;

@@ -2,12 +2,12 @@ import { realpathSync } from "node:fs";
 import { sep } from "node:path";
 import { InvalidArgumentError } from "../../base/errors.ts";
 
-/** The code that the clients of a server may run. */
+/** Restricts which code a server's clients may run. */
 export class ModuleRules {
   readonly #folders: readonly string[];
   readonly #allowsCode: boolean;
 
-  /** `folders`: those that modules may come from. @throws if one does not exist */
+  /** `directories` are those that modules may be loaded from. @throws if one does not exist */
   constructor(folders: readonly string[], allowsCode: boolean) {
     this.#folders = folders.map(folder => `${realpathSync(folder)}${sep}`);
     this.#allowsCode = allowsCode;
@@ -17,7 +17,7 @@ export class ModuleRules {
     return this.#allowsCode;
   }
 
-  /** @throws InvalidArgumentError if the server does not run this code */
+  /** @throws InvalidArgumentError if the code is not allowed */
   check({ module, task, code }: { module: string; task: string; code?: boolean }): void {
     if (code) {
       if (this.#allowsCode) return;

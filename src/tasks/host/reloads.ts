@@ -1,11 +1,11 @@
 interface OpenPool {
-  /** The load of this module by which it was opened. */
+  /** Identifies the evaluation of this module that opened the pool. */
   readonly load: object;
   readonly store: string;
   readonly rest: () => void;
 }
 
-/** The open pools of this thread. `bun --hot` loads all modules again, and then nobody closes the pools of the earlier load. */
+/** This thread's open pools. Global, because `bun --hot` reloads all modules without closing the earlier pools. */
 const KEY = Symbol.for(`plasmid.pools ${import.meta.path}`);
 const shared = globalThis as unknown as Record<symbol, Set<OpenPool> | undefined>;
 shared[KEY] ??= new Set();
@@ -13,8 +13,8 @@ const pools = shared[KEY];
 const load = {};
 
 /**
- * Notes that a pool is open until the returned function is called. `rest` ends its idle workers: a later load calls it when it opens the same
- * store.
+ * Registers an open pool until the returned function is called. If a hot reload opens the same store again, `rest` is
+ * called to retire this pool's workers.
  */
 export function notePool(store: string, rest: () => void): () => void {
   for (const pool of pools) if (pool.load !== load && pool.store === store) pool.rest();

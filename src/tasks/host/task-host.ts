@@ -32,76 +32,74 @@ import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
 import type { ModuleRules } from "./module-rules.ts";
 
-/** Rows of a report. */
 const MOST_ROWS = 1000;
 
-/** How a host runs tasks. */
 export interface HostOptions extends WorkerLimits {
   readonly workers: number;
   /** The store's directory. */
   readonly directory: string;
   /** The amounts of named resources. */
   readonly resources?: Readonly<Record<string, number>>;
-  /** The code that clients may run. Default: all. */
+  /** Restricts the code that clients may run. Default: no restriction. */
   readonly rules?: ModuleRules;
   /** See `WorkerSettings`. */
   readonly program?: WorkerProgram;
-  /** Looks at a module, and returns the number of edits so far. After one, new workers replace the others. Default: modules never change. */
+  /** Watches a module and returns the total edit count. A change replaces the workers. Default: no watching. */
   readonly editsWith?: (module: string) => number;
   /** See `OpenMessage`. Default: false. */
   readonly forwardsLines?: boolean;
-  /** All clients are other processes, so no program uses the host's refs. Default: false. */
+  /** Set if all clients are other processes, so the host can release finished results. Default: false. */
   readonly ownsResults?: boolean;
   /** See `Welcome`. Default: false. */
   readonly isNode?: boolean;
-  /** Whether parameters and results may hold functions by value. Default: false. */
+  /** Whether arguments and results may contain serialized functions. Default: false. */
   readonly code?: boolean;
 }
 
-/** A task that is not done. */
+/** The status of an unfinished task. */
 export interface TaskReport {
   readonly task: string;
   readonly state: Job["state"];
-  /** The process that runs it; 0 while it waits. */
+  /** The worker's process ID, or 0 while the task is queued. */
   readonly pid: number;
 }
 
-/** The tasks and workers of a host at one moment. */
+/** A snapshot of a host's tasks, workers and actors. */
 export interface HostReport {
   readonly waiting: number;
   readonly running: number;
-  /** Failed ones included. */
+  /** Includes failed tasks. */
   readonly done: number;
   readonly failed: number;
   readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
-  /** The first tasks that are not done. */
+  /** The oldest unfinished tasks, up to `MAX_REPORTED_TASKS`. */
   readonly tasks: readonly TaskReport[];
   readonly actors: readonly ActorReport[];
 }
 
-/** Decides whether another node runs a call. */
+/** Routes task and actor calls to the nodes of a cluster. */
 export interface Placement extends OtherNodes {
-  /** Takes a call, and gives it to the scheduler sooner or later. */
+  /** Chooses a node for a call and adds the call to the scheduler, possibly asynchronously. */
   place(call: TaskCall, owner: number, parent: number | undefined): void;
-  /** Whether calls of a program wait for their places. Later ones must not overtake them. */
+  /** Whether any of this client's calls are still being placed. Later calls must not overtake them. */
   isPlacing(owner: number): boolean;
-  /** Jobs may wait that other nodes could run. */
+  /** Signals that there may be queued jobs that other nodes could run. */
   onWaiting(): void;
   /** Opens the gate of a generator on another node. */
   openGate(node: string, gate: string, goesOn: boolean): void;
-  /** The workers of all other nodes. */
+  /** The number of workers on all other nodes. */
   readonly otherWorkers: number;
-  /** This node. */
+  /** This node's ID. */
   readonly node: string;
-  /** The actor with a name on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
+  /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<ActorId | undefined>;
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
-  /** Cancels the call with this result, if an actor of another node has it. */
+  /** Cancels the call with this result, if it was sent to an actor on another node. */
   cancelCall(result: ObjectRef): void;
   endActor(actor: ActorAddress): Promise<void>;
 }
 
-/** Runs the tasks and actors of its clients in processes of its own. */
+/** Runs its clients' tasks and actors in child processes. */
 export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: Store;
@@ -111,13 +109,13 @@ export class TaskHost {
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
   #placement: Placement | undefined;
-  /** Runs the tasks of actors in this process, if there are no workers. */
+  /** Set if there are no workers, to run tasks submitted by actors in this process. */
   runInline: ((call: TaskCall) => void) | undefined;
   readonly #actors: Actors;
   readonly #history = new TaskHistory();
   readonly #clients = new Clients(() => this.scheduler.jobs);
   readonly #origin = Date.now();
-  /** The results that are to be released at the end of this turn; undefined if they belong to a program of this process. */
+  /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
   readonly #released: ObjectRef[] | undefined;
   #onEnd: () => void = () => undefined;
   #isClosed = false;
@@ -156,7 +154,7 @@ export class TaskHost {
     };
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
-      // The actors and the lines of an actor belong to its program. Its tasks do not count for the queue of that program.
+      // An actor's output and child actors belong to its owner, but its tasks don't count against the owner's queue.
       this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
     });
     this.#released = ownsResults ? [] : undefined;
@@ -167,7 +165,7 @@ export class TaskHost {
     });
   }
 
-  /** Other nodes, if there are any. */
+  /** Undefined outside a cluster. */
   get placement(): Placement | undefined {
     return this.#placement;
   }
@@ -175,7 +173,7 @@ export class TaskHost {
   set placement(placement: Placement) {
     this.#placement = placement;
     this.#actors.others = placement;
-    // A server takes programs a moment before it joins its cluster.
+    // A server accepts clients shortly before it joins its cluster, so named actors may already exist.
     for (const { name } of this.#actors.reports) if (name !== undefined) void this.#claimLate(placement, name);
   }
 
@@ -183,17 +181,17 @@ export class TaskHost {
     if (!(await placement.claimName(name).catch(() => false))) this.loseActorName(name);
   }
 
-  /** The number of jobs that are not done. */
+  /** The number of unfinished jobs. */
   get jobCount(): number {
     return this.scheduler.count;
   }
 
-  /** Of these, those that no task has submitted. */
+  /** The number of unfinished top-level jobs. */
   get ownJobCount(): number {
     return this.scheduler.ownCount;
   }
 
-  /** Called after the end of each job. */
+  /** Called whenever a job finishes. */
   set onEnd(react: () => void) {
     this.#onEnd = react;
   }
@@ -201,7 +199,7 @@ export class TaskHost {
   get report(): HostReport {
     const { jobs, workers } = this.scheduler;
     let running = 0;
-    // Another node counts the jobs that it has got.
+    // Jobs sent to another node are counted in that node's report.
     let sent = 0;
     for (const { worker, cancelAway } of jobs.values()) {
       if (worker !== undefined) running++;
@@ -228,36 +226,36 @@ export class TaskHost {
     };
   }
 
-  /** The last tasks that ran, and when the host began in milliseconds since 1970. */
+  /** The most recent tasks, and the host's start time in milliseconds since the Unix epoch. */
   get history(): { origin: number; tasks: FinishedTask[] } {
     return { origin: this.#origin, tasks: this.#history.tasks };
   }
 
-  /** Takes a program as a client, and returns its number. */
+  /** Registers a client and returns its number. */
   connect(client: Client): number {
     return this.#clients.add(client);
   }
 
-  /** Ends what a program has started: its tasks, and its named actors that are not detached. */
+  /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
   disconnect(owner: number): void {
     this.#clients.delete(owner);
     this.scheduler.cancelAll(owner);
     void this.#actors.endAllOf(owner);
   }
 
-  /** Whether the program with this number has ended. */
+  /** Whether this client has disconnected. */
   hasEnded(owner: number): boolean {
     return owner !== 0 && !this.#clients.has(owner);
   }
 
-  /** Lets go of the result of a call that has ended. An idle server would keep it, and the actors in it, until a garbage collection. */
+  /** Releases a finished call's result. An idle server would hold it, and any actors in it, until the next GC. */
   release(result: ObjectRef): void {
-    // A failure is made later in this turn.
+    // Deferred, because a failure may still be written to the result later in this turn.
     if (this.#released?.push(result) === 1)
       queueMicrotask(() => this.#store.closed || this.#store.internals.server.release(this.#released!.splice(0)));
   }
 
-  /** Gives lines of its tasks or actors to a program. */
+  /** Relays console output from a client's tasks or actors to that client. */
   print(owner: number, lines: Printed): void {
     this.#clients.send(owner, lines);
   }
@@ -270,7 +268,7 @@ export class TaskHost {
     if (!this.scheduler.cancel(result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
   }
 
-  /** Starts an actor. `args`: the list of its constructor's parameters. @throws (rejects) TaskError, InvalidArgumentError */
+  /** Starts an actor with the stored constructor arguments `args`. @throws (rejects) TaskError, InvalidArgumentError */
   async createActor(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
     return this.#withNode(await this.#actors.create(source, rules, args, owner));
   }
@@ -279,20 +277,20 @@ export class TaskHost {
     return this.placement === undefined ? this.findOwnActor(name) : await this.placement.findActor(name);
   }
 
-  /** As `findActor`, but only on this node. */
+  /** Like `findActor`, but searches only this node. */
   findOwnActor(name: string): ActorId | undefined {
     const found = this.#actors.find(name);
     return found && this.#withNode(found);
   }
 
-  /** Ends the actor whose name an actor of another node has by now. */
+  /** Stops the local actor whose name has been taken over by an actor on another node. */
   loseActorName(name: string): void {
     const found = this.#actors.find(name);
     const why = `another actor got the name ${JSON.stringify(name)} while its node was cut off`;
     if (found !== undefined) void this.#actors.end(found.number, why);
   }
 
-  /** Whether more than cached objects keeps an object of another node here. */
+  /** See `Actors.keeps`. */
   keeps(ref: ObjectRef): boolean {
     return this.#actors.keeps(ref);
   }
@@ -307,7 +305,7 @@ export class TaskHost {
     else await this.#actors.end(actor.number);
   }
 
-  /** Cancels the tasks that wait, lets the others end for at most so many milliseconds, and closes. */
+  /** Cancels queued tasks, waits up to `ms` for running ones, then closes the host. */
   async stop(ms: number): Promise<void> {
     this.scheduler.cancelWaiting();
     this.#draining ??= new WaitGroup();
@@ -321,7 +319,7 @@ export class TaskHost {
     await Promise.all([this.#actors.endAll(), this.scheduler.close()]);
   }
 
-  /** Serves a request. `owner` is the client's number, or 0 for workers. `bundle` is that of a requesting actor. */
+  /** Handles a request. `owner` is the client's number, or 0 for workers. `bundle` is the requesting actor's bundle. */
   readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
     submit: ({ submit }, from, owner, bundle) => {
       for (const call of submit) this.#take(call, owner, bundle);
@@ -360,7 +358,7 @@ export class TaskHost {
         ...(needs !== undefined && { needs: needs.map(words => this.#store.internals.refs.borrow(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
-      // A bundle brings the modules of the tasks that it submits.
+      // Tasks submitted from a bundle are loaded from the same bundle.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
       if (file === undefined || call.code) this.#rules?.check(call);
       if (!call.code) this.lookForEdit(call.module);
@@ -377,7 +375,7 @@ export class TaskHost {
     else this.placement.openGate(node, text, goesOn);
   }
 
-  /** Replaces the workers if they may have an old version of a module. */
+  /** Replaces the workers if they may have loaded an outdated version of a module. */
   lookForEdit(module: string): void {
     const edits = this.#editsWith?.(module) ?? 0;
     if (edits !== this.#edits) this.scheduler.replaceWorkers();
@@ -405,7 +403,7 @@ export class TaskHost {
     bundle?: string,
   ): Promise<ActorId> {
     const job = this.scheduler.jobs.get(parent ?? 0);
-    // A bundle also brings the modules of the actors that it creates.
+    // Actors created from a bundle are loaded from the same bundle.
     const file = job?.call.file ?? bundle;
     if (file === undefined) this.#rules?.check({ module, task: type });
     const source = { module, type, ...(file !== undefined && { file }) };
@@ -421,7 +419,7 @@ export class TaskHost {
     return this.placement !== undefined && node !== undefined && node !== this.placement.node;
   }
 
-  // Takes the results over from the client, which learns of a refused call by them. Returns false then.
+  // Takes over the client's promised results and runs `work`. If that throws, rejects them and returns false.
   #attempt(task: string, results: readonly RefWords[], work: (promised: ObjectRef[]) => void): boolean {
     let promised: ObjectRef[] = [];
     try {
@@ -429,7 +427,7 @@ export class TaskHost {
       work(promised);
       return true;
     } catch (error) {
-      // Without any, nobody can read the results any more.
+      // `promised` is empty if the takeover failed, in which case the results have no reader.
       rejectResults(this.#store, promised, failureOf(error, { task, pid: 0 }));
       return false;
     }
@@ -441,7 +439,7 @@ export class TaskHost {
       answer = this.#store.internals.refs.promise(words);
     } catch {
       work.catch(() => undefined);
-      return; // The client has ended.
+      return; // The client has exited.
     }
     let value: unknown;
     try {
@@ -451,7 +449,7 @@ export class TaskHost {
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
     else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);
-    // This process has no proxy of the actor, which must not live until a garbage collection here.
+    // Release the token now, or this process would keep the actor alive until its next garbage collection.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);
   }

@@ -1,4 +1,4 @@
-/** Bun's command line, as far as workers need it. */
+/** Parses the parts of Bun's command line that matter for starting workers. */
 
 const names = (list: string): ReadonlySet<string> => new Set(list.trim().split(/\s+/));
 
@@ -9,7 +9,7 @@ const SHARED_WITH_VALUE = names(`
   --max-http-header-size --port --redirect-warnings --title --tsconfig-override --unhandled-rejections --user-agent
 `);
 
-/** Likewise, but a value can only follow an `=`. */
+/** Flags of the same kind that take no value, or only one attached with `=`. */
 const SHARED = names(`
   --config -c --experimental-http2-fetch --experimental-http3-fetch --experimental-stream-iter --expose-gc -i
   --ignore-dce-annotations --insecure-http-parser --jsx-side-effects --no-addons --no-deprecation --no-ffi-cc
@@ -32,8 +32,8 @@ const OTHERS_WITH_VALUE = names("--cwd --env-file --eval -e --print -p --test-na
 
 export interface BunFlags {
   /**
-   * The flags that workers are started with. Unknown flags are left out, as are those that concern one process or its entry point, such as
-   * `--inspect`, `--watch`, `--cpu-prof` and `--eval`.
+   * The flags passed on to workers. Excludes unknown flags and those specific to one process or its entry point, such
+   * as `--inspect`, `--watch`, `--cpu-prof` and `--eval`.
    */
   readonly shared: string[];
   /** The specifiers of preloaded modules. */

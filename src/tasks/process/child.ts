@@ -7,29 +7,28 @@ import { type FromWorker, type OpenMessage, TASK_PROTOCOL, type ToWorker } from 
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { launchOf } from "./launch.ts";
 
-/** Set in workers, so that a module that opens a pool when it is imported fails there. */
+/** Set in workers, so that a module that opens a pool on import fails there. */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
 
-/** The processes that can open the store of a pool, if it makes the store: each worker and each actor is one. */
+/** `maxClients` of a store created by a pool. Each worker and each actor is one client. */
 export const POOL_CLIENTS = 256;
 
-/** Lines of a worker's errors that the error about its death shows. */
+/** Lines of a worker's stderr included in the error that reports its death. */
 const LAST_LINES = 20;
 
-/** How a worker is started. */
+/** The script that workers run. */
 export interface WorkerProgram {
-  /** The file that it runs. */
   readonly file: string;
-  /** Variables that it gets beside those of this process. */
+  /** Environment variables added to those of this process. */
   readonly environment: Readonly<Record<string, string>>;
-  /** What it finds in `process.argv` after the file. Default: nothing. */
+  /** Command-line arguments after the file. Default: none. */
   readonly args?: readonly string[];
 }
 
 /** How a host starts its workers. */
 export interface WorkerSettings {
   readonly open: OpenMessage;
-  /** Default: that of this package, with the arguments of this process. */
+  /** Default: this package's worker script, with the command-line arguments of this process. */
   readonly program?: WorkerProgram;
 }
 
@@ -37,10 +36,10 @@ const IS_COMPILED = import.meta.path.startsWith("/$bunfs/");
 const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
 
 /**
- * The program for workers of modules in these folders. It belongs to the package that the modules import, because a worker finds their tasks in
- * it. A compiled server has no other, and runs as Bun then.
+ * Finds the worker script for modules in these directories. It must come from the copy of the package that they import,
+ * where their tasks are registered. A compiled server has no script of its own, and runs this one as Bun.
  *
- * @throws PlatformError if a compiled server finds none; VersionError if the only copy of the package has no worker program
+ * @throws PlatformError if a compiled server finds no copy; VersionError if the only copy has no worker script
  */
 export function findWorkerProgram(folders: readonly string[]): WorkerProgram {
   const environment: Record<string, string> = IS_COMPILED ? { BUN_BE_BUN: "1" } : {};
@@ -56,10 +55,10 @@ export function findWorkerProgram(folders: readonly string[]): WorkerProgram {
   throw new PlatformError(`the workers need the package plasmid-store ${where}`, {}, "Install it there.");
 }
 
-/** The packages of a monorepo are so many levels below it, as in `packages/app`. Each may have its own packages. */
+/** Search depth for monorepo packages such as `packages/app`, each of which may have its own node_modules. */
 const PACKAGE_LEVELS = 2;
 
-/** The real path of a file of the package, in the first copy above or below these folders that has it. */
+/** Returns the real path of `path` in the first copy of the package above or below these directories that has it. */
 function findInPackage(folders: readonly string[], path: string): string | undefined {
   for (const folder of folders.map(given => realpathSync(given))) {
     const file = findAbove(folder, path) ?? findBelow(folder, path, PACKAGE_LEVELS);
@@ -68,7 +67,7 @@ function findInPackage(folders: readonly string[], path: string): string | undef
   return undefined;
 }
 
-// A compiled program cannot resolve packages on the disk by itself.
+// Checks node_modules directly, because a compiled executable cannot resolve packages on disk.
 function findIn(folder: string, path: string): string | undefined {
   const file = join(folder, "node_modules", "plasmid-store", path);
   return existsSync(file) ? file : undefined;
@@ -91,12 +90,11 @@ function findBelow(folder: string, path: string, levels: number): string | undef
   return undefined;
 }
 
-/** The file that workers run. */
 export function workerProgramFile(program: WorkerProgram | undefined): string {
   return program?.file ?? PROGRAM;
 }
 
-/** A bundle has no file for the worker's program. @throws PlatformError */
+/** @throws PlatformError if the worker script is missing, as it is in a bundle or a compiled executable */
 export function checkProgram(store: string): void {
   if (existsSync(PROGRAM)) return;
   throw new PlatformError(
@@ -108,37 +106,38 @@ export function checkProgram(store: string): void {
   );
 }
 
-/** The processes of all hosts here. */
+/** The live child processes of all hosts in this process. */
 const running = new Set<Child>();
 
-// A `last-close` store is removed by the last process that has it open, and killed workers cannot do that.
+// Children must be gone before this process closes the store: only the last process to close a `last-close` store
+// removes it, and a killed worker cannot.
 function endRunning(): void {
   for (const child of running) child.kill();
   const end = now() + WORKER_EXIT_TIMEOUT_MS;
   for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
 }
 
-/** Whether a child of this process still has files open. */
+/** Whether a child process is still running, and so may still have the store open. */
 function isAlive(pid: number): boolean {
   try {
     const [state, ...numbers] = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
-    // The first thread may end before the others.
+    // The main thread can be a zombie while other threads are still running.
     return state !== "Z" || Number(numbers[THREADS]) > 1;
   } catch {
     return false;
   }
 }
 
-/** The place of the number of threads behind the state in `/proc/PID/stat`. */
+/** Index of the thread count among the fields after the state in `/proc/PID/stat`. */
 const THREADS = 16;
 
-/** A process of a host, and the channel to it. */
+/** A worker or actor process, and the IPC channel to it. */
 export class Child {
   readonly #child: Subprocess<"ignore", "inherit", "pipe">;
   #errors = "";
   #isEnding = false;
 
-  /** `file`: the process gets this open file with the number 3. */
+  /** `file` is a descriptor that the process inherits as fd 3. */
   constructor(
     { open, program = { file: PROGRAM, environment: {}, args: process.argv.slice(2) } }: WorkerSettings,
     onMessage: (message: FromWorker) => void,
@@ -171,7 +170,7 @@ export class Child {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  /** How the process ended, and the last lines that it wrote. */
+  /** The exit code or signal, followed by the last lines of stderr. */
   get lastWords(): string {
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `exit code ${exitCode}` : String(signalCode);
@@ -179,28 +178,27 @@ export class Child {
     return lines === "" ? how : `${how}\n${lines}`;
   }
 
-  /** Why it answers no calls after its end. */
+  /** The message for actor calls that fail because this process exited. */
   get reason(): string {
     return `process ${this.pid} died: ${this.lastWords}`;
   }
 
-  /** Without effect on a process that has ended. */
+  /** No-op if the process has exited or is stopping. */
   send(message: ToWorker): void {
     if (this.hasEnded || this.#isEnding) return;
     try {
       this.#child.send(message);
     } catch (error) {
-      // The channel closes a moment before the process counts as ended.
+      // The channel closes shortly before the exit is reported.
       if ((error as NodeJS.ErrnoException).code !== "ERR_IPC_CHANNEL_CLOSED") throw error;
     }
   }
 
-  /** Ends the process at once. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }
 
-  /** Lets the process end, and waits for it. One that computes does not notice, and is killed after a while. */
+  /** Disconnects and waits for the exit. A process too busy to notice is killed after a grace period. */
   async end(): Promise<void> {
     if (!this.hasEnded && !this.#isEnding) this.#child.disconnect();
     this.#isEnding = true;

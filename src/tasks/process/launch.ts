@@ -4,10 +4,9 @@ import { isAbsolute, join, normalize } from "node:path";
 import type { Inherited } from "../protocol/messages.ts";
 import { parseBunFlags } from "./bun-flags.ts";
 
-/** A debugger's address serves one process. The flags of `BUN_OPTIONS` are in `process.execArgv`, and are filtered with the others. */
+/** Not inherited: an inspector address serves one process, and `BUN_OPTIONS` flags arrive via `process.execArgv`. */
 const WITHHELD_VARIABLES = /^BUN_(INSPECT|OPTIONS$)/;
 
-/** How to start a worker. */
 export interface Launch {
   readonly command: string[];
   readonly cwd: string | undefined;
@@ -17,7 +16,7 @@ export interface Launch {
 
 const cwdAtImport = currentDirectory();
 
-/** Describes a process that runs `file` with `args`, and has the flags, current environment and working directory of this one. */
+/** Describes a process that runs `file` with this process's flags, current environment and working directory. */
 export function launchOf(file: string, args: readonly string[]): Launch {
   const commandLine = readCommandLine();
   const [first, second] = parseBunFlags(commandLine).positionals;
@@ -28,7 +27,7 @@ export function launchOf(file: string, args: readonly string[]): Launch {
   // Bun sets some variables as non-enumerable properties.
   const variables = Object.getOwnPropertyNames(process.env).filter(name => !WITHHELD_VARIABLES.test(name));
   return {
-    // The environment already has what this process loaded from files, without what it has deleted since.
+    // The environment already reflects the .env files. Reloading them would restore variables deleted since.
     command: [process.execPath, "--no-env-file", ...shared, file, "--", ...args],
     cwd: startDirectory(isTest ? undefined : first === "run" ? second : first),
     env: Object.fromEntries(variables.map(name => [name, process.env[name]])),
@@ -37,8 +36,8 @@ export function launchOf(file: string, args: readonly string[]): Launch {
 }
 
 /**
- * The directory in which Bun started, where it found bunfig.toml, tsconfig.json and the relative paths of flags. Bun does not report it. If
- * the application changed directory before it imported this module, the relative path of its script leads back there.
+ * The directory Bun started in, against which it resolved bunfig.toml, tsconfig.json and paths in flags. Bun does not
+ * expose it. If the application changed directory before importing this module, it is derived from the script's path.
  */
 function startDirectory(script: string | undefined): string | undefined {
   const path = script === undefined || isAbsolute(script) ? "" : normalize(script);
@@ -51,7 +50,7 @@ function readCommandLine(): string[] {
   return readFileSync("/proc/self/cmdline", "utf8").split("\0").slice(1, -1);
 }
 
-/** Returns undefined if the directory has been deleted, as that of an earlier deployment may be. */
+/** Returns undefined if the directory has been deleted, for example by a newer deployment. */
 function currentDirectory(): string | undefined {
   try {
     const cwd = process.cwd();

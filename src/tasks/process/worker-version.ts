@@ -17,8 +17,8 @@ interface Protocol {
 const UNDECLARED: Protocol = { version: UNDECLARED_PROTOCOL, layout: 6 };
 
 /**
- * Returns an error if the copy of the package that has the worker program is incompatible with this one. Call it before each start of a
- * process, because an install can replace the copy while the host is running.
+ * Returns an error if the package copy that provides the worker script is incompatible with this one. Call it before
+ * every spawn, because an install can replace the copy while the host is running.
  */
 export function workerVersionError(program: WorkerProgram | undefined): VersionError | undefined {
   if (isInProcess()) return undefined;
@@ -39,7 +39,7 @@ function readProtocol(copy: string): Protocol | undefined {
     return Number.isInteger(version) && Number.isInteger(layout) ? { version, layout } : undefined;
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof TypeError) return undefined;
-    // Other I/O errors, such as a lack of descriptors, say nothing about the version. Starting the process reports them.
+    // Other I/O errors, such as EMFILE, say nothing about the version. Spawning the process will report them.
     return (error as NodeJS.ErrnoException).code === "ENOENT" ? UNDECLARED : own;
   }
 }

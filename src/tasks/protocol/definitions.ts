@@ -1,30 +1,30 @@
 /**
- * Finds the same task or actor in two processes. Its module and name usually suffice, but all modules of a bundle have one path, and a
- * factory can define a name repeatedly. Such definitions get a key of the form `name#variant-fingerprint`. A process that has no definition with
- * that fingerprint refuses the call instead of running another one.
+ * Identifies the same task or actor across processes. Module and name usually suffice, but all modules of a bundle
+ * share one path, and a factory can define a name repeatedly. Such definitions get a key of the form
+ * `name#variant-fingerprint`. A process without that fingerprint rejects the call rather than run the wrong code.
  */
 
 import { sourceOf } from "../../codec/functions/source.ts";
 import type { Callable } from "../../codec/index.ts";
 import { callSite } from "../../engine/call-site.ts";
 
-/** Definitions retained for one name. A factory may be called without end, so older ones are dropped. */
+/** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;
 
 const MARK = "#variant-";
 const FINGERPRINT = new RegExp(`${MARK}[0-9a-f]{16,32}`, "g");
 
-/** Stands in for the position of a definition that was not made while a module was evaluated. No other process can match it. */
+/** Replaces the call site of a definition created outside module evaluation. No other process can match it. */
 const THIS_THREAD = `${process.pid} ${Math.random()}`;
 
 /**
- * Globals that a program is unlikely to shadow. A function does not reveal whether `URL`, `Worker` or `Event` is the global or a
- * variable of its factory, so other names count as captured variables.
+ * Globals that an application is unlikely to shadow. A function's source does not reveal whether `URL`, `Worker` or
+ * `Event` is the global or a variable of its factory, so all other names count as captured variables.
  */
 const BUILT_INS =
   /^(?:Array|ArrayBuffer|Atomics|BigInt|Boolean|Buffer|Bun|DataView|Date|(?:Range|Type)?Error|Infinity|JSON|Map|Math|NaN|Number|Object|Promise|Reflect|RegExp|Set|String|Symbol|TextDecoder|TextEncoder|(?:Float|(?:Big)?(?:Int|Uint))\d+Array)$/;
 
-/** The name under which messages refer to a definition. It changes when a namesake is defined. */
+/** The key by which messages refer to a definition. It changes when another definition with the same name appears. */
 export interface Identity {
   readonly key: string;
 }
@@ -35,23 +35,23 @@ interface Definition<T> extends Identity {
   readonly code: Callable;
   /** Hash of the source text. */
   readonly text: string;
-  /** Hash of the top-level statement that led to the definition, and of how many earlier ones it led to. */
+  /** Hash of the top-level statement that created the definition, and of how many it had created before. */
   readonly origin: string;
 }
 
-/** The definitions with one module and name. */
+/** The definitions that share a module and name. */
 interface Namesakes<T> {
-  /** Differs if the module is evaluated again, which replaces its definitions. */
+  /** Identifies one evaluation of the module. Re-evaluating the module replaces its definitions. */
   readonly evaluation: unknown;
   readonly definitions: Definition<T>[];
   readonly countsBySite: Map<string, number>;
 }
 
-/** The tasks, or the actors, of this thread. */
+/** A registry of this thread's tasks or actors. */
 export class Definitions<T> {
   readonly #byName = new Map<string, Namesakes<T>>();
 
-  /** Adds the value that `create` returns. `code` is its function or class. */
+  /** Registers the value that `create` returns. `code` is its function or class. */
   add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
     const { definitions, countsBySite } = this.#namesakesOf(meta, name);
     const text = hash(Function.prototype.toString.call(code));
@@ -71,7 +71,7 @@ export class Definitions<T> {
     if (definitions.length === 1) definitions[0]!.key = `${name}${MARK}${definitions[0]!.text}`;
     if (definitions.length > 0) added.key = `${name}${MARK}${text}`;
     if (twins.length > 0) for (const twin of [twins[0]!, added]) twin.key = `${name}${MARK}${text}${twin.origin}`;
-    // The first one stays, because it is the most likely to exist in workers.
+    // Never evict the first definition, which is the most likely to exist in workers.
     if (definitions.push(added) > MAX_DEFINITIONS) definitions.splice(1, 1);
     return added.value;
   }
@@ -84,11 +84,11 @@ export class Definitions<T> {
     const wanted = key.slice(name.length + MARK.length);
     const definitions = exact ?? this.#byName.get(`${module}\n${name}`)?.definitions ?? [];
     const matches = definitions.filter(({ text, origin }) => `${text}${origin}`.startsWith(wanted));
-    // If the sender has called a factory once and this process more often, the sender means the first call.
+    // If the sender called a factory once and this process called it several times, the first definition is meant.
     return matches.every(({ text }) => text === matches[0]!.text) ? matches[0]?.value : undefined;
   }
 
-  /** Explains why `find` has failed, if namesakes are the reason. The text continues "the module ...". */
+  /** Explains a failed `find` if duplicate names caused it. The string completes the sentence "the module ...". */
   conflictOf(module: string, key: string): string | undefined {
     const name = withoutFingerprints(key);
     if (name === key && !this.#byName.has(`${module}\n${name}`)) return undefined;
@@ -96,7 +96,7 @@ export class Definitions<T> {
   }
 
   #namesakesOf(meta: ImportMeta, name: string): Namesakes<T> {
-    // The bundles that nodes send each other wrap `import.meta` anew for each definition.
+    // Bundles sent between nodes wrap `import.meta` in a new object for each definition.
     const evaluation: unknown = Object.hasOwn(meta, "path") ? Object.getPrototypeOf(meta) : meta;
     const key = `${meta.path}\n${name}`;
     const known = this.#byName.get(key);
@@ -107,7 +107,7 @@ export class Definitions<T> {
   }
 }
 
-/** Turns the keys in a text back into names, for users. */
+/** Replaces the definition keys in a string with plain names, for display. */
 export function withoutFingerprints(text: string): string {
   return text.replace(FINGERPRINT, "");
 }
@@ -116,7 +116,7 @@ function hash(text: string): string {
   return Bun.hash(text).toString(16).padStart(16, "0");
 }
 
-/** Whether the code uses nothing from outside but built-ins such as `Math`, so that two copies of it behave alike. */
+/** Whether the code captures nothing but built-ins such as `Math`, so any two copies of it behave the same. */
 function isSelfContained(code: Callable): boolean {
   const { free, problem, usesThis, extendsParent } = sourceOf(code);
   return problem === null && !usesThis && !extendsParent && free.every(name => BUILT_INS.test(name));

@@ -3,19 +3,19 @@ import { PlasmidError } from "../../base/errors.ts";
 import { storedError } from "../../codec/wire/errors.ts";
 
 /**
- * Where a failed task ran.
+ * Identifies a failed task and the process it ran in.
  *
  * @example `const { task, pid }: TaskPlace = { task: "double", pid: 4711 };`
  */
 export interface TaskPlace {
   /** The name of the task. */
   readonly task: string;
-  /** The process; 0 if it never ran. */
+  /** The process ID, or 0 if the task never ran. */
   readonly pid: number;
 }
 
 /**
- * A task threw an error, which is the `cause`. Every get of its result throws this.
+ * A task threw an error, available as `cause`. Every `get` of the task's result throws this.
  *
  * @example
  * ```ts
@@ -36,7 +36,7 @@ export class TaskError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * The worker of a task ended before the task did. A task runs again only if it is `idempotent`.
+ * A worker died before finishing its task. Only `idempotent` tasks are retried after that.
  *
  * @example `if (error instanceof WorkerDiedError) console.error(error.pid, error.message);`
  */
@@ -54,7 +54,7 @@ export class WorkerDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * The process of an actor has ended, so the call has no result. The actor may have begun it.
+ * An actor's process exited before the call returned. The call may have partly run.
  *
  * @example `if (error instanceof ActorDiedError) console.error("create the actor again:", error.message);`
  */
@@ -72,7 +72,7 @@ export class ActorDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * The pool has as many tasks as its option `queue` permits. `submitAsync` waits for space.
+ * The pool's `queue` limit is reached. Use `submitAsync` to wait for space.
  *
  * @example `if (error instanceof TaskQueueFullError) await double.submitAsync(1);`
  */
@@ -86,7 +86,7 @@ export class TaskQueueFullError extends PlasmidError {
 }
 
 /**
- * The task was cancelled, or took longer than its `timeoutMs`.
+ * The task was cancelled or exceeded its `timeoutMs`.
  *
  * @example `if (error instanceof TaskCancelledError) console.log("nobody wants it any more");`
  */
@@ -104,7 +104,7 @@ export class TaskCancelledError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * A worker has imported the module of a task, and the module does not define the task.
+ * A worker imported the task's module, but the module does not define the task.
  *
  * @example `if (error instanceof TaskUnknownError) console.error("Define tasks at the top of their module:", error.message);`
  */

@@ -26,7 +26,7 @@ const KINDS = {
   unknown: TaskUnknownError,
 } as const;
 
-/** The errors with which a host refuses a request. Its client gets them with their classes. */
+/** Errors with which a host rejects a request. The client rethrows them with the same class. */
 const REFUSALS = {
   invalid: InvalidArgumentError,
   directory: DirectoryUnavailableError,
@@ -36,26 +36,26 @@ const REFUSALS = {
 
 type Refusal = keyof typeof REFUSALS;
 
-/** The result of a task that failed, as data. */
+/** The serialized form of a task failure. */
 export interface FailureData extends TaskPlace {
-  /** "lost": the task has had a result, which is gone. */
+  /** "lost" means that the task succeeded, but its result no longer exists. */
   readonly kind: keyof typeof KINDS | "lost" | Refusal;
   readonly message: string;
   readonly cause?: unknown;
 }
 
-/** @internal Messages name this function, so that reading a failure throws it. */
+/** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
 export function failedTask({ kind, message: text, task: key, pid, cause }: FailureData): never {
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
-  // The message has its advice already.
+  // The message already includes its advice.
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   throw new Failure(message, { task, pid }, cause);
 }
 
-/** A value that cannot be read: a reader gets an error. */
+/** A value stored in place of a result. Decoding it throws the corresponding error. */
 export class Failure {
   readonly data: FailureData;
 
@@ -63,13 +63,13 @@ export class Failure {
     this.data = data;
   }
 
-  /** Returns this failure without its cause, which may not fit into a full store. */
+  /** A copy with no cause and a truncated message, for when the store is too full for the original. */
   get short(): Failure {
     const { cause: _, message, ...data } = this.data;
     return new Failure({ ...data, message: message.slice(0, MOST_TEXT) });
   }
 
-  /** Returns this failure without the refs in its cause. */
+  /** A copy with the refs removed from its cause. */
   get withoutRefs(): Failure {
     return new Failure({ ...this.data, cause: encodableError(this.data.cause) });
   }
@@ -79,14 +79,13 @@ export class Failure {
   }
 }
 
-/** Characters of a short message. */
 const MOST_TEXT = 1000;
 
 function textOf(thrown: unknown): string {
   return typeof thrown === "object" ? Bun.inspect(thrown, { depth: 2 }) : String(thrown);
 }
 
-/** The failure of a task that threw. The failure of another task, for example of a parameter, stays as it is. */
+/** Converts a thrown value to a failure. Another task's failure, such as that of an argument, passes through. */
 export function failureOf(error: unknown, place: TaskPlace): Failure {
   const how = `task "${place.task}" ${place.pid === 0 ? "did not run" : `failed in process ${place.pid}`}`;
   try {
@@ -98,24 +97,24 @@ export function failureOf(error: unknown, place: TaskPlace): Failure {
     const what = error instanceof Error ? `${error.name}: ${error.message}` : textOf(error);
     return new Failure({ kind: "task", message: `${how}: ${what}`, ...place, cause: encodable(error) });
   } catch {
-    // A thrown value may have getters and methods that throw, too.
+    // The thrown value's own getters or methods threw.
     return new Failure({ kind: "task", message: `${how}: it threw a value that cannot be read`, ...place });
   }
 }
 
-/** The answer to a request that a host could not serve. */
+/** The failure to reply with when the host cannot serve a request. */
 export function failureOfRequest(error: unknown, place: TaskPlace): Failure {
   const kind = (Object.keys(REFUSALS) as Refusal[]).find(kind => error instanceof REFUSALS[kind]);
   if (kind === undefined) return failureOf(error, place);
   return new Failure({ kind, message: (error as Error).message, ...place });
 }
 
-/** `timeoutMs`: the limit that the task exceeded, if that is why. */
+/** Pass `timeoutMs` if the task was cancelled for exceeding it. */
 export function cancelledMessage(task: string, timeoutMs: number | undefined): string {
   return `task "${task}" was cancelled${timeoutMs === undefined ? "" : `: it took longer than ${timeoutMs} ms`}`;
 }
 
-/** The result of a cancelled call. `pid`: the process in which it had begun. */
+/** The failure of a cancelled call. `pid` is the process it started in, if any. */
 export function cancelledCall(task: string, pid = 0): Failure {
   return new Failure({ kind: "cancelled", message: cancelledMessage(task, undefined), task, pid });
 }

@@ -1,11 +1,11 @@
-/** The rules by which a host runs one call of a task. */
+/** How the host schedules and retries one call of a task. */
 export interface JobOptions {
   readonly idempotent: boolean;
-  /** How often the task may run again. */
+  /** Maximum number of retries. */
   readonly retries: number;
   readonly timeoutMs?: number;
-  /** The workers that it takes at once. Default: 1. */
+  /** The number of workers to reserve. Default: 1. */
   readonly cpus?: number;
-  /** The amounts of named resources that it takes. */
+  /** The amounts of named resources to reserve. */
   readonly resources?: Readonly<Record<string, number>>;
 }

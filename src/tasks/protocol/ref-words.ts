@@ -6,12 +6,12 @@ export function wordsOf({ slot, a, b, c, d }: ObjectRef): RefWords {
   return [slot, a, b, c, d];
 }
 
-/** A ref that does not keep its object until a store binds it. */
+/** Creates a non-owning ref. It keeps its object alive only after a store binds it. */
 export function refOf(words: RefWords): ObjectRef {
   return new ObjectRef(...words, null, null);
 }
 
-/** Checks a ref that a program gives. `what`: its purpose. @throws InvalidArgumentError */
+/** Validates a user-supplied ref. `what` names it in the error. @throws InvalidArgumentError */
 export function checkRef(ref: unknown, what: string): asserts ref is ObjectRef {
   if (isRef(ref)) return;
   const found = ref === null || typeof ref !== "object" ? String(ref) : `a ${ref.constructor?.name ?? "object"}`;

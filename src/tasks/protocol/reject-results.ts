@@ -9,16 +9,16 @@ import type { Failure } from "./failure.ts";
 import { wordsOf } from "./ref-words.ts";
 
 /**
- * Makes the failure each result that is not there yet. It never throws, because it runs where nobody can handle an error: a result that nobody
- * needs any more stays away, and a full store gets the failure later.
+ * Stores `failure` in every result that is still pending. Never throws, because callers could not handle an error:
+ * results that are no longer needed are skipped, and the write is retried later if the store is full.
  */
 export function rejectResults(store: Store, results: readonly ObjectRef[], failure: Failure): void {
-  // The first result tells that the task is done.
+  // In reverse order, because the first result signals that the task is done.
   for (const result of [...results].reverse()) {
     let stored = failure;
     let outcome = attempt(store, result, stored);
     if (outcome === "refused") {
-      // A property of the error may be a ref to a freed object, or to one of another store.
+      // The error may contain a ref to a freed object, or to an object of another store.
       stored = failure.withoutRefs;
       outcome = attempt(store, result, stored);
     }
@@ -36,7 +36,7 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
 }
 
 async function giveLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
-  // The next task may reuse a buffer of the error.
+  // Snapshot the error, because the next task may reuse one of its buffers.
   const snapshot = store.internals.codec.snapshot(failure);
   let outcome = "full";
   for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {

@@ -2,30 +2,30 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { JobOptions } from "./job-options.ts";
 import type { NamedTask } from "./messages.ts";
 
-/** A call of a task, as a pool hands it on. */
+/** A submitted call, as a pool passes it to its host. */
 export interface TaskCall extends NamedTask {
   /**
-   * The list of parameters. Like the results, it lives as long as the job, so that the worker's death loses nothing. Only a result that waits
-   * for space ends it before: see `UsedParameters`.
+   * The stored argument list. Like the results, it lives as long as the job, so it survives a worker crash. It is freed
+   * earlier only if a result is waiting for space: see `UsedArguments`.
    */
   readonly args: ObjectRef;
   /**
-   * The promised results. The worker makes the first one last, so that it tells whether the task is done. A generator has two: its end, and
-   * its first cell.
+   * The promised results. The worker fulfils the first one last, so it signals that the task is done. A generator has
+   * two: its `done` ref and its first cell.
    */
   readonly results: readonly ObjectRef[];
   readonly options: JobOptions;
-  /** There are refs or streams among the parameters, so the end of the task may make space in the store. */
+  /** The arguments include refs or streams, so finishing the task may free store space. */
   readonly consumes?: boolean;
-  /** Another node has sent the call, and frees its parameters. It needs them for another run if it never hears of the result. */
+  /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
   /** The task is a generator. */
   readonly stream?: boolean;
   /**
-   * In a cluster, or with `resources`: the refs among the parameters. They decide where the task runs, and it takes its resources after their
-   * arrival. Only `args` keeps their objects, because the result may need their space.
+   * The refs among the arguments; set only in a cluster or with `resources`. They determine placement, and resources
+   * are reserved only once they are ready. They are non-owning, because the result may need their objects' space.
    */
   readonly needs?: readonly ObjectRef[];
-  /** In a cluster: the task runs where this object is, instead. */
+  /** In a cluster, runs the task on the node that holds this object, overriding `needs`. */
   readonly near?: ObjectRef;
 }

@@ -1,8 +1,7 @@
-/** A task that has run. */
 export interface FinishedTask {
   readonly task: string;
   readonly pid: number;
-  /** Microseconds since the host began. */
+  /** Microseconds since the host started. */
   readonly start: number;
   /** Microseconds. */
   readonly duration: number;
@@ -10,28 +9,28 @@ export interface FinishedTask {
 }
 
 /**
- * A task in a trace that Chrome (`chrome://tracing`) and Perfetto show.
+ * One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto.
  *
  * @example `const [first]: TraceEvent[] = pool.trace();`
  */
 export interface TraceEvent {
-  /** The task. */
+  /** The name of the task. */
   readonly name: string;
-  /** The kind of event: a span of time. */
+  /** The event type: a complete event, which has a duration. */
   readonly ph: "X";
-  /** The beginning in microseconds since 1970. */
+  /** The start time in microseconds since the Unix epoch. */
   readonly ts: number;
   /** The duration in microseconds. */
   readonly dur: number;
-  /** The worker's process. */
+  /** The worker's process ID. */
   readonly pid: number;
-  /** As `pid`. */
+  /** Same as `pid`. */
   readonly tid: number;
-  /** The viewer shows this for a selected task. */
+  /** Details that the viewer shows for the selected task. */
   readonly args: { readonly failed: boolean };
 }
 
-/** `origin`: when the host began, in milliseconds since 1970. */
+/** `origin` is the host's start time in milliseconds since the Unix epoch. */
 export function traceOf({ origin, tasks }: { origin: number; tasks: readonly FinishedTask[] }): TraceEvent[] {
   return tasks.map(({ task, pid, start, duration, hasFailed }) => ({
     name: task,

@@ -3,35 +3,35 @@ import { join } from "node:path";
 
 const BYTES = 16_384;
 
-/** Node has no name for it. */
+/** Not defined in `fs.constants`. */
 const O_TMPFILE = constants.O_DIRECTORY | 0o20000000;
 
-/** The first word has the number of the task whose module the worker imports, plus 1; 0: it imports none. */
+/** Index of the word that holds 1 + the number of the task whose module is being imported, or 0 if none is. */
 const IMPORTING = 0;
 
-/** Where a job is. Its place has the number of its claim times 4, and one of these. */
+/** A job's stage. Its slot holds the claim's sequence number in the upper bits and the stage in the lowest two. */
 const Stage = {
-  /** The worker has not come to it, so the host can still take it back. */
+  /** The worker has not dequeued the job, so the host can still take it back. */
   QUEUED: 1,
-  /** The worker waits for its module or its parameters. */
+  /** The worker is waiting for the job's module or arguments. */
   TAKEN: 2,
-  /** The function has begun, or is about to. It must not run twice. */
+  /** The function has started or is about to, so it must not run again. */
   BEGUN: 3,
 } as const;
 
-/** Each claim has another number, because a worker may still have an earlier message about the same job. */
+/** A claim is `sequence * SLOTS + slot`. It is never reused, as a worker may still hold an old message for the job. */
 const PLACES = BYTES / 4;
 
 const placeOf = (claim: number) => claim % PLACES;
 const wordOf = (claim: number, stage: (typeof Stage)[keyof typeof Stage]) => (Math.floor(claim / PLACES) << 2) | stage;
 
 /**
- * What a worker does, in memory that it shares with its host. A message could be lost with the worker, or come too late: a task that has begun
- * must not run again, and one that was cancelled before must not begin. Each job has a claim on a place there, which only one side can take. There
- * are places for 4000 functions that wait for other tasks. Further jobs have claim 0, and count as begun.
+ * The state of a worker's jobs, in memory shared with its host. Messages could arrive late or die with the worker, yet
+ * a started task must not run again and a cancelled one must not start. So each job claims a slot, which both sides
+ * update by compare-and-swap. There are about 4000 slots; further jobs get claim 0 and count as started.
  */
 export class WorkerState {
-  /** The file of the memory, which has no name. The worker inherits it. */
+  /** The descriptor of the unnamed backing file, which the worker inherits. */
   readonly file: number;
   readonly #words: Int32Array;
   readonly #free: number[] = [];
@@ -41,7 +41,7 @@ export class WorkerState {
   constructor(directory: string) {
     this.file = openNameless(directory);
     try {
-      // A full file system refuses this, and not the first access.
+      // Allocate the pages now, so a full file system fails here rather than on first access.
       writeSync(this.file, new Uint8Array(BYTES));
       this.#words = mapped(this.file);
     } catch (error) {
@@ -50,13 +50,13 @@ export class WorkerState {
     }
   }
 
-  /** The number of the task whose module the worker imports; undefined if it imports none. */
+  /** The number of the task whose module the worker is importing, if any. */
   get importing(): number | undefined {
     const word = Atomics.load(this.#words, IMPORTING);
     return word === 0 ? undefined : word - 1;
   }
 
-  /** Returns a claim for a job that the worker is about to get. */
+  /** Allocates a claim for a job that is about to be sent to the worker. */
   add(): number {
     const place = this.#free.pop() ?? (this.#end < PLACES ? this.#end++ : 0);
     if (place === 0) return 0;
@@ -65,19 +65,19 @@ export class WorkerState {
     return claim;
   }
 
-  /** Frees the place of a job that the worker does not have any more. */
+  /** Frees the slot of a job that has left the worker. */
   remove(claim: number): void {
     if (claim === 0) return;
     Atomics.store(this.#words, placeOf(claim), 0);
     this.#free.push(placeOf(claim));
   }
 
-  /** Takes back a job that waits for its turn. False: the worker has come to it. */
+  /** Takes back a queued job. Returns false if the worker has already dequeued it. */
   takeBack(claim: number): boolean {
     return claim > 0 && this.#change(claim, Stage.QUEUED);
   }
 
-  /** Keeps the function of a job from beginning, if it has not. */
+  /** Prevents a dequeued job's function from starting, unless it already has. */
   forbid(claim: number): void {
     if (claim > 0) this.#change(claim, Stage.TAKEN);
   }
@@ -86,7 +86,7 @@ export class WorkerState {
     return claim === 0 || Atomics.load(this.#words, placeOf(claim)) === wordOf(claim, Stage.BEGUN);
   }
 
-  /** Call this when the worker has the file. */
+  /** Call this once the worker has inherited the file. */
   close(): void {
     closeSync(this.file);
   }
@@ -109,12 +109,12 @@ export class OwnState {
     Atomics.store(this.#words, IMPORTING, task === undefined ? 0 : task + 1);
   }
 
-  /** Takes a job whose turn has come. False: the host has taken it back. */
+  /** Marks a job as dequeued. Returns false if the host has taken it back. */
   take(claim: number): boolean {
     return this.#advance(claim, Stage.QUEUED, Stage.TAKEN);
   }
 
-  /** Notes that the function of a job begins. False: it must not. */
+  /** Marks a job's function as started. Returns false if the host has forbidden that. */
   begin(claim: number): boolean {
     return this.#advance(claim, Stage.TAKEN, Stage.BEGUN);
   }
@@ -125,12 +125,12 @@ export class OwnState {
   }
 }
 
-/** Opens a new file without a name, so that the death of this process leaves nothing. */
+/** Creates an unnamed file, so a crash leaves nothing behind. */
 function openNameless(directory: string): number {
   try {
     return openSync(directory, O_TMPFILE | constants.O_RDWR, 0o600);
   } catch {
-    // Not all file systems have such files.
+    // Not all file systems support O_TMPFILE.
     const path = join(directory, `.worker-${process.pid}-${crypto.randomUUID()}`);
     const file = openSync(path, "wx+", 0o600);
     unlinkSync(path);

@@ -1,7 +1,7 @@
 import { cancelledMessage, type FailureData } from "../protocol/failure.ts";
 import type { Job } from "./job.ts";
 
-/** Why a job has no result of its function. */
+/** A failure that the scheduler stores in place of a job's result. */
 export type End = Omit<FailureData, "task">;
 
 export function cancelled(message: string): End {

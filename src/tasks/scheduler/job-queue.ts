@@ -5,20 +5,20 @@ import type { Job } from "./job.ts";
 import { Lane, type Unpack } from "./lane.ts";
 import { type OwnedCall, PackedCalls } from "./packed-calls.ts";
 
-/** Behind so many jobs, a call waits as numbers. */
+/** The queue length from which new calls are stored in `PackedCalls`. */
 const PACKED_FROM = 1024;
 
-/** The jobs that wait for a worker. Each client's jobs with the same needs keep their order, and clients take turns. */
+/** Jobs waiting for a worker. FIFO among a client's jobs with the same requirements; round-robin across clients. */
 export class JobQueue {
-  /** Jobs that take one worker and nothing else. */
+  /** Jobs that need one worker and nothing else, by client. */
   readonly #plain = new Map<number, Lane>();
-  /** All others. */
+  /** Jobs with `cpus`, `resources` or a bundle, by client and requirements. */
   readonly #special = new Map<string, Lane>();
   readonly #packed: PackedCalls;
   readonly #unpack: Unpack;
   #plainCount = 0;
 
-  /** `unpack` makes the job of a call that has waited as numbers. */
+  /** `unpack` creates the job for a packed call. */
   constructor(store: Store, unpack: (call: OwnedCall) => Job) {
     this.#packed = new PackedCalls(store);
     this.#unpack = row => {
@@ -27,12 +27,12 @@ export class JobQueue {
     };
   }
 
-  /** The jobs that `take` can give. */
+  /** The number of jobs available to `take`. */
   get plainCount(): number {
     return this.#plainCount;
   }
 
-  /** The calls that wait as numbers, and are no jobs yet. */
+  /** The number of packed calls, which have no `Job` yet. */
   get packedCount(): number {
     return this.#packed.count;
   }
@@ -42,7 +42,7 @@ export class JobQueue {
     if (isPlain(job)) this.#plainCount++;
   }
 
-  /** Takes a call that no task has made, if it can wait as numbers behind others of its client. Otherwise it must become a job now. */
+  /** Queues a top-level call in packed form if its client's backlog is long. On false, the caller must create a job. */
   addPacked(call: TaskCall, owner: number): boolean {
     const list = this.#plain.get(owner)?.others;
     if (list === undefined || list.length < PACKED_FROM) return false;
@@ -53,7 +53,7 @@ export class JobQueue {
     return true;
   }
 
-  /** Takes the call with this result, if it waits as numbers. */
+  /** Removes and returns the packed call with this result, if any. */
   takePacked(result: ObjectRef): OwnedCall | undefined {
     const found = this.#packed.takeBy(result);
     if (found !== undefined) this.#plainCount--;
@@ -64,24 +64,22 @@ export class JobQueue {
     return this.#packed.has(result);
   }
 
-  /** Makes jobs of all calls. */
   unpackAll(): void {
     if (this.#packed.count > 0) for (const lane of this.#plain.values()) lane.others.unpackAll();
   }
 
-  /** Puts a job in front of the others of its client. */
+  /** Queues a job ahead of its client's other jobs. */
   addFirst(job: Job): void {
     this.#laneOf(job).listFor(job).addFirst(job);
     if (isPlain(job)) this.#plainCount++;
   }
 
-  /** Removes a job that waits. */
   remove(job: Job): void {
     this.#laneOf(job).listFor(job).remove(job);
     if (isPlain(job)) this.#plainCount--;
   }
 
-  /** Takes up to `count` jobs, one of each client in turn. */
+  /** Dequeues up to `count` jobs, round-robin across clients. */
   take(count: number): Job[] {
     const jobs: Job[] = [];
     while (jobs.length < count && this.#plain.size > 0) {
@@ -94,7 +92,7 @@ export class JobQueue {
         lane.removeFirst();
         jobs.push(job);
         if (jobs.length < count) continue;
-        // The next call begins with the next client.
+        // Move this client to the back, so the next `take` starts with another one.
         this.#plain.delete(owner);
         this.#plain.set(owner, lane);
         break;
@@ -104,7 +102,7 @@ export class JobQueue {
     return jobs;
   }
 
-  /** Takes the first job that may make space in the store. */
+  /** Dequeues the first job that may free store space. */
   takeConsumer(): Job | undefined {
     const consumes = (job: Job | number) =>
       typeof job === "number" ? this.#packed.consumes(job) : job.call.consumes === true;
@@ -117,7 +115,7 @@ export class JobQueue {
     return undefined;
   }
 
-  /** Offers the first job of each list with special needs until `start` refuses it. */
+  /** Passes jobs from the front of each special lane to `start`, until it returns false for that lane. */
   offerSpecial(start: (job: Job) => boolean): void {
     for (const [key, lane] of this.#special) {
       for (let job = lane.first; job !== undefined && start(job); job = lane.first) lane.removeFirst();
@@ -141,7 +139,7 @@ export class JobQueue {
   }
 }
 
-/** Whether a job takes any one worker, and nothing else. */
+/** Whether a job needs just one worker, and any worker will do. */
 export function isPlain({ call: { options, file } }: Job): boolean {
   return options.cpus === undefined && options.resources === undefined && file === undefined;
 }

@@ -15,27 +15,26 @@ export interface JobWorker {
 export interface Job {
   readonly number: number;
   readonly call: TaskCall;
-  /** The client that submitted it. Clients take turns. */
+  /** The client that submitted the job. Clients are served round-robin. */
   readonly owner: number;
-  /** The number of the job that submitted it; undefined if a program did. */
+  /** The number of the job that submitted this one; undefined for a top-level job. */
   readonly parent: number | undefined;
-  /** The jobs that it has submitted, and that are not done. */
+  /** The unfinished jobs that this one submitted. */
   children: Set<Job> | undefined;
-  /** How often it may run again. */
+  /** Retries left. */
   retries: number;
-  /** The workers that died with it before it began. */
+  /** How many workers died while the job was assigned but not yet started. */
   deaths: number;
   state: "queued" | "running" | "away" | "cancelled" | "done";
   worker: JobWorker | undefined;
   /** See `WorkerState`. */
   claim: number;
   timer: Timeout | undefined;
-  /** Another node has the job. This function cancels it there. */
+  /** Set while the job is on another node, and cancels it there. */
   cancelAway: (() => void) | undefined;
-  /** It was cancelled while another node had it. */
+  /** The job was cancelled while it was on another node. */
   isCancelled: boolean;
-  /** It took longer than its `timeoutMs`. */
+  /** The job exceeded its `timeoutMs`. */
   isLate: boolean;
-  /** Its result is a failure. */
   hasFailed: boolean;
 }

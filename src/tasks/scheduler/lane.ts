@@ -1,9 +1,9 @@
 import type { Job } from "./job.ts";
 
-/** Makes the job of the call in a row of `PackedCalls`; undefined if it has left the row. */
+/** Turns a row of `PackedCalls` into a job. Returns undefined if the call was already removed. */
 export type Unpack = (row: number) => Job | undefined;
 
-/** A list of jobs in order. It keeps no job that has left it, because a job keeps its parameters and results. */
+/** A FIFO of jobs. Dequeued entries are cleared, because a job keeps its arguments and results alive. */
 class JobList {
   readonly #unpack: Unpack;
   /** Numbers are rows of `PackedCalls`. */
@@ -22,7 +22,7 @@ class JobList {
     this.#jobs.push(job);
   }
 
-  /** Takes the first job that passes the test. */
+  /** Removes and returns the first job that matches. */
   takeFirst(passes: (job: Job | number) => boolean): Job | undefined {
     for (let i = this.#head; i < this.#jobs.length; i++) {
       const entry = this.#jobs[i];
@@ -64,15 +64,15 @@ class JobList {
   }
 
   remove(job: Job): void {
-    // Jobs are mostly cancelled in their order, so the search is short.
+    // Jobs are usually cancelled in submission order, so the search is short.
     if (this.first === job) this.removeFirst();
     else this.#jobs[this.#jobs.indexOf(job, this.#head)] = undefined;
   }
 }
 
 /**
- * Jobs of one client with the same needs, in order. Those that tasks submitted go first: others would begin more tasks, which then wait for
- * their own.
+ * A queue of one client's jobs with the same requirements. Subtasks go first: starting more top-level jobs would only
+ * add more tasks that wait for their subtasks.
  */
 export class Lane {
   readonly #nested: JobList;

@@ -10,7 +10,7 @@ interface Target extends Pick<NamedTask, "module" | "task" | "code" | "each">, P
   readonly options: JobOptions;
 }
 
-/** A row has its target and owner, and for the parameters and the result the five words of a ref and the token of a handle. */
+/** Row layout: target index, owner, then five ref words and a handle token each for the arguments and the result. */
 const OWNER = 1;
 const ARGS = 2;
 const RESULT = 8;
@@ -18,42 +18,42 @@ const ROW_WORDS = 14;
 
 const FIRST_ROWS = 1024;
 
-/** The target of a row whose call was taken before its turn. */
+/** The target index of a row whose call has been taken out. */
 const EMPTY = -1;
 
-/** A call of a program. */
+/** A call and the client that submitted it. */
 export interface OwnedCall {
   readonly call: TaskCall;
   readonly owner: number;
 }
 
 /**
- * Calls as numbers, for those that wait behind many others. A row takes 56 bytes, and the objects of a call with its refs take some 700.
- * Handles without a ref keep the parameters and the result.
+ * Compact storage for a long backlog of calls. A row takes 56 bytes, versus about 700 for a call object with its refs.
+ * Raw handles keep the arguments and the result alive.
  */
 export class PackedCalls {
   readonly #store: Store;
   readonly #targets: Target[] = [];
   #rows = new Int32Array(FIRST_ROWS * ROW_WORDS);
   readonly #free: number[] = [];
-  /** The rows from here on have never been used. */
+  /** The first row that has never been used. */
   #end = 0;
   #count = 0;
-  /** The rows that are not free. */
+  /** Allocated rows, including those emptied by `takeBy`. */
   #used = 0;
-  /** Where the last search has ended. Programs mostly cancel calls in their order. */
+  /** The row of the last match, where the next search starts. Calls are usually cancelled in submission order. */
   #found = 0;
 
   constructor(store: Store) {
     this.#store = store;
   }
 
-  /** The calls that nobody has taken. */
+  /** The number of calls still packed. */
   get count(): number {
     return this.#count;
   }
 
-  /** Returns the number of the call's row; undefined if it has parts for which a row has no place. */
+  /** Packs a call and returns its row, or undefined if the call has fields that a row cannot hold. */
   add(call: TaskCall, owner: number): number | undefined {
     const { args, results, options, file, needs, near } = call;
     const isPlain = options.cpus === undefined && options.resources === undefined && options.timeoutMs === undefined;
@@ -79,7 +79,7 @@ export class PackedCalls {
     return row;
   }
 
-  /** Frees a row, and returns its call; undefined if `takeBy` has taken it. */
+  /** Frees a row and returns its call, or undefined if `takeBy` already removed it. */
   take(row: number): OwnedCall | undefined {
     const call = this.#callAt(row);
     if (--this.#used > 0) this.#free.push(row);
@@ -87,7 +87,7 @@ export class PackedCalls {
     return call;
   }
 
-  /** Returns the call with this result. Its row stays empty until `take`. */
+  /** Removes and returns the call with this result. Its row stays allocated until `take`. */
   takeBy(result: ObjectRef): OwnedCall | undefined {
     return this.has(result) ? this.#callAt(this.#found) : undefined;
   }
@@ -138,7 +138,7 @@ export class PackedCalls {
       target.consumes === consumes &&
       target.options.idempotent === options.idempotent &&
       target.options.retries === options.retries;
-    // Most calls have the target of the last one.
+    // Most calls have the same target as the previous call.
     const last = this.#targets.length - 1;
     const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
     if (found >= 0) return found;

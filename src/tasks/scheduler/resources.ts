@@ -2,16 +2,16 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { Job } from "./job.ts";
 
-/** The part of a resource that a job may lack. Sums of fractions are not exact, so less may come back than was taken. */
+/** Relative tolerance for rounding errors, which accumulate as fractional amounts are acquired and released. */
 const ROUNDING = 1e-9;
 
-/** The workers and named resources of a host, and which jobs have them. */
+/** Tracks which jobs hold a host's named resources, and which job is next in line for idle workers. */
 export class Resources {
   readonly #workers: number;
   readonly #totals: Readonly<Record<string, number>>;
   readonly #free: Record<string, number>;
   readonly #taken = new Set<Job>();
-  /** A job that lacks nothing but workers. */
+  /** A job whose resources are available and that only waits for idle workers. */
   #waiting: Job | undefined;
 
   constructor(workers: number, totals: Readonly<Record<string, number>>) {
@@ -20,12 +20,12 @@ export class Resources {
     this.#free = { ...totals };
   }
 
-  /** Whether a job waits for idle workers, so that no other job may get them. */
+  /** Whether a job is waiting for idle workers, in which case no other job may use them. */
   get idleWorkersAreClaimed(): boolean {
     return this.#waiting?.state === "queued";
   }
 
-  /** @throws InvalidArgumentError if a call needs more than there is in all */
+  /** @throws InvalidArgumentError if a call needs more than the pool's total */
   check({ task, options: { cpus = 1, resources = {} } }: Pick<TaskCall, "task" | "options">): void {
     if (cpus > this.#workers) {
       const what = `task "${task}" needs ${cpus} workers, and the pool has ${this.#workers}`;
@@ -39,7 +39,7 @@ export class Resources {
     }
   }
 
-  /** Takes what a job needs, if `idle` workers suffice and the resources are free. */
+  /** Acquires a job's resources. Returns false if they are in use or `idle` workers are not enough. */
   take(job: Job, idle: number): boolean {
     const { cpus = 1, resources = {} } = job.call.options;
     const needs = Object.entries(resources);
@@ -54,7 +54,7 @@ export class Resources {
     return true;
   }
 
-  /** Gives back what a job has taken. Returns false if it has taken nothing. */
+  /** Releases a job's resources. Returns false if it held none. */
   give(job: Job): boolean {
     if (!this.#taken.delete(job)) return false;
     for (const [name, amount] of Object.entries(job.call.options.resources ?? {})) this.#free[name]! += amount;

@@ -19,20 +19,19 @@ import type { TaskHistory } from "./task-history.ts";
 import type { WorkerProcess } from "./worker-process.ts";
 import { type WorkerLimits, WorkerSet } from "./worker-set.ts";
 
-/** A task that waits may lose so many workers. More often, reading its parameters may be what ends them. */
+/** Worker crashes tolerated before a task has started. Beyond that, reading its arguments may be the cause. */
 const MOST_DEATHS = 10;
 
-/** The scheduler looks so often within a time limit whether the task has begun. */
+/** How many times per `timeoutMs` the scheduler checks whether a task has started. */
 const LOOKS = 20;
 
-/** The reactions to what happens to jobs. */
 export interface SchedulerEvents {
-  /** A task or an actor that a worker runs wants something. */
+  /** Called when a task running in a worker sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
   readonly onEnd: (job: Job) => void;
 }
 
-/** Gives jobs to workers, and decides about the jobs of workers that end. */
+/** Assigns jobs to workers, and retries or fails the jobs of workers that die. */
 export class Scheduler {
   readonly #store: Store;
   readonly #isNode: boolean;
@@ -41,12 +40,12 @@ export class Scheduler {
   readonly #resources: Resources;
   readonly #workers: WorkerSet;
   readonly #jobs = new Map<number, Job>();
-  /** Null for a job that is done: it must not keep its parameters as long as somebody has its result. */
+  /** Null once the job is done, so holding a result does not keep the job's arguments alive. */
   readonly #byResult = new WeakMap<ObjectRef, Job | null>();
   readonly #queue: JobQueue;
-  /** The callers of `ended`, by their jobs. */
+  /** The pending `ended` calls of each job. */
   readonly #awaited = new Map<Job, (() => void)[]>();
-  /** The jobs that enter the queue when their parameters are there. */
+  /** Jobs held out of the queue until their arguments are ready. */
   readonly #held = new Map<Job, { readonly controller: AbortController; readonly since: number }>();
   #ownCount = 0;
   #numbers = 0;
@@ -76,12 +75,12 @@ export class Scheduler {
     this.#workers.startAll();
   }
 
-  /** How many jobs are not done. */
+  /** The number of unfinished calls, including packed ones. */
   get count(): number {
     return this.#jobs.size + this.#queue.packedCount;
   }
 
-  /** The jobs that are not done. Behind many others, calls are no jobs yet. */
+  /** The unfinished jobs. Excludes calls that are still packed in the backlog. */
   get jobs(): ReadonlyMap<number, Job> {
     return this.#jobs;
   }
@@ -90,19 +89,19 @@ export class Scheduler {
     return this.#workers.all;
   }
 
-  /** The jobs that no task has submitted. */
+  /** The number of top-level jobs: those not submitted by another task. */
   get ownCount(): number {
     return this.#ownCount;
   }
 
-  /** The jobs that take one worker, and that no worker has yet. */
+  /** The number of queued jobs that need just one worker. */
   get waitingCount(): number {
     return this.#queue.plainCount;
   }
 
-  /** Takes a call. `parent`: the job that made it. @throws InvalidArgumentError if no worker can ever run it */
+  /** Queues a call. `parent` is the job that submitted it. @throws InvalidArgumentError if it can never be run */
   add(call: TaskCall, owner: number, parent?: number): void {
-    // Other nodes know jobs by their calls.
+    // Cluster nodes never pack calls, because remote dispatch identifies a job by its call object.
     const isPacked = parent === undefined && !this.#isNode && this.#queue.addPacked(call, owner);
     if (!isPacked) {
       const owned = withOwnArgs(this.#store, call);
@@ -114,7 +113,7 @@ export class Scheduler {
     this.#assignSoon();
   }
 
-  /** Whether there are enough workers and resources for a call, when all are free. */
+  /** Whether the pool's total workers and resources are enough for a call. */
   canRun(call: Pick<TaskCall, "task" | "options">): boolean {
     try {
       this.#resources.check(call);
@@ -124,7 +123,7 @@ export class Scheduler {
     }
   }
 
-  /** Takes a call for another node. */
+  /** Creates a job that will run on another node. */
   addAway(call: TaskCall, owner: number, parent?: number): Job {
     if (parent === undefined) this.#ownCount++;
     const job = this.#jobFor(call, owner, parent);
@@ -132,7 +131,10 @@ export class Scheduler {
     return job;
   }
 
-  /** Puts a job into the queue that was taken for another node. Without enough workers or resources here, it fails. `refusal`: the message in that case. `isFirst`: it came from the queue. */
+  /**
+   * Queues a remote job locally instead, at the front if `isFirst`. If this node lacks the workers or resources, the
+   * job fails with `refusal` as its message.
+   */
   keep(job: Job, { refusal = "", isFirst = false } = {}): void {
     if (job.state !== "away") return; // It was cancelled.
     if (job.isCancelled) {
@@ -151,8 +153,8 @@ export class Scheduler {
     this.#assignSoon();
   }
 
-  // A job keeps its named resources while it waits in a worker. The tasks that make its parameters may need them first. A worker
-  // that waits for objects of another node would count as idle, and get the jobs that idle nodes could run.
+  // Hold a job back until its arguments are ready. In a worker, it would tie up resources that their producers may
+  // need, and a worker waiting for remote objects would look idle and attract jobs that idle nodes could run.
   #enqueue(job: Job): void {
     const { needs, options } = job.call;
     const open = needs && (options.resources || this.#isNode) ? futureRefs(this.#store, needs) : undefined;
@@ -163,16 +165,16 @@ export class Scheduler {
   async #enqueueAfter(job: Job, open: readonly ObjectRef[]): Promise<void> {
     const controller = new AbortController();
     this.#held.set(job, { controller, since: now() });
-    // The worker reports why a parameter cannot be read.
+    // Errors are ignored here: the worker reports why an argument cannot be read.
     await this.#store.wait(open, { signal: controller.signal }).catch(() => undefined);
     if (!this.#held.delete(job)) return;
     this.#queue.add(job);
     this.#assignSoon();
   }
 
-  /** Takes up to `count` jobs out of the queue. Another node can run them. */
+  /** Dequeues up to `count` jobs to run on another node. */
   takeAway(count: number, isPossible: (job: Job) => boolean): Job[] {
-    // Sending a short task costs this process more than many of them cost a worker.
+    // Forwarding a short task costs this process more time than a worker needs to run many of them.
     if (this.workers.size > 0 && this.workers.values().every(({ hasShortTasks }) => hasShortTasks)) return [];
     const taken = this.#queue.take(count);
     for (const job of taken.toReversed()) if (!isPossible(job)) this.#queue.addFirst(job);
@@ -181,19 +183,19 @@ export class Scheduler {
     return jobs;
   }
 
-  /** How many workers have been idle for so long, and get no job of the queue. */
+  /** The number of workers that have been idle for at least `ms`; 0 if queued jobs are about to use them. */
   idleFor(ms: number): number {
     if (this.waitingCount > 0 || this.#resources.idleWorkersAreClaimed) return 0;
     return [...this.workers].filter(({ isIdle, silentMs }) => isIdle && silentMs >= ms).length;
   }
 
-  /** How many jobs have been waiting for their parameters for less than so long. */
+  /** The number of jobs that have been waiting for their arguments for less than `ms`. */
   heldWithin(ms: number): number {
     const from = now() - ms;
     return this.#held.values().reduce((count, { since }) => count + Number(since > from), 0);
   }
 
-  /** Gives jobs to workers now. Returns whether the one with this result still waits for a worker. */
+  /** Assigns jobs immediately, then returns whether the job with this result still has no worker. */
   isWaiting(result: ObjectRef): boolean {
     this.#assign();
     return this.#jobOf(result)?.state === "queued" || this.#queue.hasPacked(result);
@@ -210,13 +212,13 @@ export class Scheduler {
     await promise;
   }
 
-  /** Another node has run the job, and its results are there. */
+  /** Completes a job that ran on another node and whose results are stored. */
   finishAway(job: Job, hasFailed: boolean): void {
     job.hasFailed = hasFailed;
     this.#remove(job);
   }
 
-  /** Takes back a job that may have begun on another node. True: it is to run again, and needs a place. */
+  /** Takes back a job that may have started on another node. Returns true if the caller should place it again. */
   takeBackAway(job: Job, failure: End): boolean {
     job.cancelAway = undefined;
     if (job.state !== "away") return false;
@@ -254,7 +256,7 @@ export class Scheduler {
     return job;
   }
 
-  /** Cancels the job with this result. The second time, it ends the worker of a task that goes on. Returns false if there is no such job. */
+  /** Cancels the job with this result; a second call kills its worker. Returns false if there is no such job. */
   cancel(result: ObjectRef): boolean {
     const packed = this.#byResult.has(result) ? undefined : this.#queue.takePacked(result);
     if (packed !== undefined) {
@@ -267,29 +269,29 @@ export class Scheduler {
     return job !== undefined;
   }
 
-  /** Cancels the jobs of a client that has ended. */
+  /** Cancels the jobs of a disconnected client. */
   cancelAll(owner: number): void {
     this.#queue.unpackAll();
     for (const job of [...this.#jobs.values()]) if (job.owner === owner) this.#cancelSoon(job);
   }
 
-  /** Lets each worker end after the tasks that it has, and starts others. */
+  /** Replaces each worker once it has finished its current tasks. */
   replaceWorkers(): void {
     this.#workers.replaceAll();
   }
 
-  /** Lets the workers end, and starts others only for tasks. */
+  /** Retires all workers, and starts new ones only on demand. */
   rest(): void {
     this.#workers.rest();
   }
 
-  /** Cancels the jobs that no worker has. */
+  /** Cancels the jobs that are not assigned to a worker. */
   cancelWaiting(): void {
     this.#queue.unpackAll();
     for (const job of [...this.#jobs.values()]) if (job.worker === undefined) this.#cancel(job);
   }
 
-  /** Ends all jobs and workers. */
+  /** Cancels all jobs and stops the workers. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#watching?.cancel();
@@ -300,7 +302,7 @@ export class Scheduler {
   #jobOf(result: ObjectRef): Job | undefined {
     const job = this.#byResult.get(result);
     if (job !== undefined) return job ?? undefined;
-    // Another object with the same id, or one of several results.
+    // Slow path: a different ref object with the same ID, or a result other than the first.
     for (const other of this.#jobs.values()) if (other.call.results.some(ref => ref.equals(result))) return other;
     return undefined;
   }
@@ -320,7 +322,7 @@ export class Scheduler {
     }
   }
 
-  // Ends the worker too if the task goes on.
+  // Cancels a job, and kills its worker if it is still running after a grace period.
   #cancelSoon(job: Job): void {
     this.#cancel(job);
     job.timer?.cancel();
@@ -328,7 +330,7 @@ export class Scheduler {
     else if (job.cancelAway !== undefined) job.timer = startTimeout(() => job.cancelAway?.(), TIMEOUT_GRACE_MS);
   }
 
-  // Only a task that ran wants the results of the tasks that it submitted. `isEnforced`: one that goes on ends with its worker.
+  // Cancels the subtasks of a cancelled job. With `isEnforced`, workers that keep running them are killed.
   #cancelChildren({ children }: Job, isEnforced: boolean): void {
     if (children === undefined) return;
     queueMicrotask(() => {
@@ -340,7 +342,7 @@ export class Scheduler {
     });
   }
 
-  // A worker skips a cancelled task that it has not begun. Its death would only hurt the task before it.
+  // A worker skips a cancelled task that it has not started, so killing it then would only hurt the preceding task.
   #kill(job: Job): void {
     if (job.worker?.isBusyWith(job)) job.worker.kill();
   }
@@ -351,7 +353,7 @@ export class Scheduler {
     if (!this.#held.delete(job)) this.#queue.remove(job);
   }
 
-  // Calls of the same turn share a message.
+  // Deferred to a microtask, so calls from the same turn are batched into one message.
   #assignSoon(): void {
     if (this.#assigns) return;
     this.#assigns = true;
@@ -386,7 +388,7 @@ export class Scheduler {
     }
   }
 
-  // A job that needs several workers runs in one, and keeps the others free. While it waits for them, no other job gets an idle worker.
+  // A job that needs several workers runs in one and reserves the rest. While it waits, no other job gets idle workers.
   #startSpecial(job: Job): boolean {
     const { file, options } = job.call;
     const { cpus = 1 } = options;
@@ -408,7 +410,7 @@ export class Scheduler {
     if (worker.jobs.size > 1) this.#watchLong();
   }
 
-  // A worker gets short tasks ahead of their turn. If the one before them takes long, other workers run them.
+  // Workers are sent short tasks in advance. If one task turns out slow, reassign those queued after it.
   #watchLong(): void {
     this.#watching ??= startTimeout(() => {
       this.#watching = undefined;
@@ -419,7 +421,7 @@ export class Scheduler {
 
   #takeBackWaiting(worker: WorkerProcess): void {
     worker.slowDown();
-    // The last one comes first, because the worker may go on from the other side meanwhile.
+    // Take from the back, because the worker may be dequeuing from the front concurrently.
     const jobs = [...worker.jobs.values()].reverse().filter(job => worker.takeBack(job));
     for (const job of jobs) {
       this.#release(job);
@@ -429,7 +431,7 @@ export class Scheduler {
     if (jobs.length > 0) this.#assignSoon();
   }
 
-  // Frees what a job that ran had taken.
+  // Releases a job's timer, worker and resources.
   #release(job: Job): void {
     job.timer?.cancel();
     job.worker = undefined;
@@ -437,7 +439,7 @@ export class Scheduler {
     for (const worker of this.workers) if (worker.reservedFor === job) worker.reservedFor = undefined;
   }
 
-  // The time begins with the task, which a worker may get before its turn.
+  // The timeout counts from the task's start, which can be later than its assignment to a worker.
   #limitTime(job: Job): void {
     const { timeoutMs } = job.call.options;
     if (timeoutMs === undefined) return;
@@ -496,7 +498,7 @@ export class Scheduler {
     const pid = job.worker?.pid ?? 0;
     this.#release(job);
     this.#remove(job);
-    // A worker leaves the results of a cancelled task to its host.
+    // The host, not the worker, stores the failure of a cancelled task.
     if (!wasCancelled || this.#isDone(job)) return;
     this.#fail(job, { ...cancelledJob(job), pid });
     this.#cancelChildren(job, job.isLate);
@@ -558,7 +560,7 @@ export class Scheduler {
     if (this.#isClosed) return;
     const { importing } = worker;
     if (importing !== undefined) this.#endImport(importing, worker);
-    // The last one is the first of the queue in the end.
+    // Requeue in reverse, so the jobs end up at the front in their original order.
     for (const job of [...worker.jobs.values()].reverse()) this.#takeBack(job, worker);
     if (this.#workers.replace(worker)) {
       this.#assignSoon();
@@ -568,7 +570,7 @@ export class Scheduler {
     }
   }
 
-  // A module that ends its process would end one worker after another.
+  // Fail all jobs of a module that crashes on import, or it would kill one worker after another.
   #endImport(module: string, worker: WorkerProcess): void {
     const message = `process ${worker.pid} died while it imported ${module}: ${worker.lastWords}`;
     this.#queue.unpackAll();
@@ -581,13 +583,14 @@ export class Scheduler {
     }
   }
 
-  // Whether a job runs again that had begun. Its worker may have freed the parameters: see `UsedParameters`. Those of another node may be away.
+  // Whether a started job can be retried. Its arguments must be stored (a worker may free them: see `UsedArguments`) or
+  // still pending from another node.
   #outlivesDeath({ call: { args, options }, retries }: Job): boolean {
     const hasArgs = () => this.#store.contains(args) || this.#store.internals.node.isPromised(wordsOf(args));
     return options.idempotent && retries > 0 && hasArgs();
   }
 
-  // Decides about a job whose worker has ended.
+  // Finishes, retries or fails a job whose worker has exited.
   #takeBack(job: Job, worker: WorkerProcess): void {
     if (this.#isDone(job)) {
       this.#finish(job);
@@ -606,7 +609,7 @@ export class Scheduler {
   }
 }
 
-// A job keeps its parameters for as long as it lives.
+// Upgrades a `BareRef` to a full ref, so the job keeps its arguments alive.
 function withOwnArgs(store: Store, call: TaskCall): TaskCall {
   const { args } = call;
   return args instanceof BareRef ? { ...call, args: store.internals.node.adopt(args.token, wordsOf(args), 0) } : call;

@@ -1,17 +1,16 @@
 import type { PackedReports } from "../protocol/messages.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
 
-/** The finished tasks that a host remembers. */
 const MOST = 10_000;
 
-/** Counts finished tasks, and remembers the last ones. */
+/** Counts finished tasks and keeps the most recent ones in a ring buffer. */
 export class TaskHistory {
   readonly #last: FinishedTask[] = [];
   #next = 0;
   #doneCount = 0;
   #failedCount = 0;
 
-  /** All tasks that ended, failed ones included. */
+  /** Includes failed tasks. */
   get doneCount(): number {
     return this.#doneCount;
   }
@@ -20,12 +19,12 @@ export class TaskHistory {
     return this.#failedCount;
   }
 
-  /** The last tasks that ran, oldest first. */
+  /** The most recent tasks, oldest first. */
   get tasks(): FinishedTask[] {
     return [...this.#last.slice(this.#next), ...this.#last.slice(0, this.#next)];
   }
 
-  /** Notes the task whose report begins at `at`. */
+  /** Records the task whose report starts at index `at`. */
   add(task: string, pid: number, reports: PackedReports, at: number): FinishedTask {
     const hasFailed = reports[at + 3] !== 0;
     this.#doneCount++;
@@ -36,7 +35,7 @@ export class TaskHistory {
     return finished;
   }
 
-  /** Counts a task that ended without a report. */
+  /** Counts a task that failed without a report from a worker. */
   failed(): void {
     this.#doneCount++;
     this.#failedCount++;

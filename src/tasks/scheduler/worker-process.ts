@@ -6,48 +6,46 @@ import { wordsOf } from "../protocol/ref-words.ts";
 import { WorkerState } from "../protocol/worker-state.ts";
 import type { Job } from "./job.ts";
 
-/** The host's reactions to a worker. */
 export interface WorkerEvents {
   readonly onMessage: (worker: WorkerProcess, message: FromWorker) => void;
   readonly onExit: (worker: WorkerProcess) => void;
 }
 
-/** The tasks that a worker runs beside one whose result waits for space. */
+/** Maximum number of space-freeing tasks sent to a worker while one of its results waits for space. */
 const MOST_CONSUMERS = 4;
 
-/** A process that runs tasks. */
+/** The host's handle to a worker process. */
 export class WorkerProcess {
   readonly #child: Child;
   readonly #state: WorkerState;
-  /** The tasks that it has got, in order. */
+  /** The jobs assigned to this worker, in order. */
   readonly jobs = new Map<number, Job>();
-  /** Its tasks that wait for the store. */
+  /** The number of its tasks that are waiting for the store. */
   blocked = 0;
-  /** Its tasks that need no processor. */
+  /** The number of its tasks with `cpus: 0`. */
   #light = 0;
   isReady = false;
-  /** The bundle that it has imported; undefined: it imports modules where they are. */
+  /** The bundle that the worker has imported; undefined if it imports modules from their own paths. */
   #file: string | undefined;
   #hasRun = false;
-  /** A task blocks its thread until an object is there. */
+  /** A task is blocking the worker's thread in `getSync`. */
   isBlocked = false;
-  /** Results of its tasks wait for space in the store. */
+  /** One of the worker's results is waiting for store space. */
   isFull = false;
-  /** A job that needs several workers has this one. */
+  /** The job with special needs, such as several CPUs, that has reserved this worker. */
   reservedFor: Job | undefined;
-  /** It ends when its tasks are done, because it has run many or takes much memory. */
+  /** The worker gets no new tasks and exits after its current ones. */
   isRetiring = false;
-  /** The tasks that it may still get before another process replaces it. */
+  /** How many more tasks the worker may be assigned before it is replaced. */
   tasksLeft: number;
-  /** The tasks that it has finished. */
   finishedCount = 0;
-  /** The bytes of memory that it took at its last report. */
+  /** Resident memory in bytes, as of the last report. */
   rss = 0;
-  /** When it had nothing to do, or reported last. */
+  /** The time of the last report, or of the first assignment after being idle. */
   #since = 0;
-  /** The tasks that it may have at once. */
+  /** How many tasks the worker may be assigned at once. */
   #ahead = 1;
-  /** The numbers of the tasks that it knows. */
+  /** The numbers of the task definitions already sent to the worker. */
   readonly #known = new Map<string, number>();
 
   constructor(settings: WorkerSettings, mostTasks: number, { onMessage, onExit }: WorkerEvents) {
@@ -66,7 +64,6 @@ export class WorkerProcess {
     return this.#child.pid;
   }
 
-  /** See `Child.lastWords`. */
   get lastWords(): string {
     return this.#child.lastWords;
   }
@@ -75,33 +72,33 @@ export class WorkerProcess {
     return this.isReady && !this.isBlocked && !this.isRetiring && !this.#isReserved && !this.#child.hasEnded;
   }
 
-  // A job that waits for the store lends its workers to others: it may wait for their results.
+  // A job that is waiting for the store lends out its reserved workers, since it may depend on other jobs' results.
   get #isReserved(): boolean {
     return this.reservedFor !== undefined && !this.reservedFor.worker?.blocked;
   }
 
-  /** For how long it has had tasks, and reported none. */
+  /** Milliseconds since the worker last reported, or was assigned work after being idle. */
   get silentMs(): number {
     return now() - this.#since;
   }
 
-  /** The tasks that it computes, or that wait for their turn. */
+  /** The number of its tasks that are computing or queued. */
   get #active(): number {
     return this.jobs.size - this.#light - this.blocked;
   }
 
-  /** How many further tasks it may get now. */
+  /** How many more tasks the worker can accept now. */
   get space(): number {
     return this.#isAvailable ? Math.min(this.#ahead - this.#active, this.tasksLeft) : 0;
   }
 
-  /** Whether it takes another task that may make space. */
+  /** Whether the worker is waiting for store space and can accept another task that may free some. */
   get takesConsumers(): boolean {
     if (!this.isFull || !this.#isAvailable || !this.canRun(undefined)) return false;
     return [...this.jobs.values()].filter(({ call }) => call.consumes).length < MOST_CONSUMERS;
   }
 
-  /** Whether it works through tasks that take less than a message. */
+  /** Whether the worker is busy with tasks that each take less time than a message. */
   get hasShortTasks(): boolean {
     return this.#ahead > 2 && this.#active > 1;
   }
@@ -110,7 +107,7 @@ export class WorkerProcess {
     return this.#isAvailable && this.#active <= 0;
   }
 
-  /** Whether it can run modules of this bundle, or without one, those that are here. */
+  /** Whether the worker can run modules from this bundle, or local modules if `file` is undefined. */
   canRun(file: string | undefined): boolean {
     return this.#file === file || !this.#hasRun;
   }
@@ -143,7 +140,7 @@ export class WorkerProcess {
     this.#child.send({ run, tasks, ...(more.length > 0 && { more }) });
   }
 
-  /** Notes the end of a task. */
+  /** Removes a job from the worker and returns it. */
   finished(number: number): Job | undefined {
     const job = this.jobs.get(number);
     if (job === undefined) return undefined;
@@ -153,7 +150,7 @@ export class WorkerProcess {
     return job;
   }
 
-  /** Takes back a task that waits for its turn. False: it has come to it. */
+  /** Takes back a queued job. Returns false if the worker has already dequeued it. */
   takeBack({ number, claim }: Job): boolean {
     if (!this.#state.takeBack(claim)) return false;
     this.finished(number);
@@ -161,28 +158,28 @@ export class WorkerProcess {
     return true;
   }
 
-  /** It gets no tasks ahead of their turn until its next report. */
+  /** Stops sending tasks in advance until the worker's next report. */
   slowDown(): void {
     this.#ahead = 1;
   }
 
-  /** Whether the function of a task has begun. Before, the task waits for its turn or for its parameters. */
+  /** False while the job is queued or waiting for its arguments. */
   hasBegun({ claim }: Job): boolean {
     return this.#state.hasBegun(claim);
   }
 
-  /** Whether the task runs, or waits for the import of its module. */
+  /** Whether the worker is running the job or importing its module. */
   isBusyWith(job: Job): boolean {
     return this.hasBegun(job) || this.importing === job.call.module;
   }
 
-  /** The module that it imports. */
+  /** The module that the worker is currently importing. */
   get importing(): string | undefined {
     const { importing } = this.#state;
     return importing === undefined ? undefined : [...this.#known.keys()][importing]?.split("\n")[0];
   }
 
-  /** Takes a report. Short tasks come in larger groups from then on. */
+  /** Records a report and adapts the batch size: shorter tasks are sent in larger batches. */
   reported(done: PackedReports, ms: number, rss: number): void {
     this.finishedCount += done.length / REPORT_WORDS;
     this.#since = now();
@@ -190,7 +187,7 @@ export class WorkerProcess {
     this.#ahead = aheadAfter(this.#ahead, done, ms);
   }
 
-  /** Aborts the signal of a task. One whose function has not begun never does. */
+  /** Aborts a job's signal, and prevents its function from starting if it has not yet. */
   cancel({ number, claim }: Job): void {
     this.#state.forbid(claim);
     this.#child.send({ cancel: number });
@@ -204,7 +201,7 @@ export class WorkerProcess {
     this.#child.kill();
   }
 
-  /** Lets the process end, and waits for it. */
+  /** Stops the process and waits for it to exit. */
   async end(): Promise<void> {
     await this.#child.end();
   }

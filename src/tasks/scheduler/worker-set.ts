@@ -5,13 +5,13 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { WORKER_START_RETRY_MS } from "../timeouts.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
 
-/** Workers that end before they are ready, one after another, after which no other one starts. */
+/** Consecutive failed starts, per configured worker, after which no more workers are started. */
 const MOST_FALSE_STARTS = 3;
 
-/** The workers that are started for blocked ones. */
+/** Maximum number of extra workers started to stand in for blocked ones. */
 const MOST_BLOCKED = 128;
 
-/** When a host replaces a worker that may leak. */
+/** Limits at which a worker is replaced, to contain memory leaks. */
 export interface WorkerLimits {
   readonly maxTasksPerWorker?: number;
   /** Bytes. */
@@ -19,13 +19,13 @@ export interface WorkerLimits {
 }
 
 interface WorkerSetEvents extends WorkerEvents {
-  /** Whether any job is not done. */
+  /** Whether any job is unfinished. */
   readonly hasJobs: () => boolean;
-  /** A worker was not started: see `WorkerSet.versionError`. */
+  /** Called when a worker could not be started: see `WorkerSet.versionError`. */
   readonly onVersionError: () => void;
 }
 
-/** The workers of a scheduler. It keeps as many as the pool has, and others for those that are blocked. */
+/** Keeps the configured number of workers running, plus stand-ins for blocked ones. */
 export class WorkerSet {
   readonly #settings: WorkerSettings;
   readonly #limits: WorkerLimits;
@@ -46,7 +46,7 @@ export class WorkerSet {
     return this.#workers;
   }
 
-  /** Set if the last attempt to start a worker found an incompatible copy of the package. All workers are retiring then. */
+  /** Set if the last start found an incompatible copy of the package. All workers are then retiring. */
   get versionError(): VersionError | undefined {
     return this.#versionError;
   }
@@ -62,7 +62,7 @@ export class WorkerSet {
   #start(): void {
     this.#versionError = workerVersionError(this.#settings.program);
     if (this.#versionError !== undefined) {
-      // The remaining workers would import modules of the new copy, and jobs that need all workers would wait forever.
+      // Retire the rest: they would import the new copy, and jobs that need all workers would wait forever.
       this.replaceAll();
       this.#events.onVersionError();
       return;
@@ -79,16 +79,15 @@ export class WorkerSet {
     this.#workers.add(worker);
   }
 
-  /** A worker can take tasks. */
   isReady(worker: WorkerProcess): void {
     worker.isReady = true;
     this.#falseStarts = 0;
   }
 
-  /** Starts a successor for a worker that has ended. False: workers end before they are ready, and no other one starts. */
+  /** Replaces a worker that has exited. Returns false after giving up because workers keep dying during startup. */
   replace({ isReady }: WorkerProcess): boolean {
     if (!isReady && [...this.#workers].some(({ isReady }) => isReady)) {
-      // The others go on. Another attempt at once would fail as well.
+      // Other workers are running, and an immediate retry would probably fail too.
       startTimeout(() => this.#isClosed || this.#startMissing(), WORKER_START_RETRY_MS).unref();
       return true;
     }
@@ -97,7 +96,7 @@ export class WorkerSet {
     return true;
   }
 
-  /** Lets each worker end after the tasks that it has, and starts others. */
+  /** Replaces each worker once it has finished its current tasks. */
   replaceAll(): void {
     for (const worker of [...this.#workers]) {
       worker.isRetiring = true;
@@ -105,15 +104,15 @@ export class WorkerSet {
     }
   }
 
-  /** Lets the workers end, and starts others only for tasks. */
+  /** Retires all workers, and starts new ones only on demand. */
   rest(): void {
     this.#isResting = true;
     this.replaceAll();
   }
 
-  /** Makes place for a worker that can run modules of this bundle, because two versions of a module never meet in one process. */
+  /** Retires a worker to make room for this bundle; a process never loads two versions of a module. */
   retireOne(file: string | undefined): void {
-    // Its successor has not come yet.
+    // A replacement is already in progress.
     if ([...this.#workers].some(({ isReady, isRetiring }) => !isReady || isRetiring)) return;
     const other = [...this.#workers].find(worker => worker.isIdle && !worker.canRun(file));
     if (other === undefined) return;
@@ -121,13 +120,13 @@ export class WorkerSet {
     this.retire(other);
   }
 
-  /** Lets a worker end that takes too much memory, or no further tasks, once it has none. */
+  /** Stops a worker that is retiring or over its memory limit, once it has no jobs. */
   retire(worker: WorkerProcess): void {
     if (worker.rss > (this.#limits.maxMemory ?? Number.POSITIVE_INFINITY)) worker.isRetiring = true;
     if (worker.isRetiring && worker.jobs.size === 0) void worker.end();
   }
 
-  /** Starts another worker while one is blocked: it may wait for a job that has no worker yet. Later there is one too many. */
+  /** Starts a stand-in for a blocked worker, which may be waiting for a queued job. Retires the surplus afterwards. */
   replaceBlocked(): void {
     this.#startMissing();
     const working = this.#working;
@@ -147,7 +146,6 @@ export class WorkerSet {
     if (this.#working.length < workers && this.#workers.size < workers + MOST_BLOCKED) this.#start();
   }
 
-  /** Ends all workers. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#workers].map(worker => worker.end()));

@@ -11,10 +11,10 @@ import { Cancellation } from "./cancellation.ts";
 import { runCall } from "./run-call.ts";
 import { isIterator } from "./send-stream.ts";
 
-/** The most calls that end before a report. */
+/** Maximum number of finished calls batched into one report. */
 const MOST_UNREPORTED = 256;
 
-/** One actor: makes it, and runs its calls in order. */
+/** Constructs one actor and runs its calls in order. */
 export class ActorRunner {
   readonly #store: Store;
   readonly #send: (message: FromWorker) => void;
@@ -23,14 +23,14 @@ export class ActorRunner {
   readonly #queue: CallMessage[] = [];
   #object: Record<string, unknown> | undefined;
   readonly #running = new Map<number, Cancellation>();
-  /** When it has read its messages last. */
+  /** When incoming messages were last read. */
   #heardAt = 0;
   #isListening = false;
-  /** The calls that are done since the last report. */
+  /** Calls finished since the last report. */
   readonly #done: number[] = [];
   #timer: Timeout | undefined;
 
-  /** `onFailure` is called after a constructor that throws. */
+  /** `onFailure` is called if the actor cannot be constructed. */
   constructor(store: Store, message: ActorMessage, send: (message: FromWorker) => void, onFailure: () => void) {
     this.#store = store;
     this.#message = message;
@@ -45,7 +45,7 @@ export class ActorRunner {
     this.#next();
   }
 
-  /** Drops a call that has not begun, and aborts the signal of one that runs. */
+  /** Drops the call if it is queued, or aborts its signal if it is running. */
   cancel(job: number): void {
     this.#running.get(job)?.abort();
     const at = this.#queue.findIndex(call => call.job === job);
@@ -55,7 +55,7 @@ export class ActorRunner {
     this.#report(job);
   }
 
-  /** Begins no further calls. */
+  /** Discards the queued calls and starts no new ones. */
   end(): void {
     this.#queue.length = 0;
     this.#object = undefined;
@@ -92,7 +92,7 @@ export class ActorRunner {
       void this.#call(this.#object, this.#queue.shift()!);
   }
 
-  // The event loop reads messages between two of its turns.
+  // Yields twice, because the event loop polls for messages between two turns.
   async #listen(): Promise<void> {
     this.#isListening = true;
     await nextTurn();
@@ -128,7 +128,7 @@ export class ActorRunner {
     this.#next();
   }
 
-  // A message wakes the host, so calls share one. Only the death of this process makes the host look at the calls that it knows.
+  // Reports are batched, since each one wakes the host. The host only needs its list of calls if this process dies.
   #report(job: number): void {
     if (this.#done.push(job) === MOST_UNREPORTED) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);

@@ -1,4 +1,4 @@
-/** An AbortController that is made at the first use of its signal, because most tasks never look at it. */
+/** A lazily created AbortController, because most tasks never use their signal. */
 export class Cancellation {
   #controller: AbortController | undefined;
   #isAborted = false;
@@ -19,7 +19,7 @@ export class Cancellation {
   }
 }
 
-/** Whether a call is cancelled. It makes no signal for that. */
+/** Checks for cancellation without creating the signal. */
 export function isAborted(cancellation: { readonly signal: AbortSignal }): boolean {
   return cancellation instanceof Cancellation ? cancellation.isAborted : cancellation.signal.aborted;
 }

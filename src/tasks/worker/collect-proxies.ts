@@ -7,8 +7,8 @@ import { PROXY_POLL_MS } from "../timeouts.ts";
 const COLLECTION_BACKOFF = { initial: 2, max: 60 };
 
 /**
- * Collects garbage from time to time while this process has proxies, and makes none. An idle process does not collect by itself, so proxies that it
- * has dropped would keep their actors.
+ * Forces occasional garbage collections while this process holds actor proxies but creates no new ones. An idle process
+ * never collects on its own, so dropped proxies would keep their actors alive.
  */
 export function collectProxies(): void {
   let known = 0;
@@ -21,7 +21,7 @@ export function collectProxies(): void {
       collections = 0;
       left = 1;
     } else if (living > 0 && --left === 0) {
-      // Proxies that are still here then are probably in use.
+      // Back off, because proxies that survive a collection are probably in use.
       left = backoffDelay(COLLECTION_BACKOFF, collections++);
       Bun.gc(true);
     }

@@ -3,13 +3,12 @@ import { currentJob } from "../client/context.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
 
-/** The characters that a worker forwards in a period. More would delay the messages about tasks. */
+/** Maximum characters forwarded per `OUTPUT_WINDOW_MS`. More would delay task messages. */
 const MOST_LENGTH = 65_536;
 
-/** Takes lines that a task has written to the console. */
 export type LineListener = (lines: string, isError: boolean) => void;
 
-/** Sends lines to the host, which passes them to the program of their task. */
+/** Returns a listener that sends console output to the host, which relays it to the task's client. */
 export function forwardLines(send: (message: FromWorker) => void): LineListener {
   let length = 0;
   let since = Number.NEGATIVE_INFINITY;

@@ -6,14 +6,14 @@ import type { MeasuredObject } from "../../store/write/writer.ts";
 import { freeParameters } from "../protocol/parameters.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 
-/** The list of parameters of a function that has returned. */
+/** The argument list of a function that has returned. It can be freed to make room for the result. */
 export interface UsedParameters {
   readonly args: ObjectRef;
-  /** The task runs again if this process dies. */
+  /** The arguments would be needed for a retry if this process died. */
   readonly isNeeded: boolean;
 }
 
-/** The promised results of a call, and who makes them. */
+/** The promised results of a call, with the context needed to fulfil them. */
 export interface ResultsOf {
   readonly task: string;
   readonly results: readonly ObjectRef[];
@@ -25,17 +25,17 @@ let waiting = 0;
 let unstored = 0;
 let react: (isFull: boolean) => void = () => undefined;
 
-/** Calls a function when the first result begins to wait for space, and when none does any more. */
+/** Sets a listener that is called with true when results start waiting for store space, and false when none are. */
 export function watchSpace(listener: (isFull: boolean) => void): void {
   react = listener;
 }
 
-/** The results that wait for space. */
+/** The number of results waiting for store space. */
 export function unstoredResults(): number {
   return unstored;
 }
 
-// Results that wait for the space of each other's parameters would wait for ever. So a long wait frees those of its own task.
+// Reports a long wait for space, and frees the task's arguments: results that need each other's would deadlock.
 async function noticed<T>(store: Store, work: Promise<T>, used?: UsedParameters): Promise<T> {
   let isLong = false;
   let timer = startTimeout(() => {
@@ -52,7 +52,7 @@ async function noticed<T>(store: Store, work: Promise<T>, used?: UsedParameters)
   }
 }
 
-/** Puts a value of a generator. Undefined: the signal was aborted. @throws (rejects) StoreFullError after a while, EncodeError */
+/** Stores a generator's value. Returns undefined if aborted. @throws (rejects) StoreFullError, EncodeError */
 export async function putWhenFits(
   store: Store,
   value: unknown,
@@ -71,7 +71,7 @@ export async function putWhenFits(
   }
 }
 
-/** Makes a promised object. Returns a promise if it has to wait for space. @throws EncodeError; (rejects) StoreFullError after a while */
+/** Fulfils a result. Returns a promise if it must wait for space. @throws EncodeError; (rejects) StoreFullError */
 export function fulfilWhenFits(
   store: Store,
   result: ObjectRef,

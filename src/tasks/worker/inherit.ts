@@ -1,6 +1,6 @@
 import type { Inherited } from "../protocol/messages.ts";
 
-/** Repeats what the host did after Bun had started it: runs its preloads, and then moves to its working directory. */
+/** Replays the host's startup: runs its preloads, then changes to its working directory. */
 export async function inherit({ preloads, cwd, bunOptions }: Inherited): Promise<void> {
   if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
   const start = process.cwd();

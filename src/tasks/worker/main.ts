@@ -1,4 +1,4 @@
-/** The program of a worker: it opens the store of its pool, and runs the tasks that it gets. */
+/** The entry point of worker and actor processes: opens the pool's store and runs the calls sent by the host. */
 import { endWith } from "../../native/process.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { Store } from "../../store/store.ts";
@@ -15,12 +15,12 @@ import { nameLines } from "./name-lines.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
 
-/** The file that a worker inherits. Actors have none. */
+/** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
 const STATE_FILE = 3;
 
 const channel = process.send?.bind(process);
 const send = (message: FromWorker) => void channel?.(message);
-// Programs say "ready" to their process manager, which the host is not.
+// Applications send "ready" to process managers this way. Keep such messages away from the host.
 process.send = () => true;
 
 let settings: OpenMessage;
@@ -41,7 +41,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   endWith(settings.parent);
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
-  // All tasks of the process share it, so the end of a `using` block must not close it.
+  // The store is shared by all tasks in this process, so a task's `using` block must not close it.
   store.close = () => undefined;
   if (settings.forwardsLines) forward = forwardLines(send);
   pool = new LinkedPool(store, settings, send);
@@ -78,10 +78,10 @@ function receive(message: ToWorker): void {
 nameLines((lines, isError) => forward?.(lines, isError));
 collectProxies();
 
-// Without its pool, nobody can use the worker's results.
+// Exit with the host, since nothing can use this worker's results without it.
 process.on("disconnect", () => process.exit());
 
-// The message is enough: the stack would show no code of the user.
+// Prints only the error's message, because its stack has no user code.
 function openStore({ store: name, directory, code }: OpenMessage): Store {
   try {
     return Store.open(name, { directory, mustExist: true, code });

@@ -3,7 +3,7 @@ import { Writable } from "node:stream";
 import { taskContext } from "../client/context.ts";
 import type { LineListener } from "./forward-lines.ts";
 
-/** Makes `console` write the task and the process in front of each line, because all workers write to the same place. */
+/** Patches `console` to prefix each line with the task and PID, because all workers share the same output. */
 export function nameLines(onLines: LineListener): void {
   const named = new Console(
     namedLines(process.stdout, onLines),
@@ -16,7 +16,7 @@ export function nameLines(onLines: LineListener): void {
 }
 
 function namedLines(file: NodeJS.WriteStream, onLines: LineListener): Writable {
-  // As with Bun's own console, nothing happens if nobody reads the lines any more.
+  // Ignore write errors such as EPIPE, as Bun's own console does.
   if (file.listenerCount("error") === 0) file.on("error", () => undefined);
   return new Writable({
     decodeStrings: false,

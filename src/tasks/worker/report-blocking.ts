@@ -6,8 +6,8 @@ import { BLOCKED_REPORT_DELAY_MS } from "../timeouts.ts";
 type GetSync = (target: never, options?: { timeoutMs?: number }) => unknown;
 
 /**
- * Makes `store.getSync` tell the host when it blocks this thread. The host then starts another worker, because the task may wait for the result of
- * one that has no worker yet. `flush`: sends all that waits for the end of this turn.
+ * Patches `store.getSync` to notify the host when it blocks. The host then starts another worker, because the awaited
+ * result may belong to a task that is still queued. `flush` sends any batched messages first.
  */
 export function reportBlocking(store: Store, send: (message: FromWorker) => void, flush: () => void): void {
   const getSync = store.getSync.bind(store) as GetSync;

@@ -6,8 +6,8 @@ import { fulfilWhenFits, type ResultsOf, type UsedParameters } from "./fulfil.ts
 import { isIterator, sendStream } from "./send-stream.ts";
 
 /**
- * Makes the results of a task from what its function returned, which it captures before its first `await`. `isList`: that has a value for
- * each result. "failed": the results are a failure.
+ * Stores a function's return value, capturing it before the first `await`. With `isList`, the value is an array with
+ * one element per result. Returns "failed" if a failure was stored instead.
  */
 export async function giveResults(
   store: Store,

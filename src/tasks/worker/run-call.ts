@@ -11,36 +11,35 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import { isAborted } from "./cancellation.ts";
 import { giveResults } from "./results.ts";
 
-/** A call whose function is known. */
+/** A call whose function has been looked up. */
 export interface RunnableCall {
   readonly task: string;
-  /** The host's number. */
+  /** The job number assigned by the host. */
   readonly job?: number;
   /** See `NamedTask`. */
   readonly code?: boolean;
   readonly each?: boolean;
-  /** Not used with `code`. */
+  /** The function to run. Ignored with `code`, where it is sent with the arguments. */
   readonly defined: TaskFunction;
-  /** The list of parameters. */
   readonly args: ObjectRef;
   readonly results: readonly ObjectRef[];
-  /** The task may run again after an error of its `retryOn`. */
+  /** Whether an error that matches `retryOn` may be retried. */
   readonly mayRetry: boolean;
-  /** The task runs again after the death of this process. */
+  /** Whether the task is retried if this process dies. */
   readonly outlivesDeath?: boolean;
-  /** Called before the function, when its parameters are there. False: it was cancelled. */
+  /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
   readonly mayBegin?: () => boolean;
 }
 
-/** How a call ended. "retry": it should run again. "cancelled": its host makes the results, because it knows the reason. */
+/** On "retry" and "cancelled" the results stay pending: the host reruns the call or stores the reason. */
 export type CallOutcome = "done" | "failed" | "retry" | "cancelled";
 
-/** The results of a function that has returned. They may still wait for space. */
+/** Wraps the promise for storing the results, so that an async function can return it without awaiting it. */
 interface Delivery {
   readonly outcome: Promise<CallOutcome>;
 }
 
-/** Runs a function on its parameters, and makes the results. `cancellation` has the signal for the function. See `CallOutcome`. */
+/** Runs a function on its arguments and stores the results. `cancellation` provides the task's signal. */
 export async function runCall(
   store: Store,
   call: RunnableCall,
@@ -54,21 +53,21 @@ export async function runCall(
     });
     return delivery?.outcome ?? "cancelled";
   } catch (error) {
-    // The error is mostly that of the signal.
+    // The error is most likely the signal's abort reason.
     if (isAborted(cancellation)) return "cancelled";
     let reason = error;
     try {
       if (mayRetry && !each && options.retryOn?.(error) === true) return "retry";
     } catch (own) {
-      reason = own; // `retryOn` is code of the user, too.
+      reason = own; // `retryOn` is user code and can throw too.
     }
     rejectResults(store, results, failureOf(reason, { task, pid: process.pid }));
     return "failed";
   }
 }
 
-// Undefined: the call was cancelled before the function began. This function ends before the results are stored, so that nothing refers to the
-// parameters: the results may wait for their space.
+// Returns undefined if the call was cancelled before it started. Returns before the results are stored, so that nothing
+// still references the arguments, whose space the results may be waiting for.
 async function callFunction(
   store: Store,
   { task, job, code, each, defined, args, results, mayBegin, outlivesDeath = false }: RunnableCall,
@@ -87,7 +86,7 @@ async function callFunction(
   if (isAborted(cancellation) || mayBegin?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
   const resultsOf = { task, results, cancellation, used: { args, isNeeded: outlivesDeath } };
-  // The body of a generator runs in `giveResults`, so that needs the context too.
+  // A generator's body runs inside `storeResults`, so that must run in the task's context too.
   const deliver = (value: unknown): Delivery => ({ outcome: giveResults(store, resultsOf, value, isList) });
   return await runInContext(contextOf(task, job, cancellation), () =>
     each
@@ -96,8 +95,8 @@ async function callFunction(
   );
 }
 
-// Refs are read one by one, because the store may not hold all of their objects at once. Each item has its own retries, because those before it
-// must not run again.
+// Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
+// item, so earlier items do not run again.
 async function runEach(
   store: Store,
   { run, options }: TaskFunction,
@@ -124,7 +123,7 @@ async function runEach(
       retries = retriesOf(options);
     } catch (error) {
       if (retries-- === 0 || options.retryOn?.(error) !== true) throw error;
-      // The failed attempt may have changed its item. The stored list may begin with the function, so count from the end.
+      // Reload the item, which the failed attempt may have mutated. Index from the end: the function may come first.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }
   }

@@ -21,12 +21,11 @@ import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { type CallOutcome, runCall } from "./run-call.ts";
 
-/** The results that may wait for space while the next task begins. They take memory, and each must find space in time. */
+/** Maximum number of results that may wait for space while new tasks start. Each holds memory and can time out. */
 const MOST_UNSTORED = 8;
 
 const DEFINES_NOT = "does not define it. Define tasks at the top of their module";
 
-/** A call in the queue of a worker. */
 interface QueuedCall extends NamedTask {
   readonly job: number;
   readonly args: ObjectRef;
@@ -35,7 +34,7 @@ interface QueuedCall extends NamedTask {
   readonly outlivesDeath: boolean;
   readonly isLight: boolean;
   readonly consumes: boolean;
-  /** The task's number. */
+  /** The index of the task's definition in `Runner.#tasks`. */
   readonly number: number;
   /** See `WorkerState`. */
   readonly claim: number;
@@ -47,28 +46,28 @@ export interface RunnerSettings {
   readonly origin: number;
 }
 
-/** Runs tasks one after another. While one waits for an object, the next may begin. */
+/** Runs a worker's tasks one at a time, except that the next can start while one waits for an object. */
 export class Runner {
   readonly #store: Store;
   readonly #send: (message: FromWorker) => void;
   readonly #state: OwnState;
-  /** The host's origin by the clock of this process. */
+  /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #queue: QueuedCall[] = [];
   readonly #running = new Map<number, Cancellation>();
-  /** The running tasks that need no processor. */
+  /** The number of running tasks with `cpus: 0`. */
   #light = 0;
-  /** The tasks that the host has named, by their numbers. */
+  /** The task definitions received from the host, indexed by task number. */
   readonly #tasks: NamedTask[] = [];
-  /** Why modules could not be imported completely, if they had defined their tasks before. A test file is one. */
+  /** Import errors of modules that defined their tasks before failing, as test files do. */
   readonly #broken = new Map<string, string>();
   #done: number[] = [];
-  /** When the first task of `#done` began. */
+  /** When the first task in `#done` started. */
   #unreportedSince = 0;
   #reporting: Timeout | undefined;
-  /** The tasks that the host may send ahead. */
+  /** How many tasks the host may send in advance. */
   #ahead = 1;
-  /** When the worker began to compute, or reported last. */
+  /** The time of the last report, or when the worker last became busy. */
   #since = 0;
   #rss = 0;
   #measured = Number.NEGATIVE_INFINITY;
@@ -94,7 +93,7 @@ export class Runner {
     const others = new Map(more);
     for (let at = 0; at < run.length; at += PACKED_WORDS) {
       const [job, number] = [run[at]!, run[at + 1]!];
-      // The host keeps these objects until it hears of the end.
+      // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const words = (from: number) =>
         this.#store.internals.refs.borrow(run.slice(at + from, at + from + 5) as unknown as RefWords);
       const flags = run[at + 12]!;
@@ -116,12 +115,11 @@ export class Runner {
     this.#next();
   }
 
-  /** Aborts the signal of a task. */
   cancel(job: number): void {
     this.#running.get(job)?.abort();
   }
 
-  /** The tasks that run and do not wait for the store. */
+  /** The number of running tasks that need the CPU and are not waiting for the store. */
   get #active(): number {
     return this.#running.size - this.#light - this.#blocked;
   }
@@ -135,7 +133,7 @@ export class Runner {
     this.#watch();
   }
 
-  // While a result waits for space, only tasks begin that may make some.
+  // While a result waits for space, start only tasks that may free some.
   #takeConsumer(): QueuedCall | undefined {
     const at = this.#isFull ? this.#queue.findIndex(({ consumes }) => consumes) : -1;
     return at < 0 ? undefined : this.#queue.splice(at, 1)[0];
@@ -175,14 +173,14 @@ export class Runner {
     const time = now();
     this.#done.push(job, us(start - this.#origin), us(time - start), hasFailed ? 1 : 0);
     if (this.#done.length === REPORT_WORDS) this.#unreportedSince = start;
-    // Short tasks share a report, because a message takes longer than they do. It leaves in time for the host to send the next ones.
+    // Batch reports of short tasks, as a message costs more than they do, but flush before the queue runs dry.
     const count = this.#done.length / REPORT_WORDS;
     if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reporting ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
     this.#next();
   }
 
-  /** Reports the tasks that are done. */
+  /** Reports the finished tasks to the host. */
   flush(): void {
     this.#reporting?.cancel();
     this.#reporting = undefined;
@@ -199,7 +197,7 @@ export class Runner {
     this.#since = time;
   }
 
-  // A timer only fires when no task computes. Then every running task waits, and at most as many as there are waits wait for the store.
+  // The timer fires only while no task is computing. The store's pending waits then bound how many tasks it blocks.
   #watch(): void {
     if (this.#timer !== undefined || this.#running.size === 0) return;
     this.#timer = startTimeout(() => {
@@ -215,7 +213,7 @@ export class Runner {
     }, IDLE_TASK_POLL_MS);
   }
 
-  // The task of a call whose module is not here yet.
+  // Imports a call's module and looks up its task.
   async #import({ module, task, number, file = module }: QueuedCall): Promise<Task | Failure> {
     let why = DEFINES_NOT;
     this.#state.importing = number;
@@ -234,7 +232,7 @@ export class Runner {
   }
 }
 
-/** A task of a module that could not be imported completely. It may miss variables, and then the reason is that of the import. */
+/** Wraps a task whose module failed midway through import, adding that cause to any ReferenceError it throws. */
 function explained(run: (...args: never[]) => unknown, why: string): (...args: never[]) => unknown {
   const explain = (error: unknown) => {
     if (error instanceof ReferenceError)

@@ -8,23 +8,23 @@ import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { fulfilWhenFits, putWhenFits, type ResultsOf } from "./fulfil.ts";
 
-/** The part of the store that a group of several values may take. Otherwise the steps of a pipeline would fill it, and wait for each other. */
+/** The fraction of the store that one group of values may use. Without it, pipeline stages could deadlock on space. */
 const GROUP_SHARE = 1 / 32;
 
-/** No store has less. */
+/** The smallest possible store capacity. */
 const LEAST_CAPACITY = 2 ** 20;
 
 type AnyIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
-/** Whether a task returned a generator. Lists and Maps have no `next`, so they stay values. */
+/** Whether a value is an iterator, such as a generator. Arrays and Maps have no `next`, so they are plain values. */
 export function isIterator(value: unknown): value is AnyIterator {
   if (typeof value !== "object" || value === null || typeof (value as AnyIterator).next !== "function") return false;
   return Symbol.asyncIterator in value || Symbol.iterator in value;
 }
 
 /**
- * Makes an object of each value of a generator, and a list of cells that lead to them. It waits at a gate until the reader is near. The results
- * are the end of the stream and its first cell. Returns false if the task was cancelled, and then the reader finds the reason at the end.
+ * Stores a generator's values as a linked list of cells, pausing at gates until the reader catches up. `results` holds
+ * the `done` ref and the first cell. Returns false if cancelled; the reader then gets the reason from `done`.
  */
 export async function sendStream(
   store: Store,
@@ -37,7 +37,7 @@ export async function sendStream(
   let cell = first;
   let count = 0;
   let mostBytes: number | undefined;
-  // Asking the store for its capacity takes its lock, and most values are small.
+  // Reading the capacity takes the store's lock, so skip it for small values.
   const isLarge = (bytes: number) => {
     if (bytes <= LEAST_CAPACITY * GROUP_SHARE) return false;
     mostBytes ??= store.stats().capacity * GROUP_SHARE;
@@ -65,7 +65,7 @@ export async function sendStream(
       count++;
       await fulfilWhenFits(store, cell, { item, next, gate: isGate ? gate : undefined } satisfies StreamCell);
       cell = next;
-      // The reader opens a gate when it arrives there. So at most two groups of values wait for it.
+      // Wait for the reader to open the previous gate, so at most two groups are unread.
       if (last !== undefined && !(await isOpened(store, last, cancellation.signal))) break;
     }
     if (!isDone) await values.return?.();
@@ -85,7 +85,7 @@ export async function sendStream(
   return true;
 }
 
-/** False if the reader wants no more, or the task was cancelled. */
+/** Waits at a gate. Returns false if the reader has stopped or the task was cancelled. */
 async function isOpened(store: Store, gate: ObjectRef, signal: AbortSignal): Promise<boolean> {
   try {
     return (await store.get(gate, { signal })) === true;
