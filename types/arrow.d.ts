@@ -28,7 +28,7 @@ export interface Flechette {
 }
 
 /**
- * How flechette shows values; they are the options of its `tableFromIPC`.
+ * How flechette converts values to JavaScript. These are the options of its `tableFromIPC`.
  *
  * @example
  * ```ts
@@ -47,16 +47,16 @@ export interface FlechetteOptions {
   readonly useBigIntTimestamp?: boolean;
   /** Arrow's maps are Maps, not arrays of pairs. Default: false. */
   readonly useMap?: boolean;
-  /** Rows and structs are proxies, which read a column only when it is asked for. Default: false. */
+  /** Rows and structs are proxies that read columns lazily. Default: false. */
   readonly useProxy?: boolean;
 }
 
 /**
- * Lets stores and the codec take the tables of a library, apache-arrow or flechette, and return tables of this library. After calls with both,
- * they take the tables of both, and return those of the last one.
+ * Enables stores and the codec to encode and decode the tables of apache-arrow or flechette. If called for both
+ * libraries, tables of either are accepted, and reads return tables of the one registered last.
  *
- * @param options how flechette shows values
- * @throws InvalidArgumentError if it is another library.
+ * @param options how flechette converts values to JavaScript
+ * @throws InvalidArgumentError if `library` is neither of the two.
  * @example
  * ```ts
  * import * as arrow from "apache-arrow";

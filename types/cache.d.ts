@@ -23,13 +23,13 @@ export { Duration } from "./sync.js";
  */
 export declare class Cache<T = unknown> implements Disposable {
   #private;
-  /** As given to `open`. */
+  /** The name passed to `open`. */
   readonly name: string;
   private constructor();
   /**
-   * Opens the cache of this name, or makes it. It is the store `cache/<name>`.
+   * Opens the cache with this name, creating it if necessary. It lives in the store `cache/<name>`.
    *
-   * @throws InvalidArgumentError, and as `Store.open`.
+   * @throws InvalidArgumentError, and the errors of `Store.open`.
    * @example
    * ```ts
    * using cache = Cache.open<string>("pages", { capacity: "16MiB", lifetime: "last-close", ttl: "1m" });
@@ -37,10 +37,10 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   static open<T = unknown>(name: string, options?: CacheOptions): Cache<T>;
   /**
-   * Ends the cache for every process.
+   * Destroys the cache for all processes.
    *
    * @param options.directory An absolute path. Default: as for `open`.
-   * @throws StoreNotFoundError if there is none.
+   * @throws StoreNotFoundError if the cache does not exist.
    * @example
    * ```ts
    * Cache.open("pages", { capacity: "16MiB", lifetime: "last-close" }).close();
@@ -54,53 +54,56 @@ export declare class Cache<T = unknown> implements Disposable {
     },
   ): void;
   /**
-   * The value of a key if it is fresh; otherwise undefined. `entry` tells a missing value from one that is undefined.
+   * Returns the value of a key if it is fresh, and otherwise undefined. Use `entry` to distinguish a miss from a cached
+   * `undefined`.
    *
    * @example `console.log(cache.get("/users"), cache.get("/nothing")); // text undefined`
    */
   get(key: string): T | undefined;
   /**
-   * The value with its times, also within its `grace`. Undefined if there is none.
+   * Returns the value and its expiry state, even if it is stale but within its `grace` period. Returns undefined on a
+   * miss.
    *
    * @example `console.log(cache.entry("/users")?.isStale); // false`
    */
   entry(key: string): CachedEntry<T> | undefined;
   /**
-   * True if the key has a fresh value.
+   * Returns whether the key has a fresh value.
    *
    * @example `console.log(cache.has("/users")); // true`
    */
   has(key: string): boolean;
   /**
-   * Milliseconds until the value expires: 0 if it has, `Infinity` without a ttl, undefined if there is none.
+   * Returns the milliseconds until the value expires: 0 if it is stale, `Infinity` without a ttl, undefined if missing.
    *
    * @example `console.log(cache.remainingTtl("/users")); // Infinity`
    */
   remainingTtl(key: string): number | undefined;
   /**
-   * Stores a value. Returns false if there is no space for it: then the key has no value.
+   * Stores a value. If there is no space, removes the key's old value and returns false.
    *
    * @throws InvalidArgumentError; EncodeError if the value can't be encoded.
    * @example `cache.set("/groups", "text", { ttl: "30s", tags: ["groups"] });`
    */
   set(key: string, value: T, options?: SetOptions): boolean;
   /**
-   * The value of a key. If it is missing, `compute` makes it, once in all processes and threads: the others wait for it. If the process that
-   * computes it dies, another one takes over. An error goes to all who wait.
+   * Returns the value of a key, calling `compute` on a miss. Only one caller across all processes and threads computes
+   * the value; the others wait and receive its result or error. If the computing process dies, another one takes over.
    *
-   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if `compute` waits for its own value.
+   * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if
+   * `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   getOrSet(key: string, compute: (context: ComputeContext<T>) => T | Promise<T>, options?: GetOrSetOptions): Promise<T>;
   /**
-   * Deletes a value. A value that is being computed now is not stored. Returns false if there was none.
+   * Deletes a value. The result of a computation in progress will not be stored. Returns false if the key had no value.
    *
    * @example `console.log(cache.delete("/users"), cache.delete("/users")); // true false`
    */
   delete(key: string): boolean;
   /**
-   * Makes a value expire now. Within its `grace`, `getOrSet` still gives it while a new one is computed. A value that is being computed now is not
-   * stored. Returns false if there was none.
+   * Expires a value now. During its `grace` period, `getOrSet` still returns it while a new one is computed. The result
+   * of a computation in progress will not be stored. Returns false if the key had no value.
    *
    * @example
    * ```ts
@@ -110,7 +113,8 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   expire(key: string): boolean;
   /**
-   * Deletes all values with this tag, in this cache and its namespaces. It may also delete one of some 65,000 other tagged values.
+   * Deletes all values with this tag, in this cache and its namespaces. Tags are hashed, so about one in 65,000 other
+   * tagged values may be deleted too.
    *
    * @example `cache.deleteByTag("users");`
    */
@@ -122,13 +126,13 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   clear(): void;
   /**
-   * The keys of all fresh values that begin with a text. It reads each value.
+   * Iterates over the keys that start with `prefix` and have a fresh value. Reads every matching value.
    *
    * @example `for (const key of cache.keys("/")) console.log(key);`
    */
   keys(prefix?: string): Generator<string, void>;
   /**
-   * A part of this cache with keys of its own. `clear` and `deleteByTag` of this cache include it.
+   * Returns a sub-cache with separate keys. `clear` and `deleteByTag` on this cache also apply to it.
    *
    * @example
    * ```ts
@@ -139,13 +143,13 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   namespace<U = T>(name: string): Cache<U>;
   /**
-   * The numbers of the cache now.
+   * Returns the cache's current statistics.
    *
    * @example `console.log(cache.stats().total.hits);`
    */
   stats(): CacheStats;
   /**
-   * Closes the cache in this thread, with its namespaces. The values stay for others. A namespace alone has nothing to close.
+   * Closes the cache and its namespaces in this thread. The values remain available to others. No-op on a namespace.
    *
    * @example `cache.close();`
    */
@@ -154,7 +158,7 @@ export declare class Cache<T = unknown> implements Disposable {
 }
 
 /**
- * How often the calls of some processes found a value.
+ * Hit and miss counters of a cache, for one process or for all.
  *
  * @example
  * ```ts
@@ -167,39 +171,48 @@ export interface CacheFigures {
   hits: number;
   /** Calls that found no value. */
   misses: number;
-  /** Calls that got an old value while a new one was computed, or because that failed. */
+  /** Calls that got a stale value because a refresh was in progress or had failed. */
   stale: number;
-  /** Functions that computed a value. */
+  /** Calls of a compute function. */
   runs: number;
-  /** Calls that waited for the value of another process or thread. */
+  /** Calls that waited for another process or thread to compute the value. */
   waits: number;
-  /** Functions that threw or exceeded `hardTimeout`, including those that refreshed a value in the background. */
+  /** Computations that threw or exceeded `hardTimeout`, including background refreshes. */
   errors: number;
 }
 
 /**
- * The settings of a cache. Those of `getOrSet` and `set` are the defaults for these calls.
+ * The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults.
  *
  * @example `const options: CacheOptions = { capacity: "256MiB", ttl: "1m", grace: "10m" };`
  */
 export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
-  /** The space for values, in bytes or as text like `"256MiB"`. Default: that of the existing cache, or as for a new store. */
+  /**
+   * The space for values, in bytes or as a string like `"256MiB"`. Default: that of the existing cache, or as for a new
+   * store.
+   */
   capacity?: Size;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
-  /** `"explicit"` (default): until `Cache.destroy`. `"last-close"`: until its last process ends. Fixed when the cache is made. */
+  /**
+   * `"explicit"` (default): until `Cache.destroy`. `"last-close"`: until the last process closes it or exits. Fixed
+   * when the cache is created.
+   */
   lifetime?: "explicit" | "last-close";
   /**
-   * `"fresh"` (default): each call gives a new value. `"shared"`: calls of a thread give the same value until it changes, deeply frozen, which
-   * costs no decoding.
+   * `"fresh"` (default): each call returns its own copy of the value. `"shared"`: calls in a thread return the same
+   * deeply frozen value until it changes, which avoids decoding.
    */
   decoded?: "fresh" | "shared";
-  /** The most encoded values that a thread keeps decoded, in bytes or as text like `"32MiB"`. Default: 32 MiB. */
+  /**
+   * Size limit of each thread's cache of decoded values, measured by encoded size: bytes, or a string like `"32MiB"`.
+   * Default: 32 MiB.
+   */
   decodedBytes?: Size;
 }
 
 /**
- * The numbers of a cache.
+ * The statistics of a cache.
  *
  * @example
  * ```ts
@@ -209,20 +222,20 @@ export interface CacheOptions extends Omit<GetOrSetOptions, "signal" | "tags"> {
  * ```
  */
 export interface CacheStats {
-  /** Since the cache was made, those of ended processes too. */
+  /** Totals since the cache was created, including processes that have exited. */
   total: CacheFigures;
   /** By process id, for the processes that have the cache open. */
   processes: Map<number, CacheFigures>;
-  /** Values that were evicted to make space, since the cache was made. */
+  /** Values evicted to make room since the cache was created. */
   evicted: number;
   /** Bytes in use. */
   bytes: number;
-  /** In bytes. */
+  /** Capacity in bytes. */
   capacity: number;
 }
 
 /**
- * A value with its times.
+ * A cached value with its expiry state.
  *
  * @example
  * ```ts
@@ -234,9 +247,9 @@ export interface CacheStats {
  */
 export interface CachedEntry<T> {
   readonly value: T;
-  /** The value has expired, but `getOrSet` may still give it: see `grace`. */
+  /** True if the value has expired but is within its `grace` period, so that `getOrSet` may still return it. */
   readonly isStale: boolean;
-  /** Milliseconds until it expires; 0 if it has. */
+  /** Milliseconds until the value expires; 0 if it has expired. */
   readonly remainingTtl: number;
 }
 
@@ -252,9 +265,9 @@ export interface CachedEntry<T> {
  */
 export interface ComputeContext<T> {
   readonly key: string;
-  /** It is aborted when nobody waits for the value any more, and at the `hardTimeout`. */
+  /** Aborted when no caller is waiting for the value, or after `hardTimeout`. */
   readonly signal: AbortSignal;
-  /** The old value, if there is one within its `grace`. */
+  /** The stale value, if there is one within its `grace` period. */
   readonly stale: T | undefined;
 }
 
@@ -264,36 +277,47 @@ export interface ComputeContext<T> {
  * @example `const options: GetOrSetOptions = { ttl: "1m", timeout: "200ms", hardTimeout: "5s" };`
  */
 export interface GetOrSetOptions extends SetOptions {
-  /** For so long the caller waits for a new value if there is an old one within its `grace`. The work continues. Default: 0. */
+  /**
+   * How long to wait for a refresh before returning a stale value. The refresh continues in the background. Default: 0.
+   */
   timeout?: Duration;
-  /** After so long the function's `signal` is aborted, and all who wait get a TimedOutError. Default: no limit. */
+  /**
+   * Time limit for the computation. Aborts its `signal` and rejects all waiters with a TimedOutError. Default: no
+   * limit.
+   */
   hardTimeout?: Duration;
-  /** For so long after the function has thrown an error, it does not run again, and callers get the same error. Default: 0. */
+  /** How long an error is cached. Until then, callers get the same error and the function is not rerun. Default: 0. */
   errorTtl?: Duration;
-  /** Ends the wait of this caller with an AbortedError. Default: none. */
+  /** Aborts this caller's wait with an AbortedError. Default: none. */
   signal?: AbortSignal;
 }
 
 /**
- * By how much a value may expire earlier: a share of its ttl from 0 to 1, or a duration as text.
+ * The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string.
  *
  * @example `const jitter: Jitter = 0.1; // with a ttl of 60 s, a value lives for 54 to 60 s`
  */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 
 /**
- * How long a value lives, and what else ends it.
+ * A value's lifetime and tags.
  *
  * @example `const options: SetOptions = { ttl: "30s", grace: "10m", tags: ["users"] };`
  */
 export interface SetOptions {
-  /** For so long the value is fresh. Default: that of the cache. */
+  /** How long the value is fresh. Default: the cache's setting. */
   ttl?: Duration;
-  /** For so long after that, `getOrSet` may give the old value while a new one is computed, or if that fails. Default: that of the cache. */
+  /**
+   * How long after `ttl` `getOrSet` may return the stale value while a refresh runs or after one fails. Default: the
+   * cache's setting.
+   */
   grace?: Duration;
-  /** By how much the value may expire earlier, so that many values do not expire at once. Default: that of the cache. */
+  /**
+   * Randomly shortens the ttl by up to this much, so that values don't all expire at once. Default: the cache's
+   * setting.
+   */
   jitter?: Jitter;
-  /** `deleteByTag` deletes all values with a tag. Default: none. */
+  /** Tags for `deleteByTag`. Default: none. */
   tags?: readonly string[];
 }
 

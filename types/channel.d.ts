@@ -7,10 +7,10 @@ declare global {
 import type { FailureContext, Store, StoreError, WaitOptions } from "./index.js";
 
 /**
- * A queue between processes, in a store. Any process that opens the store can send and receive. A message is any value that the store takes, and
- * large arrays in it are read in place.
+ * A cross-process queue in a store. Any process that opens the store can send and receive. A message can be any value
+ * that the store accepts, and large arrays in it are read without copying.
  *
- * A process may be killed at any time. Then a message that it had taken is lost, and one that it had leased is delivered again.
+ * If a receiver is killed, messages that it took by plain iteration are lost, and those that it leased are redelivered.
  *
  * @example
  * ```ts
@@ -22,82 +22,85 @@ import type { FailureContext, Store, StoreError, WaitOptions } from "./index.js"
  */
 export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   #private;
-  /** The name. */
+  /** The name passed to `open`. */
   readonly name: string;
-  /** The options with which the channel was made. */
+  /** The options that the channel was created with. */
   readonly options: Readonly<Required<ChannelOptions>>;
   private constructor();
   /**
-   * Opens the channel of this name, or makes it. It stays in the store until `destroy`.
+   * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`.
    *
-   * @throws ChannelOptionsError if it exists with others; InvalidArgumentError, BadNameError, StoreFullError.
+   * @throws ChannelOptionsError if it exists with different options; InvalidArgumentError, BadNameError,
+   * StoreFullError.
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T>;
   /**
-   * Ends a channel for every process, with the messages in it. Returns false if there is none.
+   * Destroys a channel and its messages for all processes. Returns false if it does not exist.
    *
    * @throws BadNameError
    * @example `Channel.destroy(store, "jobs");`
    */
   static destroy(store: Store, name: string): boolean;
-  /** The number of messages that are sent, but not taken or not done. */
+  /** The number of messages in the channel, including leased ones that are not done yet. */
   get length(): number;
-  /** The number of receivers: loops over the channel, in all processes. */
+  /** The number of active receivers (loops over the channel) in all processes. */
   get receivers(): number;
-  /** The number of messages that ended because the channel was full. */
+  /** The number of messages dropped because the channel was full. */
   get dropped(): number;
-  /** True once the channel was closed here. */
+  /** True once `close` has been called on this object. */
   get closed(): boolean;
   /**
-   * Sends a message. In a full channel, it waits for place, after all that have waited longer. Messages of one sender arrive in order. You may
-   * change the value afterwards.
+   * Sends a message. If the channel is full, waits for room in first-come, first-served order. Messages from one sender
+   * arrive in order. The value may be modified once the call returns.
    *
-   * @throws (rejects) ChannelEndedError; ChannelFullError at the timeout, or with `overflow: "error"`; EncodeError, StoreFullError, AbortedError.
+   * @throws (rejects) ChannelEndedError; ChannelFullError on timeout, or with `overflow: "error"`; EncodeError,
+   * StoreFullError, AbortedError.
    * @example `await jobs.send({ id: 1 }, { timeoutMs: 1000 });`
    */
   send(value: T, options?: WaitOptions): Promise<void>;
   /**
-   * Sends several messages in order, with few calls of the core. You may change the list and its values afterwards.
+   * Sends several messages in order, in batches. The array and its values may be modified once the call returns.
    *
-   * @throws (rejects) as `send`: the messages before that one are sent.
+   * @throws (rejects) as `send`. The messages before the one that failed have been sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`
    */
   sendMany(values: readonly T[], options?: WaitOptions): Promise<void>;
   /**
-   * Sends a message if there is place for it now. Returns false if not, or if earlier messages of this thread still wait.
+   * Sends a message without waiting. Returns false if the channel is full, or earlier sends from this thread are
+   * waiting.
    *
    * @throws ChannelEndedError, EncodeError, StoreFullError.
    * @example `if (!jobs.trySend({ id: 1 })) console.log("the receivers are busy");`
    */
   trySend(value: T): boolean;
   /**
-   * Ends the channel for all senders, after the messages of this one that still wait for place. Receivers get the messages in it, and then their
-   * loops end. You need not wait for the promise.
+   * Ends the channel for all senders, once this sender's waiting messages are sent. Receivers drain the remaining
+   * messages, and then their loops finish. Awaiting the promise is optional.
    *
    * @example `jobs.end();`
    */
   end(): Promise<void>;
-  /** Receives messages. Each is taken when the loop gets it. The others stay in the channel when the loop ends. */
+  /** Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits. */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable;
   /**
-   * Receives messages that are delivered again unless `done` is called: when this loop or its process ends, or with `retry`. So a message may
-   * arrive more than once.
+   * Receives messages with at-least-once delivery. A message is redelivered if `retry` is called, or if the loop or its
+   * process exits before `done` is called.
    *
    * @example `for await (const job of jobs.leased()) { await work(job.value); job.done(); }`
    */
   leased(): AsyncIterableIterator<Job<T>, undefined> & AsyncDisposable;
   /**
-   * Calls `work` with each message until the channel ends. A message is done when `work` returns, or its promise is fulfilled. If it fails, the
-   * message is delivered again after a pause.
+   * Calls `work` with each message until the channel ends. A message is done when `work` returns or its promise is
+   * fulfilled. If `work` fails, the message is redelivered after a delay.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError.
    * @example `await jobs.each(async job => work(job), { concurrency: 4 });`
    */
   each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Promise<void>;
   /**
-   * Ends the loops over the channel that this object began, and its sends that wait. An `end` behind these takes effect. The channel stays in the
-   * store.
+   * Stops this object's receive loops and rejects its waiting sends. An `end` queued after those sends still takes
+   * effect. The channel stays in the store.
    *
    * @example `jobs.close();`
    */
@@ -106,9 +109,9 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
 }
 
 /**
- * The channel takes no messages any more: a process called `end`, or destroyed it.
+ * The channel no longer accepts messages, because a process called `end` or destroyed it.
  *
- * @example `if (error instanceof ChannelEndedError) console.error("nobody receives this:", error.message);`
+ * @example `if (error instanceof ChannelEndedError) console.error("the message was not sent:", error.message);`
  */
 export declare class ChannelEndedError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_ENDED";
@@ -116,7 +119,7 @@ export declare class ChannelEndedError extends StoreError {
 }
 
 /**
- * The channel is full, and `send` does not wait longer; or it has the most receivers.
+ * The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers.
  *
  * @example `if (error instanceof ChannelFullError) console.error("the receivers are too slow:", error.message);`
  */
@@ -126,24 +129,24 @@ export declare class ChannelFullError extends StoreError {
 }
 
 /**
- * How a channel works. All processes that open it share the options of the first one.
+ * The settings of a channel. They are fixed by the process that creates it.
  *
  * @example `const frames = Channel.open(store, "frames", { capacity: 16, mode: "fanout", overflow: "drop-oldest" });`
  */
 export interface ChannelOptions {
-  /** The most messages that are sent, but not taken or not done; 1 to 65,536. Default: 1,024. */
+  /** Maximum number of messages, including leased ones that are not done; 1 to 65,536. Default: 1,024. */
   capacity?: number;
-  /** `"queue"`: each message is for one receiver. `"fanout"`: it is for every receiver that is present. Default: `"queue"`. */
+  /** `"queue"`: each message goes to one receiver. `"fanout"`: it goes to all current receivers. Default: `"queue"`. */
   mode?: "queue" | "fanout";
   /**
-   * What `send` does when the channel is full. `"wait"`: it waits for place. `"drop-oldest"`: the oldest message ends, and `dropped` counts it.
-   * `"error"`: it throws a ChannelFullError. Default: `"wait"`.
+   * What `send` does when the channel is full. `"wait"`: waits for room. `"drop-oldest"`: drops the oldest message and
+   * counts it in `dropped`. `"error"`: throws a ChannelFullError. Default: `"wait"`.
    */
   overflow?: "wait" | "drop-oldest" | "error";
 }
 
 /**
- * The channel exists with other options.
+ * The channel already exists with different options.
  *
  * @example `Channel.open(store, "jobs", { capacity: 8 }); // throws a ChannelOptionsError if it has another capacity`
  */
@@ -153,21 +156,24 @@ export declare class ChannelOptionsError extends StoreError {
 }
 
 /**
- * How `each` works.
+ * Options for `each`.
  *
  * @example `await jobs.each(work, { concurrency: 4, signal: AbortSignal.timeout(60_000) });`
  */
 export interface EachOptions {
-  /** The most messages at a time. `Infinity`: all that are there. Default: 1. */
+  /** Maximum number of messages processed at once; may be `Infinity`. Default: 1. */
   concurrency?: number;
-  /** Ends it when aborted: running work is finished first. Default: none. */
+  /** Stops `each` when aborted, after the running work has finished. Default: none. */
   signal?: AbortSignal;
-  /** Gets what `work` throws. If it throws itself, `each` ends with that error. Default: a process warning. */
+  /**
+   * Called with errors that `work` throws. If it throws too, `each` rejects with that error. Default: a process
+   * warning.
+   */
   onError?: (error: unknown, job: Job) => unknown;
 }
 
 /**
- * A message that is delivered again unless `done` is called.
+ * A leased message, which is redelivered unless `done` is called.
  *
  * @example
  * ```ts
@@ -182,27 +188,27 @@ export declare class Job<T = unknown> implements Disposable {
   /** @internal */
   constructor(internal: never);
   /**
-   * The message.
+   * The message's value.
    *
-   * @throws DecodeError if this program can't read it.
+   * @throws DecodeError if this process can't decode it.
    */
   get value(): T;
-  /** How often the message was delivered, this time included. */
+  /** The number of times the message has been delivered, including this one. */
   get attempts(): number;
   /**
-   * Ends the message: the work is done. Returns false if this receiver does not have it any more, because its loop or its channel ended
-   * before. Then another one gets it.
+   * Acknowledges the message. Returns false if this receiver no longer holds it, because its loop or channel was closed
+   * first. Another receiver then gets the message.
    *
    * @example `for await (const job of jobs.leased()) job.done();`
    */
   done(): boolean;
   /**
-   * Gives the message back, so that it is delivered again. Returns false as `done` does.
+   * Returns the message to the channel for redelivery. Returns false in the same cases as `done`.
    *
    * @example `for await (const job of jobs.leased()) job.attempts < 3 ? job.retry() : job.done();`
    */
   retry(): boolean;
-  /** Gives the message back unless it is done. */
+  /** Calls `retry` unless the message is already settled. */
   [Symbol.dispose](): void;
 }
 

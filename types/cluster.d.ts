@@ -4,27 +4,27 @@
 import type { ObjectRef, OpenOptions, Store, Target, WaitOptions } from "./index.js";
 
 /**
- * How to get a value from the cluster.
+ * Options for `NodeConnection.get`.
  *
  * @example `const options: ClusterGetOptions = { anywhere: true, timeoutMs: 5000 };`
  */
 export interface ClusterGetOptions extends WaitOptions {
-  /** Looks for the name on all nodes, instead of in this store. Default: false. */
+  /** Looks the name up across the cluster instead of in the local store. Default: false. */
   anywhere?: boolean;
 }
 
 /**
- * How to connect: the options of `Store.open`, and the server's socket.
+ * Options for `connect`: those of `Store.open`, plus the server's socket.
  *
  * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
  */
 export interface ConnectOptions extends OpenOptions {
-  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the directory of the stores. */
+  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
 }
 
 /**
- * A program's part in a cluster. Its store is that of this machine.
+ * A connection to the cluster node on this machine.
  *
  * @example
  * ```ts
@@ -35,13 +35,13 @@ export interface ConnectOptions extends OpenOptions {
  */
 export declare class NodeConnection implements Disposable {
   #private;
-  /** The store of this machine, opened in place. It reads refs of all nodes. */
+  /** The local store, mapped into this process. It accepts refs from any node. */
   readonly store: Store;
   /** @internal */
   constructor(internal: never);
   /**
-   * As `Store.get`. An object of another node is fetched once, and then read in place by every process of this machine. With `anywhere`
-   * the name may be one that another node has published.
+   * Like `Store.get`. A remote object is fetched once, and then read in place by every process on this machine. With
+   * `anywhere`, the name may be one that another node has published.
    *
    * @throws (rejects) as `Store.get`; NodeUnavailableError, DirectoryUnavailableError.
    * @example `const rows = await node.get("rows", { anywhere: true });`
@@ -49,21 +49,21 @@ export declare class NodeConnection implements Disposable {
   get<T = unknown>(target: Target<T>, options?: ClusterGetOptions): Promise<T>;
   get<T = unknown>(targets: readonly Target<T>[], options?: ClusterGetOptions): Promise<T[]>;
   /**
-   * Fetches objects of other nodes before they are needed. It does not wait, and reads of other objects go first. It skips
-   * objects that are freed or lost.
+   * Starts fetching remote objects in the background, at a lower priority than reads. Freed or lost objects are
+   * skipped.
    *
    * @example `node.prefetch(refs);`
    */
   prefetch(refs: readonly ObjectRef[]): void;
   /**
-   * The nodes that have the object, its home first.
+   * Returns the nodes that hold the object, its home node first.
    *
    * @throws (rejects) NodeUnavailableError, DirectoryUnavailableError.
    * @example `for (const { name } of await node.locations(ref)) console.log(name);`
    */
   locations(ref: ObjectRef): Promise<NodeInfo[]>;
   /**
-   * The living nodes, this one first.
+   * Returns the live nodes, this one first.
    *
    * @throws (rejects) NodeUnavailableError.
    * @example `console.table(await node.nodes());`
@@ -87,24 +87,24 @@ export declare class NodeConnection implements Disposable {
  * ```
  */
 export interface NodeInfo {
-  /** The number in refs, 16 hexadecimal digits. */
+  /** The node id used in refs: 16 hexadecimal digits. */
   readonly id: string;
-  /** A name for people. */
+  /** Display name. */
   readonly name: string;
   /** The URL of its server. */
   readonly address: string;
   /** The size of its store in bytes. */
   readonly capacity: number;
-  /** The bytes of it that objects take. */
+  /** The bytes used by objects. */
   readonly used: number;
-  /** Whether it is the node of this program. */
+  /** Whether this is the local node. */
   readonly isSelf: boolean;
 }
 
 /**
- * Opens the store of this machine's node. `plasmid serve STORE --cluster URL` must run here.
+ * Connects to the local node and opens its store. `plasmid serve STORE --cluster URL` must be running on this machine.
  *
- * @throws (rejects) NodeUnavailableError if it does not, or serves another store; the errors of `Store.open`.
+ * @throws (rejects) NodeUnavailableError if it is not running or serves another store; the errors of `Store.open`.
  * @example
  * ```ts
  * using here = await connect("features");

@@ -32,7 +32,7 @@ export declare class AbortedError extends StoreError {
 }
 
 /**
- * The draft is sealed already.
+ * The draft is already sealed.
  *
  * @example
  * ```ts
@@ -47,7 +47,7 @@ export declare class AlreadySealedError extends StoreError {
 }
 
 /**
- * The name of a store or object is not allowed.
+ * A store or object name is invalid.
  *
  * @example `store.put(1, { name: "" }); // throws a BadNameError`
  */
@@ -57,7 +57,7 @@ export declare class BadNameError extends StoreError {
 }
 
 /**
- * The file is not a valid store, or its owner, mode or folder is unsafe.
+ * The file is not a valid store, or its owner, mode or directory is unsafe.
  *
  * @example `if (error instanceof BadSegmentError) console.error("Move this file away:", error.message);`
  */
@@ -67,7 +67,7 @@ export declare class BadSegmentError extends StoreError {
 }
 
 /**
- * The store exists with another capacity, or cannot get the capacity that `Store.resize` asks for.
+ * The store already exists with a different capacity, or `Store.resize` cannot provide the requested one.
  *
  * @example `Store.open(store.name, { capacity: "2GiB" }); // throws a CapacityError`
  */
@@ -90,9 +90,9 @@ export interface CheckOptions {
 }
 
 /**
- * The store has its maximum number of clients.
+ * The store has reached its client limit.
  *
- * @example `if (error instanceof ClientsFullError) console.error("Close a process, or make the store with a larger maxClients.");`
+ * @example `if (error instanceof ClientsFullError) console.error("Close a process, or create the store with a larger maxClients.");`
  */
 export declare class ClientsFullError extends StoreError {
   readonly code: "ERR_PLASMID_CLIENTS_FULL";
@@ -100,7 +100,7 @@ export declare class ClientsFullError extends StoreError {
 }
 
 /**
- * The store's tables are damaged, or the bytes of objects in it.
+ * The store's tables or object payloads are damaged.
  *
  * @example `if (error instanceof CorruptError) console.error("Run: plasmid fsck", error.store);`
  */
@@ -148,27 +148,29 @@ export declare class Current<T = unknown> {
 }
 
 /**
- * An object whose bytes changed in memory after its seal.
+ * An object whose bytes changed in memory after it was sealed.
  *
  * @example `const isLost = ({ recovered }: DamagedObject) => !recovered; // it must be put again`
  */
 export interface DamagedObject {
-  /** The text of its ref. */
+  /** Its ref as a string. */
   readonly ref: string;
   /** The name that was bound to it. */
   readonly name: string | undefined;
-  /** Bytes of payload. */
+  /** Payload size in bytes. */
   readonly bytes: number;
-  /** Whether its bytes are still on disk or on another node, from where the next read fetches them. Otherwise the object is lost. */
+  /**
+   * Whether an intact copy exists on disk or on another node for the next read to fetch. If not, the object is lost.
+   */
   readonly recovered: boolean;
 }
 
 /**
- * The call would wait for the caller itself: it asks for a lock that it has, or for a value that it is computing.
+ * The caller would wait for itself: it requested a lock that it holds, or a value that it is computing.
  *
  * @example
  * ```ts
- * const error = new DeadlockError('the lock "migrate" is taken by this function', { store: "features" }, "Pass the lock on.");
+ * const error = new DeadlockError('the lock "migrate" is already held by this function', { store: "features" }, "Pass the held lock to the callee.");
  * ```
  */
 export declare class DeadlockError extends StoreError {
@@ -197,7 +199,7 @@ export interface DeathEvent {
 }
 
 /**
- * The directory of the cluster, which knows its nodes and names, cannot be reached.
+ * The cluster directory, which tracks nodes and published names, is unreachable.
  *
  * @example `if (error instanceof DirectoryUnavailableError) console.error("Is Redis or Valkey running?", error.message);`
  */
@@ -264,7 +266,7 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
 }
 
 /**
- * The draft's view is in use: its buffer was transferred, or a read or write on it has not ended. The draft is unchanged.
+ * The draft's view is in use: its buffer was transferred, or I/O on it is still pending. The draft is unchanged.
  *
  * @example
  * ```ts
@@ -288,29 +290,32 @@ export interface DraftLayout {
 }
 
 /**
- * The life of the pin of an exported ref. With both options, the first end counts.
+ * The lifetime of an exported ref's pin. If both options are set, the pin is released by whichever comes first.
  *
  * @example `const text = ref.export({ ttlMs: 60_000, owner: "process" });`
  */
 export interface ExportOptions {
-  /** The pin ends after this many milliseconds. Default: no limit. */
+  /** The pin expires after this many milliseconds. Default: no limit. */
   ttlMs?: number;
-  /** `"process"`: the pin ends when this process ends for any reason, or closes the store. Default: it outlives the process. */
+  /**
+   * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
+   * process.
+   */
   owner?: "process";
 }
 
 /**
- * The place of a failure. Fields are missing if they are unknown.
+ * Where an error occurred. Unknown fields are omitted.
  *
  * @example
  * ```ts
- * throw new InvalidArgumentError("rate is -1", { store: "features" }, "Give 0 or more."); // throws an InvalidArgumentError
+ * throw new InvalidArgumentError("rate is -1", { store: "features" }, "Use 0 or more."); // throws an InvalidArgumentError
  * ```
  */
 export interface FailureContext {
   /** Name of the store. */
   readonly store?: string;
-  /** The object: its name in quotes, or the text of its ref. */
+  /** The object: its name in quotes, or its ref as a string. */
   readonly object?: string;
   /** The original error, such as a system error or the reason of an abort signal. */
   readonly cause?: unknown;
@@ -425,14 +430,14 @@ export interface Holder {
 }
 
 /**
- * The objects that one process keeps in a store, or those that no process keeps.
+ * What one process holds in a store. The row with pid 0 covers objects that are held by pins and containers.
  *
  * @example `for (const { pid, leasedBytes } of store.holders()) console.log(pid, leasedBytes);`
  */
 export interface HolderSummary {
   /** The process id; 0 for pinned and contained objects, which belong to no process. */
   readonly pid: number;
-  /** The process is in another pid namespace, such as that of a container: here, its pid means another process. */
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
   readonly elsewhere?: true;
   /** Number of objects that the process has views of; for pid 0: pinned objects. */
   readonly leasedCount: number;
@@ -511,7 +516,7 @@ export declare class Lease<T = unknown> implements Disposable {
 /**
  * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`.
  *
- * @example `if (error instanceof LockTimeoutError) console.error("Continue or end the stopped process:", error.message);`
+ * @example `if (error instanceof LockTimeoutError) console.error("Resume or kill the stopped process:", error.message);`
  */
 export declare class LockTimeoutError extends StoreError {
   readonly code: "ERR_PLASMID_LOCK_TIMEOUT";
@@ -533,7 +538,7 @@ export declare class NameTakenError extends StoreError {
 }
 
 /**
- * The file system of the store is full.
+ * The store's file system is full.
  *
  * @example `if (error instanceof NoSpaceError) console.error("Free space in /dev/shm:", error.message);`
  */
@@ -543,7 +548,7 @@ export declare class NoSpaceError extends StoreError {
 }
 
 /**
- * Another node of the cluster has the object, and cannot be reached, or the server of this store does not run.
+ * The cluster node that holds the object is unreachable, or this store's server is not running.
  *
  * @example `if (error instanceof NodeUnavailableError) console.error("Start plasmid serve:", error.message);`
  */
@@ -702,14 +707,14 @@ export declare class ObjectNotFoundError extends StoreError {
 }
 
 /**
- * A reference to one object, for ever. As long as the program has a ref that belongs to a store, its object is not evicted. Refs can be
- * part of other values, which then keep the object. `export()` turns a ref into text for another process. `using` ends what a ref keeps
- * with its block.
+ * A reference that always identifies the same object. The object is not evicted while a ref bound to a store is alive.
+ * A stored value that contains a ref keeps that object alive too. `export()` turns a ref into a string for another
+ * process. `using` releases the ref at the end of the block.
  *
  * @example
  * ```ts
  * const ref: ObjectRef<Float64Array> = store.put(rows);
- * store.put({ rows: ref, label: "raw" }, { name: "raw" }); // keeps the rows, too
+ * store.put({ rows: ref, label: "raw" }, { name: "raw" }); // also keeps the rows alive
  * ```
  */
 export declare class ObjectRef<T = unknown> implements Disposable {
@@ -719,24 +724,26 @@ export declare class ObjectRef<T = unknown> implements Disposable {
   /** @internal */
   constructor(internal: never);
   /**
-   * Returns the ref of an exported text. The ref keeps its object from its first use with a store on. `store.parse` returns one that
-   * keeps its object at once.
+   * Parses an exported string. The ref keeps its object alive only from its first use with a store. `store.parse`
+   * returns a ref that does so immediately.
    *
-   * @throws InvalidArgumentError if the text is not that of a ref.
+   * @throws InvalidArgumentError if the string is not a ref.
    * @example `const ref = ObjectRef.parse<Float64Array>(text);`
    */
   static parse<T = unknown>(text: string): ObjectRef<T>;
   /**
-   * Pins the object, and returns text for `ObjectRef.parse` in any process. The text is valid until `unpin` or `free`. With options, the
-   * pin ends by itself, or when a reader replaces it by a ref: `store.parse(text, { adopt: true })`.
+   * Pins the object, and returns a string that any process can pass to `ObjectRef.parse`. The string is valid until
+   * `unpin` or `free`. With options, the pin is released automatically, or when a reader adopts it with
+   * `store.parse(text, { adopt: true })`.
    *
    * @throws InvalidArgumentError if the ref does not belong to a store yet; FreedError, ObjectLostError; with options TableFullError.
    * @example `const text = ref.export({ ttlMs: 60_000 }); // "plasmid:…"`
    */
   export(options?: ExportOptions): string;
   /**
-   * Returns the text for JSON. All JSON of a process shares one pin per object. After the process has ended or closed the store, the object
-   * stays until nothing else can be evicted or spilled. `export` returns text that is valid in any case.
+   * Returns the ref string for JSON. All `toJSON` calls in a process share one pin per object. After the process exits
+   * or closes the store, the object stays until nothing else can be evicted or spilled. Use `export` for a string that
+   * is guaranteed to stay valid.
    *
    * @throws the errors of `export`.
    * @example `const json = JSON.stringify({ features: ref });`
@@ -749,8 +756,8 @@ export declare class ObjectRef<T = unknown> implements Disposable {
    */
   equals(other: ObjectRef): boolean;
   /**
-   * Returns the text without pinning the object. The text is valid as long as something else keeps the object. In a cluster it also names
-   * the node that has the object.
+   * Returns the ref as a string, without pinning the object. The string is valid only while something else keeps the
+   * object alive. In a cluster it also identifies the node that holds the object.
    *
    * @example
    * ```ts
@@ -759,8 +766,8 @@ export declare class ObjectRef<T = unknown> implements Disposable {
    */
   toString(): string;
   /**
-   * Ends what this ref keeps: at the end of its block with `using`, instead of at a garbage collection. The ref still names its object, and
-   * can be used as long as something else keeps that. Other refs to the object keep it. A second call does nothing.
+   * Releases this ref's hold on the object now, rather than at garbage collection. The ref remains usable as long as
+   * something else, such as another ref, keeps the object alive. Calling it again does nothing.
    *
    * @example
    * ```ts
@@ -850,7 +857,7 @@ export interface OpenOptions {
 /**
  * This process is out of memory.
  *
- * @example `if (error instanceof OutOfMemoryError) store.close(); // gives memory back`
+ * @example `if (error instanceof OutOfMemoryError) store.close(); // releases memory`
  */
 export declare class OutOfMemoryError extends StoreError {
   readonly code: "ERR_PLASMID_NO_MEMORY";
@@ -858,13 +865,13 @@ export declare class OutOfMemoryError extends StoreError {
 }
 
 /**
- * The base of all errors of this package. Distinguish them by class or by `code` (`"ERR_PLASMID_<NAME>"`), which never changes.
- * The message says what happened, where, and what to do.
+ * Base class of all errors thrown by this package. Distinguish them by class or by `code` (`"ERR_PLASMID_<NAME>"`),
+ * which never changes. The message says what happened, where, and what to do.
  *
  * @example `if (error instanceof PlasmidError) console.error(error.code, error.message);`
  */
 export declare class PlasmidError extends Error {
-  /** The code of the class. It stays the same in all versions. */
+  /** Identifies the error class. Stable across versions. */
   readonly code: string;
   constructor(code: string, message: string, options?: ErrorOptions);
   /** The name of the class. */
@@ -874,7 +881,7 @@ export declare class PlasmidError extends Error {
 /**
  * The platform does not support the call, or the built library is missing.
  *
- * @example `if (error instanceof PlatformError) console.error("No store on this machine:", error.message);`
+ * @example `if (error instanceof PlatformError) console.error("Stores are unavailable on this machine:", error.message);`
  */
 export declare class PlatformError extends StoreError {
   readonly code: "ERR_PLASMID_PLATFORM";
@@ -921,9 +928,9 @@ export type ReadyCurrent<T = unknown> = Current<T> & {
 export type Size = number | string;
 
 /**
- * An object could not be written to disk or read back. No object is lost, and the call can be repeated.
+ * An object could not be written to disk or read back. No object is lost, and the call can be retried.
  *
- * @example `if (error instanceof SpillError) console.error("The disk is full or fails:", error.cause);`
+ * @example `if (error instanceof SpillError) console.error("The disk is full or failing:", error.cause);`
  */
 export declare class SpillError extends StoreError {
   readonly code: "ERR_PLASMID_SPILL";
@@ -950,7 +957,7 @@ export interface SpillOptions {
 }
 
 /**
- * The store exists with other spill folders or limits.
+ * The store already exists with different spill directories or limits.
  *
  * @example `Store.open(store.name, { spill: "/var/tmp" }); // throws a SpillOptionsError if the store does not spill there`
  */
@@ -1354,14 +1361,14 @@ export declare class StoreDestroyedError extends StoreError {
 }
 
 /**
- * The base of all errors of stores.
+ * Base class of errors from store operations.
  *
  * @example `if (error instanceof StoreError) console.error(error.store, error.object);`
  */
 export declare abstract class StoreError extends PlasmidError {
-  /** The name of the store, if it is known. */
+  /** The name of the store, if known. */
   readonly store: string | undefined;
-  /** The object, if it is known: its name in quotes, or the text of its ref. */
+  /** The object, if known: its name in quotes, or its ref as a string. */
   readonly object: string | undefined;
   constructor(code: string, what: string, context?: FailureContext, advice?: string);
 }
@@ -1374,7 +1381,7 @@ export declare abstract class StoreError extends PlasmidError {
 export type StoreEvent = ObjectEvent | DeathEvent | GapEvent;
 
 /**
- * The object does not fit, although the store has evicted, spilled and collected all that it could.
+ * The object does not fit, even after eviction, spilling and garbage collection.
  *
  * @example `store.allocate(Float64Array, 1e8); // throws a StoreFullError in a small store`
  */
@@ -1384,11 +1391,11 @@ export declare class StoreFullError extends StoreError {
   readonly bytes: number;
   /** The size of the largest object that would fit, in bytes. */
   readonly largest: number;
-  /** The objects that each process keeps. */
+  /** What each process holds in the store. */
   readonly holders: readonly HolderSummary[];
-  /** The greatest total size of the objects that this process makes, in bytes; undefined if it has no quota. */
+  /** The limit on the total size of objects created by this process, in bytes; undefined if it has no quota. */
   readonly quota: number | undefined;
-  /** Their size now, if there is a quota. */
+  /** Bytes currently charged against the quota, if there is one. */
   readonly charged: number | undefined;
   constructor(
     what: string,
@@ -1554,7 +1561,7 @@ export declare class Subscription implements AsyncIterableIterator<StoreEvent>, 
 }
 
 /**
- * The Store has its maximum number of subscriptions.
+ * This `Store` has reached its subscription limit.
  *
  * @example `if (error instanceof SubscriptionsFullError) console.error("Let all readers share one subscription.");`
  */
@@ -1574,13 +1581,13 @@ export declare class SystemError extends StoreError {
 }
 
 /**
- * The store has its maximum number of objects, and cannot evict any.
+ * The store has reached its object limit, and nothing can be evicted.
  *
  * @example `if (error instanceof TableFullError) console.table(error.holders);`
  */
 export declare class TableFullError extends StoreError {
   readonly code: "ERR_PLASMID_TABLE_FULL";
-  /** The objects that each process keeps. */
+  /** What each process holds in the store. */
   readonly holders: readonly HolderSummary[];
   constructor(what: string, context?: FailureContext, holders?: readonly HolderSummary[]);
 }
@@ -1642,9 +1649,10 @@ export type ValueOf<R> =
         };
 
 /**
- * An incompatible version of plasmid created the store or a record in it, has the store open, or is the other side of a task pool.
+ * An incompatible version of plasmid created the store or a record in it, has the store open, or runs at the
+ * other end of a task pool connection.
  *
- * @example `if (error instanceof VersionError) console.error("Stop the process that the message names:", error.message);`
+ * @example `if (error instanceof VersionError) console.error("Stop the process named in the message:", error.message);`
  */
 export declare class VersionError extends StoreError {
   readonly code: "ERR_PLASMID_VERSION";

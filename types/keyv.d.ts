@@ -16,28 +16,28 @@ import type { CacheOptions } from "./cache.js";
  */
 export declare class KeyvPlasmid {
   #private;
-  /** The options. Keyv reads them. */
+  /** The adapter's options, which Keyv reads. */
   readonly opts: KeyvPlasmidOptions & {
     dialect: string;
     url: string;
   };
-  /** Set by Keyv. Each namespace has keys of its own. */
+  /** Set by Keyv. Each namespace has separate keys. */
   namespace: string | undefined;
   constructor(options: KeyvPlasmidOptions);
   /**
-   * The value of a key, or undefined.
+   * Returns the value of a key, or undefined.
    *
    * @example `await adapter.get("user/1");`
    */
   get<Value>(key: string): Promise<Value | undefined>;
   /**
-   * The values of several keys.
+   * Returns the values of several keys.
    *
    * @example `await adapter.getMany(["user/1", "user/2"]);`
    */
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
   /**
-   * Stores a value. `ttl`: milliseconds; without one, the value has the ttl of the cache. Returns false if there is no space.
+   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. Returns false if there is no space.
    *
    * @example `await adapter.set("user/1", "Ada", 60_000);`
    */
@@ -55,49 +55,49 @@ export declare class KeyvPlasmid {
     }[],
   ): Promise<boolean[]>;
   /**
-   * True if the key has a value.
+   * Returns whether the key has a value.
    *
    * @example `await adapter.has("user/1");`
    */
   has(key: string): Promise<boolean>;
   /**
-   * Which of the keys have a value.
+   * Returns, for each key, whether it has a value.
    *
    * @example `await adapter.hasMany(["user/1", "user/2"]);`
    */
   hasMany(keys: string[]): Promise<boolean[]>;
   /**
-   * Deletes a value. False if there was none.
+   * Deletes a value. Returns false if there was none.
    *
    * @example `await adapter.delete("user/1");`
    */
   delete(key: string): Promise<boolean>;
   /**
-   * Deletes several values. True if there was any.
+   * Deletes several values. Returns true if any existed.
    *
    * @example `await adapter.deleteMany(["user/1", "user/2"]);`
    */
   deleteMany(keys: string[]): Promise<boolean>;
   /**
-   * Deletes all values of the namespace.
+   * Deletes all values in the namespace.
    *
    * @example `await adapter.clear();`
    */
   clear(): Promise<void>;
   /**
-   * The keys of the namespace with their values.
+   * Iterates over the keys and values in the namespace.
    *
    * @example `for await (const [key, value] of adapter.iterator()) console.log(key, value);`
    */
   iterator(): AsyncGenerator<[string, unknown], void>;
   /**
-   * Closes the cache. The values stay for others.
+   * Closes the cache. Its values remain available to other processes.
    *
    * @example `await adapter.disconnect();`
    */
   disconnect(): Promise<void>;
   /**
-   * Does nothing: Keyv listens for errors of connections, and there are none.
+   * Does nothing. Keyv listens for connection errors, which this adapter never has.
    *
    * @example `adapter.on("error", console.error);`
    */
@@ -110,7 +110,7 @@ export declare class KeyvPlasmid {
  * @example `const options: KeyvPlasmidOptions = { name: "sessions", capacity: "16MiB" };`
  */
 export interface KeyvPlasmidOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. No default. */
+  /** The name of the cache, as for `Cache.open`. Required. */
   name: string;
 }
 

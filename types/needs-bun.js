@@ -10,7 +10,7 @@ const isBundled = 'This program was bundled for another runtime than Bun. Use "b
 
 export function load(source) {
   if (typeof Bun !== "object") throw new Error(needsBun);
-  // A bundler has moved this code, and the sources are not beside it.
+  // If this code was bundled, the sources are no longer next to it.
   if (!import.meta.url.endsWith("/types/needs-bun.js")) throw new Error(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);
 }

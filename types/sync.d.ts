@@ -7,7 +7,7 @@ declare global {
 import type { Store, WaitOptions } from "./index.js";
 
 /**
- * A 64-bit number that all processes of the store share. It begins at 0, and stays when no process has it open.
+ * A 64-bit integer shared by all processes of the store. It starts at 0, and persists when no process has it open.
  *
  * @example
  * ```ts
@@ -17,64 +17,65 @@ import type { Store, WaitOptions } from "./index.js";
  */
 export declare class Counter {
   #private;
-  /** As given. */
+  /** The name passed to the constructor. */
   readonly name: string;
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string);
   /**
-   * The number now.
+   * The current value.
    *
    * @example `console.log(hits.value); // 1n`
    */
   get value(): bigint;
   /**
-   * Adds to the number in one step, and returns the new one. A negative number counts down. Behind 2^63 - 1 follows -2^63.
+   * Atomically adds `delta`, which may be negative, and returns the new value. Wraps on overflow.
    *
    * @param delta Default: 1.
-   * @throws InvalidArgumentError if it is not a whole number of 64 bits.
+   * @throws InvalidArgumentError if `delta` is not a signed 64-bit integer.
    * @example `hits.add(-1n);`
    */
   add(delta?: bigint | number): bigint;
   /**
-   * Sets the number if it is still the expected one. Otherwise it changes nothing, and returns false.
+   * Atomically sets the value if it equals `expected`. Returns whether it did.
    *
-   * @throws InvalidArgumentError if one of the numbers is not a whole number of 64 bits.
+   * @throws InvalidArgumentError if an argument is not a signed 64-bit integer.
    * @example
    * ```ts
-   * let most = hits.value;
-   * while (most < 100n && !hits.compareAndSet(most, 100n)) most = hits.value; // at least 100 from now on
+   * let current = hits.value;
+   * while (current < 100n && !hits.compareAndSet(current, 100n)) current = hits.value; // at least 100 from now on
    * ```
    */
   compareAndSet(expected: bigint | number, value: bigint | number): boolean;
 }
 
 /**
- * A number of milliseconds, or text: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` is no limit.
+ * A number of milliseconds, or a string: `"500ms"`, `"30s"`, `"1m"`, `"1.5h"`, `"7d"`. `Infinity` means no limit.
  *
- * @example `const ttl: Duration = "30s"; // as 30_000`
+ * @example `const ttl: Duration = "30s"; // same as 30_000`
  */
 export type Duration = number | string;
 
 /**
- * A lock that one owner has at a time, among all processes that use the store. It is free again when its owner releases it, or ends in any
- * way, also by `kill -9`.
+ * A mutex shared by all processes that use the store. It is freed when its owner releases it or exits for any reason,
+ * including `kill -9`.
  *
  * @example
  * ```ts
  * using lock = await Lock.acquire(store, "migrate", { timeoutMs: 30_000 });
- * console.log(lock.token); // grows with each owner
+ * console.log(lock.token); // increases with each owner
  * ```
  */
 export declare class Lock extends Permit {
   /**
-   * Waits for the lock. All processes and callers get it in the order in which they came.
+   * Waits for the lock. Callers in all processes acquire it in first-come, first-served order.
    *
-   * @throws (rejects) DeadlockError: this code has the lock already, and keeps it while it waits; TimedOutError, AbortedError, BadNameError, StoreFullError.
+   * @throws (rejects) DeadlockError if the caller already holds the lock and doesn't release it while waiting;
+   * TimedOutError, AbortedError, BadNameError, StoreFullError.
    * @example `using lock = await Lock.acquire(store, "migrate", { signal: AbortSignal.timeout(5000) });`
    */
   static acquire(store: Store, name: string, options?: WaitOptions): Promise<Lock>;
   /**
-   * The lock if it is free now, and nobody waits for it.
+   * Acquires the lock if it is free and has no waiters. Otherwise returns undefined.
    *
    * @throws BadNameError, StoreFullError.
    * @example
@@ -92,33 +93,33 @@ export declare class Lock extends Permit {
  * @example `const free = listLocks(store).every(({ name }) => name !== "migrate");`
  */
 export interface LockInfo {
-  /** A semaphore has several permits. */
+  /** Whether this is a Lock or a Semaphore. */
   kind: "lock" | "semaphore";
-  /** As the programs gave it. */
+  /** The name of the lock or semaphore. */
   name: string;
-  /** One row for each thread. */
+  /** The current holders, one entry per thread. */
   owners: LockUser[];
-  /** The next owner comes first. There is one row for each thread, however many of its callers wait. */
+  /** The waiters in queue order: one entry per thread, however many of its callers are waiting. */
   waiters: LockUser[];
 }
 
 /**
- * A process that has permits of a lock or semaphore, or waits for some.
+ * A process that holds or is waiting for permits of a lock or semaphore.
  *
  * @example `const oldest = Math.max(...listLocks(store).flatMap(({ owners }) => owners.map(({ ms }) => ms)));`
  */
 export interface LockUser {
-  /** The process. */
+  /** The process id. */
   pid: number;
-  /** How many permits it has, or wants. */
+  /** The number of permits held or requested. */
   permits: number;
-  /** For how many milliseconds it has them, or waits. */
+  /** How long the permits have been held or awaited, in milliseconds. */
   ms: number;
 }
 
 /**
- * Permits of a lock or semaphore. They are free again after `release`, at the end of the block with `using`, and when the thread or process
- * ends in any way. They stay if the program only drops this object.
+ * Permits held on a lock or semaphore. They are returned by `release`, at the end of a `using` block, or when the
+ * thread or process exits for any reason. Garbage collecting this object does not release them.
  *
  * @example
  * ```ts
@@ -130,18 +131,22 @@ export declare class Permit implements Disposable {
   #private;
   /** The name of the lock or semaphore. */
   readonly name: string;
-  /** Greater than the token of every earlier owner. A service that remembers the greatest one can refuse a late request of a former owner. */
+  /**
+   * A fencing token, greater than that of every earlier owner. A service that tracks the highest token can reject late
+   * requests from former owners.
+   */
   readonly token: number;
   /** @internal */
   constructor(internal: never);
   /**
-   * False after `release`, and if the permits were lost: the store was closed or destroyed. Only then may another process have them.
+   * False after `release`, or if the permits were lost because the store was closed or destroyed. While it is true, no
+   * other process can hold them.
    *
    * @example `if (!lock.held) throw new Error("The lock was lost.");`
    */
   get held(): boolean;
   /**
-   * Returns the permits. A second call does nothing.
+   * Releases the permits. Calling it again does nothing.
    *
    * @example `lock.release();`
    */
@@ -150,21 +155,21 @@ export declare class Permit implements Disposable {
 }
 
 /**
- * The answer of `limiter.take`.
+ * The result of `limiter.take`.
  *
  * @example `const { ok, retryAfterMs }: RateLimit = limiter.take(user);`
  */
 export interface RateLimit {
-  /** True: the use is counted. False: it would exceed the limit, and is not counted. */
+  /** True if the use was allowed and counted. A use that would exceed the limit is not counted. */
   ok: boolean;
-  /** How often the key can still be used now. */
+  /** The number of uses that the key has left right now. */
   remaining: number;
-  /** 0, or the time after which the refused use fits, unless others come first. */
+  /** Milliseconds until a rejected use would be allowed, if no other uses come first; 0 if `ok`. */
   retryAfterMs: number;
 }
 
 /**
- * Limits how often each key is used in any window of time, counted over all processes of the store.
+ * A sliding-window rate limiter per key, shared by all processes of the store.
  *
  * @example
  * ```ts
@@ -175,40 +180,40 @@ export interface RateLimit {
  */
 export declare class RateLimiter {
   #private;
-  /** As given. */
+  /** The name passed to the constructor. */
   readonly name: string;
-  /** As given. */
+  /** Maximum uses of each key in any window. */
   readonly limit: number;
-  /** The length of a window. */
+  /** The length of the window in milliseconds. */
   readonly windowMs: number;
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions);
   /**
-   * Counts a use of the key, unless it exceeds the limit.
+   * Counts a use of the key, unless that would exceed the limit.
    *
-   * @param uses Counts for so many. Default: 1.
-   * @throws InvalidArgumentError if the key is no text, or `uses` greater than the limit.
+   * @param uses The number of uses to count. Default: 1.
+   * @throws InvalidArgumentError if the key is not a string, or `uses` exceeds the limit.
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses?: number): RateLimit;
 }
 
 /**
- * The limit of a RateLimiter.
+ * The settings of a RateLimiter.
  *
  * @example `const options: RateLimiterOptions = { limit: 100, window: "1m" };`
  */
 export interface RateLimiterOptions {
-  /** How often each key may be used in any window, from 1 to 1,000,000,000; without a default. */
+  /** Maximum uses of each key in any window, from 1 to 1,000,000,000. Required. */
   limit: number;
-  /** The length of a window, up to 24 days: milliseconds, or text such as `"1m"`; without a default. */
+  /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. Required. */
   window: Duration;
-  /** The number of keys that are used in the same window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
+  /** The expected number of distinct keys per window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
   keys?: number;
 }
 
 /**
- * A number of permits that all processes of the store share. `permits: 2` lets two owners work at once.
+ * A counting semaphore shared by all processes of the store. `permits: 2` allows two holders at once.
  *
  * @example
  * ```ts
@@ -218,17 +223,17 @@ export interface RateLimiterOptions {
  */
 export declare class Semaphore {
   #private;
-  /** As given. */
+  /** The name passed to the constructor. */
   readonly name: string;
-  /** As given. */
+  /** The total number of permits. */
   readonly permits: number;
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions);
   /**
-   * Waits for a permit, or for as many as `permits` says. All processes and callers get them in the order in which they came.
+   * Waits for permits. Callers in all processes acquire them in first-come, first-served order.
    *
-   * @throws (rejects) DeadlockError: this code has so many permits that it would wait for itself; TimedOutError, AbortedError,
-   * InvalidArgumentError.
+   * @throws (rejects) DeadlockError if the request can't succeed until the caller releases its own permits;
+   * TimedOutError, AbortedError, InvalidArgumentError.
    * @param options.permits The number of permits. Default: 1.
    * @example `using both = await gpu.acquire({ permits: 2 });`
    */
@@ -238,7 +243,7 @@ export declare class Semaphore {
     },
   ): Promise<Permit>;
   /**
-   * The permits if they are free now, and nobody waits for some.
+   * Acquires permits if they are free and there are no waiters. Otherwise returns undefined.
    *
    * @param options.permits The number of permits. Default: 1.
    * @throws InvalidArgumentError.
@@ -248,17 +253,20 @@ export declare class Semaphore {
 }
 
 /**
- * How a semaphore is used.
+ * The settings of a Semaphore.
  *
  * @example `const options: SemaphoreOptions = { permits: 2 };`
  */
 export interface SemaphoreOptions {
-  /** The number of permits, from 1 to 1,000,000,000; without a default. All processes should give the same number: each applies its own. */
+  /**
+   * The number of permits, from 1 to 1,000,000,000. Required. Each process enforces its own value, so all should pass
+   * the same one.
+   */
   permits: number;
 }
 
 /**
- * The locks and semaphores of a store that somebody has, or waits for. It reads the whole list of objects.
+ * Lists a store's locks and semaphores that have a holder or a waiter. Scans all objects in the store.
  *
  * @example `for (const { name, owners, waiters } of listLocks(store)) console.log(name, owners, waiters);`
  */

@@ -9,12 +9,13 @@ import type { ObjectRef, OpenOptions, PlasmidError, Store, WaitOptions } from ".
 export { inspectSerializability } from "./codec.js";
 
 /**
- * A class whose objects live in processes of their own. State that cannot be stored, such as a connection or a lock, belongs there.
+ * A class whose instances each run in their own process. Use it for state that cannot be stored, such as a connection
+ * or a lock.
  *
  * @example `const Counter = actor(import.meta, "Counter", class { count = () => 1; });`
  */
 export declare class Actor<C extends ActorType> {
-  /** The name within its module. */
+  /** The actor's name within its module. */
   readonly name: string;
   /** The path of the module that defines it. */
   readonly module: string;
@@ -24,23 +25,24 @@ export declare class Actor<C extends ActorType> {
   /** @internal */
   constructor(internal: never);
   /**
-   * Starts a process with one object of the class.
+   * Starts a process that holds one instance of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken; DirectoryUnavailableError if a cluster cannot check it.
+   * @throws (rejects) TaskError if the constructor throws; InvalidArgumentError if the name is taken;
+   * DirectoryUnavailableError if the cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
   create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
   /**
-   * The actor with a name, in any process of the pool.
+   * Finds a named actor, from any process of the pool.
    *
-   * @throws (rejects) InvalidArgumentError if there is none; in a cluster also DirectoryUnavailableError and NodeUnavailableError.
+   * @throws (rejects) InvalidArgumentError if not found; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
   lookup(name: string): Promise<ActorProxy<InstanceType<C>>>;
 }
 
 /**
- * The methods of an actor, which return refs to their future results.
+ * An actor's methods, in the form that returns refs to future results.
  *
  * @example `const calls: ActorCalls<{ add(by: number): number }> = (await Counter.create()).call;`
  */
@@ -51,7 +53,7 @@ export type ActorCalls<T> = {
 };
 
 /**
- * The process of an actor has ended, so the call has no result. The actor may have begun it.
+ * An actor's process exited before the call returned. The call may have partly run.
  *
  * @example `if (error instanceof ActorDiedError) console.error("create the actor again:", error.message);`
  */
@@ -63,25 +65,25 @@ export declare class ActorDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * How an actor is made.
+ * Options for creating an actor.
  *
  * @example `const options: ActorOptions<[string]> = { args: ["one"], name: "counter", restarts: 2 };`
  */
 export interface ActorOptions<A extends unknown[] = unknown[]> {
-  /** The parameters of the constructor. Default: none. */
+  /** The constructor's arguments. Default: none. */
   args?: A;
-  /** The name for `lookup`. Default: none. */
+  /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
-  /** How often the actor is made again after its process has died. Its constructor then runs again, and after it `onRestart` if there is one. Default: 0. */
+  /** Maximum restarts after a crash. Each reruns the constructor, then `onRestart` if defined. Default: 0. */
   restarts?: number;
-  /** Calls that run at once, for methods that wait. Default: 1, so that calls run in order. */
+  /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
   concurrency?: number;
-  /** The actor lives on when the program that created it ends, until its `using` block or its pool does. It needs a name. Default: false. */
+  /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
 }
 
 /**
- * An actor, as other processes use it. Its methods return promises; those of `call` return refs.
+ * A handle to an actor. Its methods return promises; the same methods under `call` return refs.
  *
  * @example
  * ```ts
@@ -98,42 +100,42 @@ export type ActorProxy<T> = {
 } & AsyncDisposable;
 
 /**
- * A class that an actor can have.
+ * A class that can be used as an actor.
  *
  * @example `const type: ActorType = class {};`
  */
 export type ActorType = new (...args: never[]) => object;
 
 /**
- * A call of a task with options.
+ * A task bound to call options by `Task.with`.
  *
  * @example `const bound: BoundTask<[number], number> = double.with({ timeoutMs: 1000 });`
  */
 export interface BoundTask<A extends unknown[], R, N extends number | undefined = undefined> {
-  /** As `Task.submit`. */
+  /** See `Task.submit`. */
   submit(...args: Submitted<A>): Results<R, N>;
-  /** As `Task.submitAsync`. */
+  /** See `Task.submitAsync`. */
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
 }
 
 /**
- * How to connect to the workers of a server: the options of `Store.open`, and these.
+ * Options for `Pool.connect`. They extend those of `Store.open`.
  *
  * @example `const options: ConnectOptions = { socket: "/run/plasmid/serve.sock" };`
  */
 export interface ConnectOptions extends OpenOptions {
-  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the directory of the stores. */
+  /** The Unix socket of `plasmid serve`. Default: `serve.sock` in the store directory. */
   socket?: string;
-  /** The most tasks of this program that are not done. Default: 100,000. */
+  /** Maximum number of this client's unfinished tasks. Default: 100,000. */
   queue?: number;
-  /** Draws a progress bar while tasks of this program run, if the standard error is a terminal. Default: false. */
+  /** Draws a progress bar while this client's tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
-  /** Prints the console lines of this program's tasks and actors here, too. Default: true. */
+  /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
 }
 
 /**
- * The workers of a server, as a program uses them: see `Pool.connect`.
+ * A client of a server's worker pool. See `Pool.connect`.
  *
  * @example `const open = (): Promise<ConnectedPool> => Pool.connect("features");`
  */
@@ -141,7 +143,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
   #private;
   private constructor();
   /**
-   * The numbers of this program's tasks, without nested ones. That of running tasks can be 100 ms old.
+   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old.
    *
    * @example
    * ```ts
@@ -151,9 +153,9 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   progress(): Progress;
   /**
-   * When and where the server's last 10,000 tasks ran, also those of other programs, in the format of Chrome's trace viewer.
+   * Returns when and where the server's last 10,000 tasks ran, for all clients, in Chrome's trace event format.
    *
-   * @throws (rejects) NodeUnavailableError if the server has ended.
+   * @throws (rejects) NodeUnavailableError if the server has stopped.
    * @example
    * ```ts
    * const connected = await Pool.connect("features").catch(() => undefined);
@@ -162,7 +164,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   trace(): Promise<TraceEvent[]>;
   /**
-   * Ends the connection, and closes the store. The server cancels the tasks of this program that are not done.
+   * Closes the connection and the store. The server cancels this client's unfinished tasks.
    *
    * @example
    * ```ts
@@ -175,7 +177,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
 }
 
 /**
- * A pool in another process: that of a server, or the one to which a worker belongs.
+ * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
  *
  * @example `const open = (): Promise<LinkedPool> => Pool.connect("features");`
  */
@@ -194,24 +196,24 @@ export declare class LinkedPool extends PoolClient {
 }
 
 /**
- * How `map` divides its items.
+ * Options of `map`.
  *
  * @example `const options: MapOptions = { chunk: 16 };`
  */
 export interface MapOptions {
-  /** Items that one task gets. Default: 1. */
+  /** Items per task. Default: 1. */
   chunk?: number;
 }
 
 /**
- * A parameter, or a ref to it.
+ * An argument value, or a ref to it.
  *
  * @example `const parameter: OrRef<number> = pool.store.put(1);`
  */
 export type OrRef<T> = T | ObjectRef<T>;
 
 /**
- * Processes that run tasks on the objects of a store. Parameters and results are objects: large arrays are read in place.
+ * Worker processes that run tasks on a store. Arguments and results are stored, so large arrays are read in place.
  *
  * @example
  * ```ts
@@ -226,23 +228,23 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
   readonly workers: number;
   private constructor();
   /**
-   * The pool that was opened last; in a worker, the pool that it belongs to.
+   * The most recently opened pool; in a worker, the pool that the worker belongs to.
    *
    * @throws InvalidArgumentError if there is none.
    * @example `const { store } = Pool.current;`
    */
   static get current(): PoolClient;
   /**
-   * Opens the store of this name, or makes it, and starts the workers.
+   * Opens or creates the named store and starts the workers.
    *
-   * @throws InvalidArgumentError, also in a worker that imports a module which opens a pool; the errors of `Store.open`.
+   * @throws InvalidArgumentError for invalid options or when called in a worker; the errors of `Store.open`.
    * @example `await using one = await Pool.open("more", { workers: 1, capacity: "64MiB", lifetime: "last-close" });`
    */
   static open(name: string, options?: PoolOptions): Promise<Pool>;
   /**
-   * Uses the workers of `plasmid serve NAME --workers N`. Several programs can share them.
+   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them.
    *
-   * @throws NodeUnavailableError if no server with workers answers; the errors of `Store.open`.
+   * @throws NodeUnavailableError if no server with workers responds; the errors of `Store.open`.
    * @example
    * ```ts
    * await Pool.connect("nobody-serves-this"); // throws a NodeUnavailableError
@@ -256,7 +258,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   cancel(result: ObjectRef): void;
   /**
-   * The numbers of tasks.
+   * Returns the current task counts.
    *
    * @example
    * ```ts
@@ -265,13 +267,13 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   progress(): Progress;
   /**
-   * When and where the last 10,000 tasks ran, in the format of Chrome's trace viewer.
+   * Returns when and where the last 10,000 tasks ran, in Chrome's trace event format.
    *
    * @example `await Bun.write("/tmp/trace.json", JSON.stringify(pool.trace()));`
    */
   trace(): TraceEvent[];
   /**
-   * Ends the workers, and closes the store. Tasks that are not done are cancelled.
+   * Stops the workers and closes the store. Unfinished tasks are cancelled.
    *
    * @example
    * ```ts
@@ -284,44 +286,44 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
 }
 
 /**
- * The calls of a pool that programs and tasks share.
+ * The pool API that is available both in applications and inside tasks.
  *
  * @example `const client: PoolClient = Pool.current;`
  */
 export declare abstract class PoolClient {
   #private;
-  /** The store with the parameters and results. */
+  /** The store that holds arguments and results. */
   abstract readonly store: Store;
   /** The number of workers. */
   abstract readonly workers: number;
   /**
-   * Ends a task: one that waits never runs, and one that runs gets a signal (see `taskContext`). A second call ends the worker of a task that
-   * goes on. Its result is then a TaskCancelledError. Without effect on a task that is done. The same holds for the call of an actor, but its
-   * process never ends for it.
+   * Cancels a task, whose result becomes a TaskCancelledError. A queued task never runs. A running task has its signal
+   * aborted (see `taskContext`); if it keeps running, a second `cancel` kills its worker. No-op for a finished task.
+   * Actor calls can be cancelled too, but an actor's process is never killed for that.
    *
    * @example `pool.cancel(ref);`
    */
   abstract cancel(result: ObjectRef): void;
   /**
-   * The result of a task, or any other object of the store.
+   * Waits for and returns a task's result, or any other object in the store.
    *
    * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; the errors of `Store.get`.
    * @example `const value = await pool.get(double.submit(21));`
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
   /**
-   * Gives refs in the order in which their objects are there. Failed tasks count, too. After `timeoutMs` without a result, the loop ends
-   * without the remaining refs.
+   * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
+   * `timeoutMs`, the loop ends without the remaining refs.
    *
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
-   * Calls a task for each item, and returns the results in order. Items are taken as workers become free, so an endless source does not fill
-   * the store. The task gets the value of an item that is a ref. After a failure, the remaining tasks are cancelled.
+   * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
+   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks.
    *
-   * An iterator's items are captured as it yields them. Those of an array, Set or Map are captured at the call, up to 32 MiB of waiting
-   * items: do not change the objects in a larger collection until the promise settles.
+   * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
+   * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
    *
    * @throws (rejects) the error of the first item that fails; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
@@ -334,46 +336,46 @@ export declare abstract class PoolClient {
 }
 
 /**
- * How a pool is opened: the options of `Store.open`, and those of the workers.
+ * Options of `Pool.open`: those of `Store.open`, plus the worker settings.
  *
  * @example `const options: PoolOptions = { workers: 8, capacity: "4GiB" };`
  */
 export interface PoolOptions extends OpenOptions {
   /**
-   * Processes that run tasks. 0: tasks run in this process, one after another, for debuggers and tests. Default: one for each processor. It is
-   * always 0 where other processes cannot open the store: see `Store.shared`.
+   * The number of worker processes. With 0, tasks run one at a time in this process, for debugging and tests. Default:
+   * one per CPU. Always 0 where other processes cannot open the store: see `Store.shared`.
    */
   workers?: number;
-  /** The most tasks that are not done. Tasks that other tasks submit do not count. Default: 100,000. */
+  /** Maximum number of unfinished tasks, not counting those submitted by other tasks. Default: 100,000. */
   queue?: number;
-  /** The amounts of named resources, of which tasks take a part. Default: none. */
+  /** The available amounts of named resources that tasks can reserve. Default: none. */
   resources?: Readonly<Record<string, number>>;
-  /** Replaces a worker after so many tasks, in case they leak memory. Default: never. */
+  /** Replaces a worker after this many tasks, to contain memory leaks. Default: never. */
   maxTasksPerWorker?: number;
-  /** Replaces a worker after a task when it takes more bytes of memory. Default: never. */
+  /** Replaces a worker between tasks once it uses more than this many bytes of memory. Default: never. */
   maxMemory?: number;
-  /** Draws a progress bar while tasks run, if the standard error is a terminal. Default: false. */
+  /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
 }
 
 /**
- * The numbers of a pool's tasks.
+ * A pool's task counts.
  *
  * @example `const { running, failed }: Progress = pool.progress();`
  */
 export interface Progress {
-  /** Tasks that no worker has yet. */
+  /** Tasks not yet assigned to a worker. */
   readonly waiting: number;
-  /** Tasks that a worker has. */
+  /** Tasks assigned to a worker. */
   readonly running: number;
-  /** Tasks that have ended, failed ones included. */
+  /** Finished tasks, including failed ones. */
   readonly done: number;
   readonly failed: number;
 }
 
 /**
- * The results of a task that is a generator, as refs. They arrive while the task runs, which stays at most 32 values ahead, or two if they
- * are large. One reader can read a stream, once.
+ * The values of a generator task, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
+ * reader (two if they are large). A stream can be read once, by one reader.
  *
  * @example
  * ```ts
@@ -385,22 +387,22 @@ export declare class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T
   /** @internal */
   constructor(internal: never);
   /**
-   * A ref to the number of values, which is there when the task is done. Cancel the task with it.
+   * A ref to the number of values, ready when the task finishes. Pass it to `cancel` to stop the task.
    *
    * @example `pool.cancel(stream.done);`
    */
   get done(): ObjectRef<number>;
   /**
-   * Gives a ref to each value.
+   * Yields a ref to each value.
    *
-   * @throws TaskError and the other errors of tasks, after the values that came before; InvalidArgumentError if there is another reader.
+   * @throws TaskError or another task error, after the preceding values; InvalidArgumentError for a second reader.
    */
   [Symbol.asyncIterator](): AsyncGenerator<ObjectRef<T>, void>;
 }
 
 /**
- * What `submit` returns for a function that returns `R`: a ref to its future result. A generator gives a `RefStream`, and a task with the
- * option `returns: N` a list of N refs.
+ * What `submit` returns for a function that returns `R`: a ref to the future result, a `RefStream` for a generator, or
+ * an array of N refs for a task with `returns: N`.
  *
  * @example `const result: Results<Promise<number>> = double.submit(1);`
  */
@@ -413,27 +415,27 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
       : ObjectRef<Awaited<R>>;
 
 /**
- * How one call of a task runs.
+ * Options for a single call of a task.
  *
  * @example `const options: SubmitOptions = { timeoutMs: 5000 };`
  */
 export interface SubmitOptions {
-  /** The pool. Default: the one that was opened last; in a worker, its own. */
+  /** The pool to submit to. Default: the most recently opened one; in a worker, the worker's pool. */
   pool?: TaskPool;
-  /** Cancels the task so many milliseconds after it has begun. Default: never. */
+  /** Cancels the task this many milliseconds after it starts. Default: no timeout. */
   timeoutMs?: number;
-  /** Cancels the task when it is aborted. Default: none. */
+  /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
-  /** In a cluster, runs the task on the node that has this object. Default: on the one that has most bytes of its parameters. */
+  /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
   near?: ObjectRef;
-  /** As in `TaskOptions`. Default: that of the task. */
+  /** Overrides `TaskOptions.cpus`. Default: the task's value. */
   cpus?: number;
-  /** As in `TaskOptions`. Default: that of the task. */
+  /** Overrides `TaskOptions.resources`. Default: the task's value. */
   resources?: Readonly<Record<string, number>>;
 }
 
 /**
- * The parameters of a task as `submit` takes them.
+ * A task's arguments as `submit` accepts them: each one can be a value or a ref.
  *
  * @example `const parameters: Submitted<[number, string]> = [pool.store.put(1), "a"];`
  */
@@ -453,20 +455,20 @@ export type Submitted<A extends readonly unknown[]> = {
 export declare class Task<A extends unknown[] = never[], R = unknown, N extends number | undefined = undefined>
   implements BoundTask<A, R, N>
 {
-  /** The name within its module. */
+  /** The task's name within its module. */
   readonly name: string;
   /** The path of the module that defines it. */
   readonly module: string;
-  /** The function. A call runs it here. */
+  /** The underlying function. Calling it runs it in the current process. */
   readonly run: (...args: A) => R;
   #private;
   /** @internal */
   constructor(internal: never);
   /**
-   * Runs the function in a worker, and returns a ref to its future result at once. Each parameter may be a ref, also to a result that is not
-   * there yet; the task then starts when it is.
+   * Queues the function to run in a worker and immediately returns a ref to its future result. Any argument can be a
+   * ref, even to a pending result; the task starts once that is ready.
    *
-   * @throws InvalidArgumentError without a pool; TaskQueueFullError; EncodeError if a parameter cannot be encoded; StoreFullError.
+   * @throws InvalidArgumentError if no pool is open; TaskQueueFullError; EncodeError; StoreFullError.
    * @example
    * ```ts
    * const five = sum.submit(2, 3);
@@ -475,9 +477,9 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
    */
   submit(...args: Submitted<A>): Results<R, N>;
   /**
-   * As `submit`, but waits while the pool has too many tasks, or the store no space for the parameters.
+   * Like `submit`, but waits while the queue is full or the store has no space for the arguments.
    *
-   * @throws (rejects) as `submit`, without TaskQueueFullError; StoreFullError after 10 minutes.
+   * @throws (rejects) the errors of `submit` except TaskQueueFullError; StoreFullError only after 10 minutes.
    * @example
    * ```ts
    * for (let i = 0; i < 10; i++) await double.submitAsync(i);
@@ -485,9 +487,9 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
    */
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
   /**
-   * The same task with options for one call.
+   * Binds call options to the task.
    *
-   * @throws InvalidArgumentError if the options are no object, or `pool` is no pool.
+   * @throws InvalidArgumentError if `options` is not an object or `pool` is not a pool.
    * @example
    * ```ts
    * await pool.get(slow.with({ timeoutMs: 10 }).submit(60_000)); // throws a TaskCancelledError
@@ -497,7 +499,7 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
 }
 
 /**
- * The task was cancelled, or took longer than its `timeoutMs`.
+ * The task was cancelled or exceeded its `timeoutMs`.
  *
  * @example `if (error instanceof TaskCancelledError) console.log("nobody wants it any more");`
  */
@@ -509,7 +511,7 @@ export declare class TaskCancelledError extends PlasmidError implements TaskPlac
 }
 
 /**
- * The running task, as its function sees it.
+ * Information about the running task, available inside its function.
  *
  * @example
  * ```ts
@@ -526,7 +528,7 @@ export interface TaskContext {
 }
 
 /**
- * A task threw an error, which is the `cause`. Every get of its result throws this.
+ * A task threw an error, available as `cause`. Every `get` of the task's result throws this.
  *
  * @example
  * ```ts
@@ -541,44 +543,44 @@ export declare class TaskError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * The rules of a task. Its definition has them.
+ * Options of a task definition.
  *
  * @example `const options: TaskOptions = { idempotent: true, retries: 3 };`
  */
 export interface TaskOptions {
-  /** How often a task may run again after the death of its worker, or after an error of `retryOn`. Default: 3 with `idempotent` or `retryOn`, otherwise 0. */
+  /** Maximum retries after a worker crash or a `retryOn` error. Default: 3 with `idempotent` or `retryOn`, else 0. */
   retries?: number;
-  /** Running the task twice does no harm, so it runs again if its worker dies. Default: false. */
+  /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
-  /** Whether the task runs again after this error. It is called in the worker. Default: never. */
+  /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
   retryOn?: (error: unknown) => boolean;
-  /** The function returns a list of so many values, and `submit` a ref to each. Default: one ref to the whole result. */
+  /** The function returns an array of this length, and `submit` returns a ref per element. Default: a single ref. */
   returns?: number;
   /**
-   * Sends the function itself, with the variables that it captures, instead of the name of its module. Then the task may be defined anywhere.
-   * See `capture`. Default: false.
+   * Serializes the function and its captured variables instead of referring to its module, so the task can be defined
+   * anywhere. See `capture`. Default: false.
    */
   code?: boolean;
-  /** The workers that one call takes at once, for functions with threads of their own. 0: it only waits, so it takes none. Default: 1. */
+  /** Workers reserved per call, for multithreaded functions. Use 0 for a task that only waits. Default: 1. */
   cpus?: number;
-  /** The part of the pool's `resources` that one call takes. Default: nothing. */
+  /** How much of the pool's `resources` each call reserves. Default: none. */
   resources?: Readonly<Record<string, number>>;
 }
 
 /**
- * Where a failed task ran.
+ * Identifies a failed task and the process it ran in.
  *
  * @example `const { task, pid }: TaskPlace = { task: "double", pid: 4711 };`
  */
 export interface TaskPlace {
   /** The name of the task. */
   readonly task: string;
-  /** The process; 0 if it never ran. */
+  /** The process ID, or 0 if the task never ran. */
   readonly pid: number;
 }
 
 /**
- * The pool has as many tasks as its option `queue` permits. `submitAsync` waits for space.
+ * The pool's `queue` limit is reached. Use `submitAsync` to wait for space.
  *
  * @example `if (error instanceof TaskQueueFullError) await double.submitAsync(1);`
  */
@@ -588,7 +590,7 @@ export declare class TaskQueueFullError extends PlasmidError {
 }
 
 /**
- * A worker has imported the module of a task, and the module does not define the task.
+ * A worker imported the task's module, but the module does not define the task.
  *
  * @example `if (error instanceof TaskUnknownError) console.error("Define tasks at the top of their module:", error.message);`
  */
@@ -600,31 +602,31 @@ export declare class TaskUnknownError extends PlasmidError implements TaskPlace 
 }
 
 /**
- * A task in a trace that Chrome (`chrome://tracing`) and Perfetto show.
+ * One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto.
  *
  * @example `const [first]: TraceEvent[] = pool.trace();`
  */
 export interface TraceEvent {
-  /** The task. */
+  /** The name of the task. */
   readonly name: string;
-  /** The kind of event: a span of time. */
+  /** The event type: a complete event, which has a duration. */
   readonly ph: "X";
-  /** The beginning in microseconds since 1970. */
+  /** The start time in microseconds since the Unix epoch. */
   readonly ts: number;
   /** The duration in microseconds. */
   readonly dur: number;
-  /** The worker's process. */
+  /** The worker's process ID. */
   readonly pid: number;
-  /** As `pid`. */
+  /** Same as `pid`. */
   readonly tid: number;
-  /** The viewer shows this for a selected task. */
+  /** Details that the viewer shows for the selected task. */
   readonly args: {
     readonly failed: boolean;
   };
 }
 
 /**
- * The worker of a task ended before the task did. A task runs again only if it is `idempotent`.
+ * A worker died before finishing its task. Only `idempotent` tasks are retried after that.
  *
  * @example `if (error instanceof WorkerDiedError) console.error(error.pid, error.message);`
  */
@@ -636,10 +638,10 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * Defines the class of actors. Their processes import the module, so define it at the top.
+ * Defines an actor class. Actor processes import the module, so define it at the top level.
  *
  * @param meta the module's `import.meta`
- * @param name the name of the class, which is unique in the module
+ * @param name the name of the class; must be unique in the module
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
  * ```ts
@@ -654,11 +656,11 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
 export declare function actor<C extends ActorType>(meta: ImportMeta, name: string, type: C): Actor<C>;
 
 /**
- * Defines a task. Workers import the module and find the task by its name, so define it at the top of the module. A module that opens a pool
- * does that only `if (import.meta.main)`.
+ * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
+ * also opens a pool, guard that with `if (import.meta.main)`.
  *
  * @param meta the module's `import.meta`
- * @param name the task's name, which is unique in the module unless the task has the option `code`
+ * @param name the task's name; must be unique in the module unless the task has the `code` option
  * @throws InvalidArgumentError if an argument is invalid.
  * @example `const resize = task(import.meta, "resize", (image: Uint8Array) => image.subarray(0, 10), { idempotent: true });`
  */
@@ -672,13 +674,13 @@ export declare function task<A extends unknown[], R, N extends number | undefine
 ): Task<A, R, N>;
 
 /**
- * The task in which this code runs; undefined outside of a worker.
+ * Returns the context of the current task, or undefined outside a task.
  *
  * @example `const signal = taskContext()?.signal;`
  */
 export declare function taskContext(): TaskContext | undefined;
 
-/** The options may be left out if the constructor needs no parameters. */
+/** The options can be omitted if the constructor has no required parameters. */
 type CreateParameters<A extends unknown[]> = [] extends A
   ? [options?: ActorOptions<A>]
   : [
@@ -687,22 +689,27 @@ type CreateParameters<A extends unknown[]> = [] extends A
       },
     ];
 
-/** `any` and `never` extend each type, also that of generators. */
+/** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 
-/** The length of a tuple, or any number. */
+/** The length of a tuple type, or `number` for other types. */
 type LengthOf<V> = V extends readonly unknown[] ? V["length"] : number;
 
 type Method = (...args: never[]) => unknown;
 
-/** The names of the methods. */
 type Methods<T> = {
   [K in keyof T]: T[K] extends Method ? K : never;
 }[keyof T] &
   string;
 
-/** TypeScript makes no much longer tuples. */
+/** Keeps `Repeat` within TypeScript's recursion limit. */
 type MostRefs = 500;
+
+/** The interface that every registered pool provides. */
+interface OpenPool {
+  /** The store that holds arguments and results. */
+  readonly store: Store;
+}
 
 type RefsOf<V, N extends number> = V extends readonly unknown[]
   ? number extends V["length"]
@@ -720,10 +727,7 @@ type Repeat<T, N extends number, L extends T[] = []> = number extends N
       ? T[]
       : Repeat<T, N, [...L, T]>;
 
-/** Takes the calls of tasks: a pool, or a worker of one. */
-interface TaskPool {
-  /** The store with the parameters and results. */
-  readonly store: Store;
-}
+/** Accepts task submissions: a pool, or a worker's link to its pool. */
+interface TaskPool extends OpenPool {}
 
 export {};

@@ -2,9 +2,9 @@
 /// <reference lib="esnext.float16" />
 
 /**
- * The type of a Tensor's elements, by its name in numpy.
+ * The type of a Tensor's elements, named as in numpy.
  *
- * @example `const truths = new Tensor(Uint8Array.of(1, 0), [2], undefined, "bool");`
+ * @example `const mask = new Tensor(Uint8Array.of(1, 0), [2], undefined, "bool");`
  */
 export type DType =
   | "bool"
@@ -21,29 +21,29 @@ export type DType =
   | "float64";
 
 /**
- * An element of such an array.
+ * The element type of a Tensor's typed array.
  *
  * @example `const element: ElementOf<BigInt64Array> = 1n;`
  */
 export type ElementOf<A extends TensorData> = A[number];
 
 /**
- * Elements in arrays as deep as the Tensor has dimensions.
+ * Nested arrays with one level per dimension of a Tensor.
  *
  * @example `const nested: Nested<number> = [[1, 2], [3, 4]];`
  */
 export type Nested<T> = T | Nested<T>[];
 
 /**
- * The part of one dimension: an index, `[start, end, step]`, or null for all of it.
+ * A selection along one dimension: an index, `[start, end, step]`, or null for everything.
  *
  * @example `tensor.slice(0, [10, 20], null)`
  */
 export type Range = number | readonly [start?: number, end?: number, step?: number] | null;
 
 /**
- * An array with several dimensions over the elements of a typed array. Views share their elements. A store returns a large Tensor as a view of
- * shared memory, so copy it before you write to it.
+ * A multidimensional array backed by a typed array. Views share their elements. A store returns a large Tensor as a
+ * view of shared memory, so copy it before writing to it.
  *
  * @example
  * ```ts
@@ -58,22 +58,23 @@ export declare class Tensor<A extends TensorData = TensorData> {
   readonly data: A;
   /** The length of each dimension. */
   readonly shape: readonly number[];
-  /** The distance between neighbours in each dimension, in elements. */
+  /** The distance between adjacent elements along each dimension, in elements. */
   readonly strides: readonly number[];
-  /** The type of the elements, by its name in numpy. */
+  /** The element type, named as in numpy. */
   readonly dtype: DType;
   /**
-   * Makes a Tensor over `data` without a copy.
+   * Creates a Tensor over `data` without copying it.
    *
-   * @param data the elements; the first one has the index 0 in each dimension
-   * @param shape the length of each dimension; none for a single element
-   * @param strides the distance between neighbours in each dimension, in elements. Default: the last index changes first, without gaps
-   * @param dtype `"bool"` for truth values in a Uint8Array. Default: the type of the array
-   * @throws InvalidArgumentError if the arguments do not fit together.
+   * @param data the elements, starting with the one at index 0 in every dimension
+   * @param shape the length of each dimension; empty for a scalar
+   * @param strides the distance between adjacent elements along each dimension, in elements. Default: contiguous
+   * row-major
+   * @param dtype `"bool"` for booleans in a Uint8Array. Default: inferred from `data`
+   * @throws InvalidArgumentError if the arguments are inconsistent.
    * @example
    * ```ts
    * const rows = new Tensor(Float32Array.of(1, 2, 3, 4, 5, 6), [2, 3]);
-   * const columns = new Tensor(rows.data, [2, 3], [1, 2]); // Fortran's order
+   * const columns = new Tensor(rows.data, [2, 3], [1, 2]); // Fortran order
    * ```
    */
   constructor(data: A, shape: readonly number[], strides?: readonly number[], dtype?: DType);
@@ -91,34 +92,35 @@ export declare class Tensor<A extends TensorData = TensorData> {
    */
   get(...index: number[]): ElementOf<A>;
   /**
-   * Returns a view of a part. An index removes its dimension. Dimensions without a range are complete. Negative numbers count from the end.
+   * Returns a view of part of the Tensor. An index removes its dimension. Dimensions without a range are kept whole.
+   * Negative numbers count from the end.
    *
-   * @throws InvalidArgumentError if an index is outside, or a step is not positive.
+   * @throws InvalidArgumentError if an index is out of bounds, or a step is not positive.
    * @example `tensor.slice([10, 20], null, -1) // rows 10 to 19 of the last channel`
    */
   slice(...ranges: Range[]): Tensor<A>;
   /**
-   * Returns a view with the dimensions in another order. Default: reversed.
+   * Returns a view with the dimensions permuted. Without arguments, reverses them.
    *
-   * @throws InvalidArgumentError if the axes are not those of the Tensor, each of them once.
+   * @throws InvalidArgumentError if `axes` is not a permutation of the Tensor's axes.
    * @example `image.transpose(2, 0, 1) // height, width, channel becomes channel, height, width`
    */
   transpose(...axes: number[]): Tensor<A>;
   /**
-   * Returns a view with the same elements in another shape. One length may be -1: it follows from the others.
+   * Returns a view of the same elements with another shape. One length may be -1, and is then inferred.
    *
-   * @throws InvalidArgumentError if the number of elements differs, or only a copy could have this shape.
+   * @throws InvalidArgumentError if the number of elements differs, or the new shape would require a copy.
    * @example `new Tensor(new Int8Array(6), [2, 3]).reshape(3, -1) // of shape [3, 2]`
    */
   reshape(...shape: number[]): Tensor<A>;
   /**
-   * Returns a copy in private memory, without gaps and in the default order.
+   * Returns a contiguous, row-major copy in private memory.
    *
    * @example `const own = store.getSync(ref).copy(); own.data.fill(0);`
    */
   copy(): Tensor<A>;
   /**
-   * Returns the elements as nested arrays; without dimensions, the element.
+   * Returns the elements as nested arrays, or the single element of a scalar Tensor.
    *
    * @example `new Tensor(Int8Array.of(1, 2, 3, 4), [2, 2]).toArray() // [[1, 2], [3, 4]]`
    */
@@ -145,17 +147,17 @@ export type TensorData =
   | Float64Array;
 
 /**
- * Reads a `.npy` file of numpy. The Tensor is a view of the bytes, also in Fortran's order. They are copied only if they begin at an address
- * that the type of the elements does not allow.
+ * Reads a numpy `.npy` file. The Tensor is a view of the bytes, even in Fortran order. The bytes are copied only if
+ * they are misaligned for the element type.
  *
- * @throws InvalidArgumentError if the bytes are not such a file, or have elements that JavaScript has no array for: objects, records, text,
- * dates, complex numbers, or numbers in big-endian order.
+ * @throws InvalidArgumentError if the bytes are not a `.npy` file, or the dtype has no typed array: objects, records,
+ * strings, dates, complex numbers, or big-endian numbers.
  * @example `const weights = fromNpy(await Bun.file("weights.npy").bytes());`
  */
 export declare function fromNpy(file: Uint8Array | ArrayBuffer): Tensor;
 
 /**
- * Writes a Tensor as a `.npy` file of numpy. A Tensor in Fortran's order keeps it.
+ * Serializes a Tensor as a numpy `.npy` file. Fortran order is preserved.
  *
  * @example `await Bun.write("weights.npy", toNpy(tensor));`
  */

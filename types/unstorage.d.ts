@@ -8,7 +8,7 @@ import type { Cache, CacheOptions } from "./cache.js";
  * @example `const options: PlasmidDriverOptions = { name: "pages", capacity: "16MiB" };`
  */
 export interface PlasmidDriverOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. No default. */
+  /** The name of the cache, as for `Cache.open`. Required. */
   name: string;
 }
 
@@ -35,14 +35,14 @@ export declare function plasmidDriver(options: PlasmidDriverOptions): {
   setItem: (
     key: string,
     value: unknown,
-    given?: {
+    setOptions?: {
       ttl?: number;
     },
   ) => void;
   setItemRaw: (
     key: string,
     value: unknown,
-    given?: {
+    setOptions?: {
       ttl?: number;
     },
   ) => void;
