@@ -351,7 +351,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       await page.getByRole("link", { name: "Cluster" }).click();
       const row = page.locator("tr", { hasText: "<i>second</i>" });
       await row.getByText("1 object", { exact: true }).waitFor();
-      await row.getByText(/1.9 MiB in all/).waitFor();
+      await row.getByText(/1.9 MiB total/).waitFor();
       await page.getByText("<b>first</b> (this node)").waitFor();
 
       await page.getByLabel("Ref or published name").fill(String(ref));
