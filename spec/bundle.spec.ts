@@ -39,7 +39,7 @@ test("bundles with several entries, shared chunks and short names run without th
   expect(run([process.execPath, join(out, "deep", "two.js")], env)).toBe("deep-two-ts 5000 2");
 }, 60_000);
 
-test("an error of an installed package shows the code of the program", async () => {
+test("an error from the installed package shows the application's source code", async () => {
   using folder = temporaryFolder("installed");
   const copy = join(folder.path, "node_modules", "plasmid-store");
   copyPackage(copy);

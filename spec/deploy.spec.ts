@@ -10,11 +10,11 @@ import { program } from "../src/cli/program.ts";
 
 const textOf = (file: string) => readFileSync(join(import.meta.dir, "..", "deploy", file), "utf8");
 
-test("a linter finds no fault in the Dockerfile", () => {
+test("a linter finds no problems in the Dockerfile", () => {
   expect(validate(textOf("Dockerfile"))).toEqual([]);
 });
 
-test.skipIf(Bun.which("systemd-analyze") === null)("systemd finds no fault in the unit file", () => {
+test.skipIf(Bun.which("systemd-analyze") === null)("systemd finds no problems in the unit file", () => {
   const folder = mkdtempSync(join(tmpdir(), "plasmid-unit-"));
   try {
     const unit = join(folder, "plasmid.service");
@@ -55,7 +55,7 @@ function clusterOptions(args: string[], env: Record<string, string> = {}): Recor
   return Object.fromEntries([...found].map(([, name, value]) => [name, JSON.parse(value!)]));
 }
 
-test("a linter finds no fault in the Compose file", () => {
+test("a linter finds no problems in the Compose file", () => {
   const quiet = { rules: {}, quiet: true, debug: false, exclude: [] };
   const found = new DCLinter(quiet).lintFiles([join(import.meta.dir, "..", "deploy", "compose.yaml")], false);
   expect(found.flatMap(({ messages }) => messages.map(({ line, message }) => `${line}: ${message}`))).toEqual([]);

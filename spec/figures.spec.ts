@@ -8,13 +8,10 @@ import { temporaryTree } from "./scripts/tree.ts";
 
 const run = publishedRun();
 
-test.each(Object.keys(PAGES))(
-  "the figures in %s are those of the published run: bun perf --readme writes them",
-  page => {
-    const text = readFileSync(join(root, page), "utf8");
-    expect(text).toBe(withFigures(text, PAGES[page]!(run)));
-  },
-);
+test.each(Object.keys(PAGES))("the results in %s match the published run (bun perf --readme writes them)", page => {
+  const text = readFileSync(join(root, page), "utf8");
+  expect(text).toBe(withFigures(text, PAGES[page]!(run)));
+});
 
 test("the published run is one complete run with all repetitions, and includes tasks and the cluster", () => {
   expect(publishBlocker(run)).toBeUndefined();

@@ -40,7 +40,7 @@ test("a setting of the wrong type is not quoted with its password", () => {
   expect(resolve({ password: "secret" })).toThrow("is a table: expected a string");
 });
 
-test("an error about the directory names no part of a password that a URL parser takes for the host", async () => {
+test("an error about the directory URL leaks no part of a password that is parsed as the host", async () => {
   using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: socket => void socket.end() } });
   const url = `redis://:p@127.0.0.1:${listener.port}#rest@directory:6379`;
   await expect(Connection.open({ url })).rejects.toThrow("directory at directory:6379 ");

@@ -49,7 +49,7 @@ describe("this repository", () => {
     expect(systemIncludes(cSources(join(root, "csrc")), layers[1]![0]!)).toEqual([]);
   });
 
-  test("the core prefetches only through platform/prefetch.h, whose calls the compiler keeps", () => {
+  test("the core prefetches only through platform/prefetch.h, whose calls are not optimized away", () => {
     const paths = cSources(join(root, "csrc")).map(({ path }) => path);
     const prefetching = paths.filter(path =>
       readFileSync(join(root, "csrc", path), "utf8").includes("__builtin_prefetch"),
@@ -58,7 +58,7 @@ describe("this repository", () => {
   });
 });
 
-describe("the check of layers in TypeScript", () => {
+describe("the TypeScript layer check", () => {
   const layers: Layers = [["errors"], ["codec", "native"], ["store"], ["index"]];
   const check = (files: Record<string, string>) => violations(typeScriptSources(plant(files)), layers);
 
@@ -94,12 +94,12 @@ describe("the check of layers in TypeScript", () => {
     expect(found).toEqual(["store/s.ts uses index.ts, which is above it"]);
   });
 
-  test("reports an import between folders of the same layer", () => {
+  test("reports an import between directories of the same layer", () => {
     const found = check({ "codec/a.ts": 'import "../native/n.ts";', "native/n.ts": "export {};" });
     expect(found).toEqual(["codec/a.ts uses native/n.ts, which is beside it"]);
   });
 
-  test("reports a cycle inside a folder", () => {
+  test("reports a cycle inside a directory", () => {
     const found = check({
       "codec/a.ts": 'import "./b.ts";',
       "codec/b.ts": 'import "./c.ts";',
@@ -109,7 +109,7 @@ describe("the check of layers in TypeScript", () => {
     expect(found).toEqual(["a cycle: codec/a.ts -> codec/b.ts -> codec/c.ts -> codec/a.ts"]);
   });
 
-  test("allows type imports in a cycle inside a folder", () => {
+  test("allows type imports in a cycle inside a directory", () => {
     const found = check({
       "codec/a.ts": 'import type { B } from "./b.ts";\nexport interface A { b?: B }',
       "codec/b.ts": 'import { type A, a } from "./a.ts";\nexport interface B { a?: A }',
@@ -131,7 +131,7 @@ describe("the check of layers in TypeScript", () => {
   });
 });
 
-describe("the check of layers in C", () => {
+describe("the C layer check", () => {
   const layers = readLayers(
     "1. `include`: the face\n2. `prim`: the system\n3. `heap`, `lock`: two\n4. `segment`: one\n",
   );

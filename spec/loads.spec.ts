@@ -36,7 +36,7 @@ test("a store, its refs and its errors still work after the package is loaded ag
   ]);
 });
 
-test("the errors for stores and refs of another copy of the package name a working solution", async () => {
+test("the errors for stores and refs of another copy of the package suggest a working fix", async () => {
   using folder = temporaryFolder("copy");
   copyPackage(folder.path);
   const copy = join(folder.path, "src");

@@ -9,7 +9,7 @@ import { temporaryFolder } from "./support/program.ts";
 
 const SPACES = " ".repeat(1_000_000);
 
-test("a size or a share with a long run of spaces is refused", () => {
+test("a size or a percentage with a long run of spaces is refused", () => {
   expect(parseSize(`${SPACES}1${SPACES}KiB${SPACES}`)).toBe(1024);
   expect(() => parseSize(`1${SPACES}!`)).toThrow("Not a size");
   const given = collectSettings({ stores: ["main"], "spill-from": `1${SPACES}!` }, undefined, {});

@@ -40,7 +40,7 @@ test("a build for this machine does not also build the cores of all targets", ()
 });
 
 test.skipIf(typeof zig !== "string")(
-  "two builds of the core in different folders are equal",
+  "two builds of the core in different directories are equal",
   async () => {
     using one = temporaryFolder("prebuild");
     using two = temporaryFolder("prebuild-elsewhere");

@@ -50,10 +50,10 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
     ["a capacity above the limit of in-process stores is reduced", "ERR_PLASMID_NO_SPACE"],
   ],
   "spec/store/eviction.spec.ts": [[OTHERS, "neither takes the lock nor waits for it"]],
-  "spec/store/exports.spec.ts": [[OTHERS, "end when the process is killed"]],
+  "spec/store/exports.spec.ts": [[OTHERS, "are released when the process is killed"]],
   "spec/store/fake-timers.spec.ts": [[OTHERS, "a get notices the loss of its socket"]],
   "spec/store/follow.spec.ts": [
-    [OTHERS, "only newer versions from another process", "a program that follows a name ends"],
+    [OTHERS, "only newer versions from another process", "a program that follows a name exits"],
   ],
   "spec/store/full.spec.ts": [
     [OTHERS, "garbage of an idle process", "two synchronous loops", "never returns to its event loop", "each Worker"],
@@ -64,8 +64,15 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
   ],
   "spec/store/name-pins.spec.ts": [[DISK, "a replaced version on disk"]],
   "spec/store/open.spec.ts": [
-    [OTHERS, "processes that open the same name at once", "maxClients is enforced", "last-close", "exit handlers"],
-    [FILE, "all Stores of one name", "hostile files", "a small file system", "a folder on a disk", "a copy of a store"],
+    [OTHERS, "processes that open the same name concurrently", "maxClients is enforced", "last-close", "exit handlers"],
+    [
+      FILE,
+      "all Stores of one name",
+      "hostile files",
+      "a small file system",
+      "a directory on a disk",
+      "a copy of a store",
+    ],
   ],
   "spec/store/promise.spec.ts": [[OTHERS, "the process that promised it"]],
   "spec/store/quota.spec.ts": [
@@ -92,7 +99,7 @@ const TESTS: Readonly<Record<string, readonly (readonly [because: string, ...nam
       OTHERS,
       "the death of an actor",
       "why its actor has ended",
-      "end after their last proxies",
+      "stop when their last proxy is released",
       "space for many actors",
     ],
   ],

@@ -72,13 +72,13 @@ const ROWS: readonly Row[] = [
   },
   {
     test: "spec/store/open.spec.ts",
-    name: "a file or a folder that belongs to another user",
+    name: "a file or a directory that belongs to another user",
     on: ARM,
     because: "the user namespace of the emulation has one user",
   },
   {
     test: "spec/store/folders.spec.ts",
-    name: "the error for another user's folder names the user and the `directory` option",
+    name: "the error for another user's directory names the user and the `directory` option",
     on: ARM,
     because: "the user namespace of the emulation has one user",
   },

@@ -24,7 +24,7 @@ const DAMAGED = "it is damaged or cut off";
 const roundTrip = (bytes: Uint8Array, format?: "stream" | "file") =>
   toArrow(through(fromArrow(bytes), flechette), format);
 
-describe("files of other writers", () => {
+describe("files from other Arrow implementations", () => {
   const long = "a string that does not fit into a view";
   const TYPES = [
     [null, null, null],
@@ -63,7 +63,7 @@ describe("files of other writers", () => {
     ["pyarrow-replaced.arrows", lists],
     ["pyarrow-blocks-lz4.arrows", Array.from({ length: 60_000 }, (_, i) => i % 100)],
     ["polars-lz4.arrow", [long.repeat(9), null, "b"]],
-  ])("%s comes back for apache-arrow", (name, values) => {
+  ])("%s round-trips and is readable by apache-arrow", (name, values) => {
     for (const format of FORMATS)
       expect(columnsOf(arrow.tableFromIPC(roundTrip(fileOf(name), format)))).toEqual([values]);
   });
@@ -84,7 +84,7 @@ describe("files of other writers", () => {
     expect(columnsOf(again)).toEqual([[1], ["a"], [true], [`${2n ** 62n}n`]]);
   });
 
-  test("big-endian data is converted, also where it was stored as it came", () => {
+  test("big-endian data is converted, even if it was stored unconverted", () => {
     const bytes = fileOf("big-endian.arrows");
     expect(columnsOf(fromArrow(bytes))).toEqual([[1, 2, 3]]);
     for (const library of [flechette, arrow])
@@ -110,7 +110,7 @@ describe("a stream", () => {
     expect(() => fromArrow(Buffer.concat([withoutEnd, other]))).toThrow(DAMAGED);
   });
 
-  test("is refused if its strings end after their buffer", () => {
+  test("is refused if its strings extend past their buffer", () => {
     const table = flechette.tableFromArrays({ s: ["abc"] }, { types: { s: flechette.utf8() } });
     const stream = Buffer.from(flechette.tableToIPC(table, {})!);
     stream[stream.indexOf("abc") - 4] = 99;
@@ -249,7 +249,7 @@ test("a table without columns keeps its rows", () => {
   for (const format of FORMATS) expect(arrow.tableFromIPC(roundTrip(bytes, format)).numRows).toBe(5);
 });
 
-test("a dictionary with a value that flechette cannot show is stored and written", () => {
+test("a dictionary with a value that flechette cannot decode is stored and written", () => {
   const table = through(new StoredStream(fileOf("pyarrow-names.arrows")), flechette);
   expect(() => table.getChildAt(3).at(0)).toThrow("BigInt");
   expect(fromArrow(toArrow(table)).getChildAt(3).at(0)).toBe(2n ** 62n);
@@ -266,7 +266,7 @@ test("storing views over a Buffer does not change it", () => {
   expect(bytes).toEqual(before);
 });
 
-test("a type that an older flechette lacks is named", () => {
+test("the error names a type that an older flechette does not support", () => {
   const older = { ...flechette, utf8View: undefined };
   expect(() => through(new StoredStream(fileOf("pyarrow-types.arrows")), older as never)).toThrow(
     "version of @uwdata/flechette has no type utf8View",

@@ -46,7 +46,7 @@ describe("a file is refused for", () => {
   const nullKey = withNulls(column("c", 3, [hex("06"), hex("010203")]), 1);
 
   test.each<[string, Column, string]>([
-    ["offsets that go back", column("u", 2, [null, ints(0, 5, 3), text]), "offset 2 is 3"],
+    ["decreasing offsets", column("u", 2, [null, ints(0, 5, 3), text]), "offset 2 is 3"],
     ["a negative offset", column("z", 2, [null, ints(-1, 1, 3), text]), "offset 0 is -1"],
     ["a large offset", column("U", 2, [null, longs(0, 2 ** 32 + 1, 3), text]), "offset 1 is 4294967297"],
     ["a list beyond its values", column("+l", 2, [null, ints(0, 4, 3)], three), "offset 1 is 4"],
@@ -63,7 +63,7 @@ describe("a file is refused for", () => {
     ["a union beyond its values", dense("0505", ints(0, 3)), "offset 3"],
     ["a union out of order", dense("0505", ints(1, 0)), "offset 0"],
     ["a repeated type id", column("+us:1,1", 1, [hex("01")], three, three), "distinct"],
-    ["runs that go back", runs(4, 3, 2, 4), "run 1 ends at 2"],
+    ["decreasing run ends", runs(4, 3, 2, 4), "run 1 ends at 2"],
     ["runs that end early", runs(4, 1, 3), "cover 3 of 4"],
     ["runs without values", runs(4, 1, 2, 3, 4), "lacks its end or its value"],
     ["nulls beside those of its runs", withNulls(runs(4, 4), 1), "cut off"],
@@ -71,12 +71,12 @@ describe("a file is refused for", () => {
     ["too many nulls in a fixed-size list", column("+w:3", 1, [null], withNulls(nullKey, 9)), "declares 9 nulls"],
     ["a null key", column("+m", 1, [null, ints(0, 3)], column("+s", 3, [null], nullKey, three)), "null key"],
     ["an impossible precision", column("d:10,0,32", 1, [null, ints(1)]), "cannot have 10 digits"],
-    ["a nested fault", column("+s", 2, [null], column("u", 2, [null, ints(0, 5, 3), text])), "offset 2 is 3"],
+    ["an invalid nested column", column("+s", 2, [null], column("u", 2, [null, ints(0, 5, 3), text])), "offset 2 is 3"],
   ])("%s", (_, damaged, message) => {
     expect(() => fromArrow(streamOf(damaged))).toThrow(message);
   });
 
-  test("an index of a value that only a later delta brings", () => {
+  test("an index into dictionary values that only arrive in a later delta", () => {
     const [field, array] = encoded(column("i", 1, [null, ints(3)]), three);
     const stream = streamOf([field, { ...array, dictionary: [three[1], three[1]] }]);
     const marker = Buffer.from(ints(CONTINUATION).buffer);
@@ -100,7 +100,7 @@ test("the entries of a map are written as not nullable, which pyarrow requires",
 });
 
 test.each(["types.arrows", "deltas.arrows", "types-lz4.arrow"])(
-  "pyarrow-%s with a changed byte is refused or whole",
+  "pyarrow-%s with a changed byte is refused or round-trips",
   name => {
     const bytes = fileOf(`pyarrow-${name}`);
     let accepted = 0;

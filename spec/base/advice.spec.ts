@@ -11,7 +11,7 @@ test("each audience gets its own advice", () => {
   );
 });
 
-test("the advice is adapted in an error that was rebuilt from its code, or that quotes its cause", () => {
+test("the advice is also adapted for an error that was rebuilt from its code or quotes its cause", () => {
   const rebuilt = Object.assign(new Error(error.message), { code: error.code });
   expect(messageFor(rebuilt, "cli")).toEndWith(cli);
   expect(messageFor(new Error(`failed: ${error.message}`, { cause: error }), "cli")).toEndWith(cli);

@@ -16,7 +16,7 @@ test("work that settles in time decides the result, and leaves no timer or liste
   expect(getEventListeners(options.signal, "abort")).toEqual([]);
 });
 
-test("a timeout gives undefined, or the outcome of onTimeout", async () => {
+test("a timeout resolves to undefined, or the outcome of onTimeout", async () => {
   expect(await race(never, { timeoutMs: -1 })).toBeUndefined();
   expect(await race(never, { timeoutMs: 1, onTimeout: () => "late" })).toBe("late");
   const onTimeout = () => {
@@ -34,7 +34,7 @@ test("a timeout beyond the range of timers means no limit", async () => {
   ).toBe("done");
 });
 
-test("an abort gives the signal's reason, or the outcome of onAbort", async () => {
+test("an abort rejects with the signal's reason, or settles with the outcome of onAbort", async () => {
   const controller = new AbortController();
   const { signal } = controller;
   const waiting = race(never, { signal });

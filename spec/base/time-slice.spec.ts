@@ -3,7 +3,7 @@ import { useClock } from "../../src/base/clock.ts";
 import { TimeSlice } from "../../src/base/time-slice.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 
-test("a slice is over after its length, and yielding starts a new one", async () => {
+test("a time slice expires after its duration, and yielding starts a new one", async () => {
   const clock = new SimulatedClock();
   using _ = useClock(clock);
   const slice = new TimeSlice(10);

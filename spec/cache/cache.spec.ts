@@ -32,7 +32,7 @@ describe("values", () => {
     expect(cache.entry("key")).toBeUndefined();
   });
 
-  test("keys() lists each key once, also if the loop sets it again", () => {
+  test("keys() lists each key once, even if the loop sets it again", () => {
     const cache = freshCache<number>();
     for (let i = 0; i < 3000; i++) cache.set(`${i}`, 0);
     let count = 0;
@@ -65,7 +65,7 @@ describe("values", () => {
     expect(cache.get("rows")!.rows[99_999]).toBe(8);
   });
 
-  test("any text is a valid key: empty, long, or with surrogates, slashes and dots", () => {
+  test("any string is a valid key: empty, long, or with surrogates, slashes and dots", () => {
     const cache = freshCache<string>();
     const keys = [
       "",
@@ -120,7 +120,7 @@ describe("expiry", () => {
     expect(cache.remainingTtl("missing")).toBeUndefined();
   });
 
-  test("expire() makes a value stale at once", () => {
+  test("expire() makes a value stale immediately", () => {
     const cache = freshCache<number>({ ttl: "1m", grace: "1m" });
     cache.set("key", 1);
     cache.set("none", 1, { grace: 0 });
@@ -156,7 +156,7 @@ describe("expiry", () => {
     }
   });
 
-  test("jitter shortens a ttl by at most the given share", () => {
+  test("jitter shortens a ttl by at most the given fraction", () => {
     const cache = freshCache<number>({ ttl: 1_000_000, jitter: 0.5 });
     const left = Array.from({ length: 50 }, () => {
       cache.set("key", 1);
@@ -170,7 +170,7 @@ describe("expiry", () => {
 });
 
 describe("deletion", () => {
-  test("frees the space of a large array at once", () => {
+  test("frees the space of a large array immediately", () => {
     const cache = freshCache();
     cache.set("key", new Uint8Array(5_000_000));
     expect(cache.delete("key")).toBe(true);
@@ -204,7 +204,7 @@ describe("deletion", () => {
     expect(other.get("b")).toBe(4);
   });
 
-  test("of many keys, tags and namespaces leaves all other values", async () => {
+  test("of many keys, tags and namespaces leaves all other values intact", async () => {
     const cache = freshCache<number>();
     const spaces = Array.from({ length: 100 }, (_, i) => cache.namespace(`${i}`));
     for (const space of spaces) await space.getOrSet("key", () => 1);
@@ -272,19 +272,19 @@ describe("shared values", () => {
     expect(cache.get("again")!.url.href).toBe(made.url.href);
   });
 
-  test("may have more members than a call has arguments", () => {
+  test("may have more members than the argument limit of a call", () => {
     const members = new Set<number>();
     for (let i = 0; i < 1_200_000; i++) members.add(i);
     expect(Object.isFrozen(deepFreeze(members))).toBe(true);
   });
 
-  test("leave the object of the function writable if they are not stored", async () => {
+  test("do not freeze the function's own object if they are not stored", async () => {
     const own = { list: [1] };
     const value = await freshCache<typeof own>({ decoded: "shared", ttl: 0 }).getOrSet("key", () => own);
     expect([Object.isFrozen(value.list), Object.isFrozen(own.list)]).toEqual([true, false]);
   });
 
-  test("are the same object for each call of namespace(), also after another namespace was cleared", () => {
+  test("are the same object for each call of namespace(), even after another namespace was cleared", () => {
     const cache = freshCache<{ n: number }>({ decoded: "shared", decodedBytes: 10_000 });
     const spaces = ["a", "b"].map(name => () => cache.namespace(name));
     for (const space of [() => cache, ...spaces]) space().set("key", { n: 1 });
@@ -300,7 +300,7 @@ describe("shared values", () => {
     expect(spaces[1]!().get("key")).not.toBe(values[1]);
   });
 
-  test("count with their arrays against decodedBytes", () => {
+  test("count toward decodedBytes, including their arrays", () => {
     const cache = freshCache<Uint8Array>({ decoded: "shared", decodedBytes: 250_000 });
     const [first] = ["a", "b", "c", "d"].map(key => cache.set(key, new Uint8Array(100_000)) && cache.get(key));
     expect(cache.get("d")).toBe(cache.get("d")!);
@@ -371,7 +371,7 @@ test("invalid arguments cause errors that name them", async () => {
   expect(() => Cache.destroy("nothing", { directory })).toThrow(StoreNotFoundError);
 });
 
-test("open() warns of tags, which are only for calls", () => {
+test("open() warns about the tags option, which only applies to individual calls", () => {
   using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
   freshCache({ tags: ["users"] } as CacheOptions);
   expect(warn.mock.calls[0]?.[0]).toContain('ignores the option "tags"');

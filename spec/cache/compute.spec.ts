@@ -117,7 +117,7 @@ describe("a missing value", () => {
     await expect(waiting).rejects.toThrow("no");
   });
 
-  test("rejects with the error of its function, also if the cache was closed meanwhile", async () => {
+  test("rejects with the error of its function, even if the cache was closed meanwhile", async () => {
     const cache = freshCache<number>();
     const compute = () => {
       cache.close();
@@ -303,7 +303,7 @@ describe("limits", () => {
     await expect(endless).rejects.toThrow("Use a longer hardTimeout");
   });
 
-  test("hardTimeout also ends the wait for the function of an earlier caller without one", async () => {
+  test("hardTimeout also applies when joining a computation that was started without one", async () => {
     const cache = freshCache<number>();
     const { promise, resolve } = Promise.withResolvers<number>();
     const patient = cache.getOrSet("key", () => promise);
@@ -314,7 +314,7 @@ describe("limits", () => {
     expect(await patient).toBe(7);
   });
 
-  test("hardTimeout also ends the wait for another thread's function", async () => {
+  test("hardTimeout also applies when waiting for another thread's computation", async () => {
     const cache = freshCache<number>();
     const first = new AbortController();
     const slow = cache.getOrSet("key", () => never, { signal: first.signal });
@@ -396,7 +396,7 @@ describe("a stale value", () => {
     }
   });
 
-  test("is not returned if the function finishes at once", async () => {
+  test("is not returned if the function finishes immediately", async () => {
     const cache = await staleCache();
     expect(await cache.getOrSet("key", async () => 2)).toBe(2);
   });

@@ -48,7 +48,7 @@ describe("errors", () => {
     expect(cache.stats().total).toMatchObject({ runs: 1, errors: 1 });
   });
 
-  test("a thrown object that is no error keeps what can be stored", async () => {
+  test("a thrown non-error object keeps its storable properties", async () => {
     const cache = freshCache({ errorTtl: "1h" });
     const get = () => cache.getOrSet("key", () => Promise.reject({ status: 404, retry() {} })).catch(error => error);
     await get();
@@ -75,7 +75,7 @@ describe("errors", () => {
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/"key".* Error: down/), expect.anything()]]);
   });
 
-  test("unstorage warns once of values without space", () => {
+  test("unstorage warns once about values that do not fit", () => {
     const warn = spyOnWarnings();
     const driver = plasmidDriver({ name: freshName(), capacity: "1MiB", directory });
     for (const key of ["a", "b"]) driver.setItemRaw(key, new Uint8Array(2 << 20));
@@ -84,7 +84,7 @@ describe("errors", () => {
   });
 });
 
-describe("a value is captured when it is handed over", () => {
+describe("a value is snapshotted when it is passed to the cache", () => {
   const IDS = [1, 2, 3];
 
   for (const bytes of [10, 100_000]) {
@@ -99,14 +99,14 @@ describe("a value is captured when it is handed over", () => {
     });
   }
 
-  test("callers that share a value without space get it as it was returned", async () => {
+  test("callers that share a value that does not fit get it as the function returned it", async () => {
     const cache = freshCache<Uint8Array>({ capacity: "1MiB" });
     const scratch = new Uint8Array(2 << 20);
     const values = await Promise.all([...IDS, ...IDS].map(id => cache.getOrSet(`${id}`, () => scratch.fill(id))));
     expect(values.map(value => value[0])).toEqual([...IDS, ...IDS]);
   });
 
-  test("the adapters store values at the call, also without await", async () => {
+  test("the adapters snapshot values at call time, even without await", async () => {
     const keyv = new KeyvPlasmid({ name: freshName(), capacity: "4MiB", directory });
     const driver = plasmidDriver({ name: freshName(), capacity: "4MiB", directory });
     const scratch = new Uint8Array(100_000);

@@ -18,7 +18,7 @@ const job = (run: () => Promise<unknown>, arrived: () => Outcome | undefined): C
   onWait: () => {},
 });
 
-test.each([1, 2])("a thread that finds a value at look %i returns it without computing", async look => {
+test.each([1, 2])("a thread that finds a value on lookup %i returns it without computing", async look => {
   const store = freshStore();
   const [owner, waiter] = [store, sameStore(store)].map(({ internals: { structures } }) => {
     const structure = structures.open(StructureKind.cache, "computing", { bytes: claimBytes(), stays: true })!;

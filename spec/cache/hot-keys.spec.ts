@@ -13,7 +13,7 @@ function readOften<T>(read: () => T): T[] {
   return Array.from({ length: READS }, read);
 }
 
-test("each read of a hot key has a value of its own", () => {
+test("each read of a hot key returns a separate copy", () => {
   const cache = freshCache<{ users: { tags: string[] }[] }>();
   const page = { users: [{ tags: ["a"] }, { tags: [] }] };
   cache.set("page", page);
@@ -25,7 +25,7 @@ test("each read of a hot key has a value of its own", () => {
   }
 });
 
-test("a hot key follows changes by another cache object at once", () => {
+test("a hot key follows changes by another cache object immediately", () => {
   const cache = freshCache<{ n: number }>();
   const other = sameCache<{ n: number }>(cache);
   const changes: [change: () => unknown, expected: { n: number } | undefined][] = [
@@ -43,7 +43,7 @@ test("a hot key follows changes by another cache object at once", () => {
   }
 });
 
-test("a value that is no plain tree is decoded each time", () => {
+test("a value that is not a plain tree is decoded each time", () => {
   const part = { a: 1 };
   const holed: number[] = [];
   holed[2] = 1;

@@ -56,7 +56,7 @@ class User {
 }
 
 test(
-  `no deleted value returns and no key stays without a value while processes are killed for ${SECONDS} s`,
+  `deleted values never reappear and no key gets stuck while processes are killed for ${SECONDS} s`,
   async () => {
     const seed = SEED % 100_000;
     const random = randomFrom(seed);

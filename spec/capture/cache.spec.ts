@@ -67,7 +67,7 @@ test("a changed file is rewritten again despite the cache, and damaged cache fil
   expect([await run(), await run()]).toEqual(["6", "6"]);
 });
 
-test("a cache folder that other users could change is not used", () => {
+test("a cache directory that other users could change is not used", () => {
   using folder = temporaryFolder("capture-cache");
   const own = join(folder.path, "own");
   const cache = new Cache([own]);
@@ -84,7 +84,7 @@ test("a cache folder that other users could change is not used", () => {
   expect(String(new Cache([join(folder.path, "file", "below"), own]).read("a"))).toBe("1");
 });
 
-test("a later start knows the unchanged files and their rewritten text", () => {
+test("a later start reuses the rewritten source of unchanged files", () => {
   using folder = temporaryFolder("capture-cache");
   const [changed, same] = ["changed.ts", "same.ts"].map(name => join(folder.path, name));
   const load = () => started(new Cache([join(folder.path, "cache")]));
@@ -142,7 +142,7 @@ test("a program's log is compacted when it has many blocks, and is read up to th
   for (const _ of ["damaged", "in order"]) expect(read()).toEqual([added, ...files.slice(1)]);
 });
 
-test("a cache without a folder accepts writes and returns nothing", () => {
+test("a cache without a directory accepts writes and returns nothing", () => {
   const cache = new Cache([]);
   cache.write("a", Buffer.from("1"));
   cache.append("a", Buffer.from("1"));

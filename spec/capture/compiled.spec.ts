@@ -12,7 +12,7 @@ const k = [a]; // a list
 export const f = () => /* now */ k.map(String);
 `;
 
-test("a module that the compiler would not change is marked as compiled, and its code keeps its position", () => {
+test("a module that the transpiler would not change is marked as compiled, and its code keeps its position", () => {
   const [mark, ...lines] = markAsTranspiled(MODULE, "/module.js")!.split("\n");
   expect(mark).toBe("// @bun");
   const expected = [
@@ -28,7 +28,7 @@ test("a module that the compiler would not change is marked as compiled, and its
   expect(lines.length).toBe(7);
 });
 
-test("a module that the compiler changes is not marked as compiled", () => {
+test("a module that the transpiler changes is not marked as compiled", () => {
   expect(markAsTranspiled(MODULE, "/module.ts")).toBeNull();
   const changed = [
     "console.log(k);",

@@ -28,7 +28,7 @@ describe("rewrite", () => {
       "const a = 1; run(x => x + a);",
       "const a = 1; run($plasmidCapture(x => x + a, () => ({ a })));",
     ],
-    ["a function that is called at once stays unchanged", "const a = 1; (() => a)();", "const a = 1; (() => a)();"],
+    ["an immediately invoked function stays unchanged", "const a = 1; (() => a)();", "const a = 1; (() => a)();"],
     [
       "a function declaration is captured at the start of its block",
       "const a = 1; { g(); function g() { return a + g.length } }",
@@ -90,7 +90,7 @@ describe("rewrite", () => {
       "const a = 1; run($plasmidCapture(() => a, () => ({ a }))); run(text => eval(text));",
     ],
     [
-      "a statement that ends with its line still ends there",
+      "automatic semicolon insertion still ends a statement at its line",
       "const a = new Set();\nconst f = () => { a }\n[1].map(x => x)",
       'const a = new Set();\nconst f = $plasmidNamed({ "f": () => { a } }, "f", () => ({ a }));\n[1].map(x => x)',
     ],

@@ -143,7 +143,7 @@ test("a damaged record of the imports is replaced and does no harm", async () =>
   }
 });
 
-test("a file can replace a folder that contained modules", async () => {
+test("a file can replace a directory that contained modules", async () => {
   using folder = temporaryFolder("capture-start");
   const below = MAIN.replace("./f.js", "./f/f.ts");
   const { run, write } = project(folder.path, { "main.ts": below, "f/f.ts": F });
@@ -167,7 +167,7 @@ test("a module that is marked as compiled imports the changed and new modules of
   for (const _ of ["new", "from the cache"]) expect((await run())[1]).toBe("3");
 });
 
-test("text that is not ASCII stays as it is, from the cache and in a module that is loaded again", async () => {
+test("non-ASCII text is preserved, both from the cache and in a reloaded module", async () => {
   using folder = temporaryFolder("capture-start");
   const { run } = project(folder.path, {
     "main.ts": `import { sent } from "tools";

@@ -52,7 +52,7 @@ test("messages of any size arrive in the order in which they were sent", async (
   expect(channel.length).toBe(0);
 });
 
-test("a message keeps the objects that it refers to", async () => {
+test("a message keeps the objects that it refers to alive", async () => {
   const store = freshStore({ capacity: "4MiB" });
   using channel = Channel.open<{ ref: ObjectRef<string> }>(store, "refs");
   await channel.send({ ref: store.put("kept") });
@@ -100,7 +100,7 @@ test("each message of a queue goes to one receiver, in order", async () => {
   expect(channels[0]!.receivers).toBe(0);
 });
 
-test("a loop that ends leaves the other messages in the channel", async () => {
+test("exiting a loop leaves the remaining messages in the channel", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs");
   await channel.sendMany(numbers(0, 100));
   expect(await take(channel, 3)).toEqual([0, 1, 2]);
@@ -113,7 +113,7 @@ test("a loop that ends leaves the other messages in the channel", async () => {
   expect(await rest(channel)).toEqual(numbers(7, 100));
 });
 
-test("senders wait for free places in the order of their arrival", async () => {
+test("senders wait for capacity in FIFO order", async () => {
   const store = freshStore();
   const channels = numbers(0, 4).map(() => Channel.open<number>(sameStore(store), "jobs", { capacity: 1 }));
   await channels[0]!.send(0);
@@ -129,7 +129,7 @@ test("senders wait for free places in the order of their arrival", async () => {
   await Promise.all(sending);
 });
 
-test("a wait for a free place ends at its timeout, with its signal, or with the channel", async () => {
+test("a wait for capacity stops on timeout, on abort, or when the channel ends", async () => {
   const store = freshStore();
   using channel = Channel.open<number>(store, "jobs", { capacity: 2 });
   using other = Channel.open<number>(sameStore(store), "jobs");
@@ -148,7 +148,7 @@ test("a wait for a free place ends at its timeout, with its signal, or with the 
   expect(await Array.fromAsync(channel)).toEqual([7, 8]);
 });
 
-test("timers still run while a loop always finds messages or free places", async () => {
+test("timers still fire while a loop never has to wait for messages or capacity", async () => {
   const store = freshStore();
   using latest = Channel.open<number>(store, "latest", { capacity: 4, overflow: "drop-oldest" });
   using jobs = Channel.open<number>(store, "jobs");
@@ -185,7 +185,7 @@ test("an end() that nobody awaits causes no unhandled rejection", async () => {
   expect(unhandled).toEqual([]);
 });
 
-test("an end() that waits behind messages takes effect when its sender closes", async () => {
+test("an end() queued after pending messages takes effect when its sender closes", async () => {
   const store = freshStore();
   const sender = Channel.open<number>(store, "jobs", { capacity: 1 });
   const sending = sender.sendMany([1, 2]);
@@ -196,7 +196,7 @@ test("an end() that waits behind messages takes effect when its sender closes", 
   expect(await Array.fromAsync(receiver)).toEqual([1]);
 });
 
-test("a list longer than the capacity is sent as places become free, and the end follows it", async () => {
+test("a list longer than the capacity is sent as room becomes available, and end() takes effect after it", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs", { capacity: 7 });
   const sending = [channel.sendMany(numbers(0, 500)), channel.send(500), channel.end(), channel.end()];
   await expect(channel.send(501)).rejects.toThrow(ChannelEndedError);
@@ -217,7 +217,7 @@ test("a full channel drops the oldest messages or refuses new ones, depending on
   expect(await rest(strict)).toEqual([1, 2]);
 });
 
-test("a fanout channel gives each message to all receivers that are present", async () => {
+test("a fanout channel delivers each message to all current receivers", async () => {
   const store = freshStore();
   using channel = Channel.open<unknown>(store, "news", { mode: "fanout", capacity: 4 });
   using other = Channel.open<unknown>(sameStore(store), "news");
@@ -266,7 +266,7 @@ test("a job cannot be finished after its loop has ended", async () => {
   expect([job!.value, job!.done(), channel.length]).toEqual(["once", false, 1]);
 });
 
-test("each() handles several messages at a time and repeats those that fail", async () => {
+test("each() handles several messages concurrently and retries those that fail", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs");
   await channel.sendMany(numbers(0, 20));
   channel.end();
@@ -286,7 +286,7 @@ test("each() handles several messages at a time and repeats those that fail", as
   expect([most, failures.length, channel.length]).toEqual([4, 8, 0]);
 });
 
-test("each() ends after the running work when its signal aborts, and rejects with the error of onError", async () => {
+test("each() finishes running handlers when its signal aborts, and rejects with the error of onError", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs");
   await channel.sendMany([1, 2, 3]);
   const controller = new AbortController();
@@ -341,7 +341,7 @@ test("a retried job of a fanout channel returns although the channel is never em
   expect(count).toBeLessThan(10);
 });
 
-test("a retried job of a fanout channel ends with its receiver", async () => {
+test("a retried job of a fanout channel is dropped when its receiver closes", async () => {
   using channel = Channel.open<number>(freshStore(), "news", { mode: "fanout" });
   let attempts = 0;
   const work = () => {
@@ -482,7 +482,7 @@ function withoutSpace(options?: ChannelOptions) {
   return { store, channel, large: large!, small: small!, text: "x".repeat(10_000) };
 }
 
-test("a large message that follows a small one in a full store is sent in its turn", async () => {
+test("a large message that follows a small one in a full store is sent in order", async () => {
   const { store, channel, large, small, text } = withoutSpace();
   const sent = [text, new Uint8Array(300_000), "last"];
   const sending = channel.sendMany(sent);
@@ -560,7 +560,7 @@ test("a message that fails repeatedly delays neither other messages nor the end 
   }
 });
 
-test("a receiver without a loop ends at a garbage collection, unless a job or a pending read needs it", async () => {
+test("a receiver without a loop is garbage-collected, unless a job or a pending read needs it", async () => {
   const store = freshStore();
   using channel = Channel.open<number>(store, "jobs");
   using other = Channel.open<number>(store, "other");
@@ -610,7 +610,7 @@ test("small messages that share an object on disk are restored", async () => {
   expect(await Array.fromAsync(channel)).toEqual(lines);
 });
 
-test("the drop of a message that fans out does not take a new one along while a message is restored", async () => {
+test("dropping the oldest fanout message while a message is restored does not also drop a new one", async () => {
   const store = freshStore({ capacity: "1MiB", spill: spillFolder() });
   using channel = Channel.open<string>(store, "lines", { mode: "fanout", overflow: "drop-oldest", capacity: 1500 });
   const lines = Array.from({ length: 1501 }, (_, i) => `${i}`.padEnd(1000, "."));
@@ -641,7 +641,7 @@ test("an object that small messages share stays until the last of them is done",
   expect(shared()).toEqual([]);
 });
 
-test("small messages go one by one into a store that has no space for more", async () => {
+test("small messages are stored individually if the store has no space for a batch", async () => {
   const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
   using channel = Channel.open<string>(store, "lines");
   const fill: ObjectRef[] = [];

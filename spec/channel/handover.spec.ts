@@ -38,7 +38,7 @@ describe.each([
   test.each([
     ["channel", { capacity: 2 }, "16MiB"],
     ["store", {}, "1MiB"],
-  ])("are captured by send and sendMany in a full %s", async (_, options, capacity) => {
+  ])("are snapshotted by send and sendMany in a full %s", async (_, options, capacity) => {
     using channel = Channel.open<Message>(freshStore({ capacity }), "jobs", options);
     const given = messages(24);
     const [first, second] = [given.slice(0, 10), given.slice(10, 20)];
@@ -95,7 +95,7 @@ test("a large fanout message stays until its last receiver is done or has left i
   expect(messageObjects(store)).toEqual([]);
 });
 
-test("a fanout receiver retries a large message as it was sent while the table of objects is full", async () => {
+test("a fanout receiver retries a large message as it was sent while the object table is full", async () => {
   const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
   using channel = Channel.open<Message>(store, "news", { mode: "fanout" });
   await using jobs = channel.leased();

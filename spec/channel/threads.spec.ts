@@ -30,7 +30,7 @@ test("a Worker receives messages, and its leases end when it ends", async () => 
   expect(await Array.fromAsync(channel)).toEqual([1, 3]);
 });
 
-test("a waiting receiver gets the messages of a killed receiver at once", async () => {
+test("a waiting receiver gets the messages of a killed receiver immediately", async () => {
   const store = freshStore();
   using channel = Channel.open<number>(store, "jobs");
   const child = startProcess(leaseEven, MODULE, directory, store.name);

@@ -30,7 +30,7 @@ test("the server's warnings and log show control characters as escapes", async (
   expect(log).toContain(`warned ${ESCAPED}`);
 });
 
-test("a reply from another program's socket is reported without a stack", async () => {
+test("a reply from another program's socket is reported without a stack trace", async () => {
   using folder = temporaryFolder("socket");
   const unix = join(folder.path, "other.sock");
   using _ = Bun.serve({ unix, fetch: () => new Response(ESCAPES) });

@@ -27,7 +27,7 @@ function getter() {
   };
 }
 
-test("get -o converts a value to the format of the extension", async () => {
+test("get -o converts a value to the format that the file extension implies", async () => {
   const get = getter();
   for (const [array, file] of [
     [Float32Array.of(1, 2), "v.npy"],
@@ -75,7 +75,7 @@ test("get -o leaves the contents of files unchanged", async () => {
   }
 }, 30_000);
 
-test("get -o writes no file in another format than its extension", async () => {
+test("get -o refuses to write a format that does not match the file extension", async () => {
   const get = getter();
   for (const [value, extension] of [
     [table, ".parquet"],

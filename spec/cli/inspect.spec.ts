@@ -42,7 +42,7 @@ test("inspect limits its output for a huge file", () => {
   expect(out).toContain("… and more: --lines 500");
 });
 
-test("inspect reports a damaged file, a missing file and a wrong call by exit code and message", () => {
+test("inspect reports a damaged file, a missing file and a usage error with an exit code and message", () => {
   using folder = temporaryFolder("inspect");
   const file = join(folder.path, "bad");
   writeFileSync(file, encode({ a: [1, 2, 3] }).subarray(0, 5));
@@ -72,7 +72,7 @@ test("inspect reports a damaged file, a missing file and a wrong call by exit co
   }
 });
 
-test("the program and its commands print their help, and the program prints its version", () => {
+test("the CLI and its commands print their help, and the CLI prints its version", () => {
   for (const args of [["--help"], ["inspect", "--help"]]) {
     const { code, out, err } = plasmid(...args);
     expect([code, err]).toEqual([0, ""]);

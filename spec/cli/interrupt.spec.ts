@@ -120,7 +120,7 @@ describe.each(["SIGINT", "SIGTERM"] as const)("%s leaves nothing behind when it 
 });
 
 test.if(Bun.which("setsid") !== null && Bun.which("bash") !== null)(
-  "Ctrl-C also ends the script that runs the program",
+  "Ctrl-C also ends the script that runs the command",
   async () => {
     const store = freshStore();
     const program = `${process.execPath} ${join(root, "src/cli/main.ts")}`;

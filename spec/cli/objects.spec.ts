@@ -76,7 +76,7 @@ test("commands that change objects print a line of JSON for each object", async 
   expect(await lines("destroy", from.name, to.name, "--json")).toEqual([{ name: from.name }, { name: to.name }]);
 });
 
-test("put and load refuse a folder and name it", async () => {
+test("put and load refuse a directory and name it", async () => {
   const store = freshStore();
   for (const args of [
     ["put", "x", directory, "--store", store.name],
@@ -99,7 +99,7 @@ test("get appends its output to a file that its shell has already written to", a
   }
 });
 
-test("put replaces an object, pins it or creates a store only with the option for it", async () => {
+test("put replaces an object, pins it or creates a store only if the matching flag is given", async () => {
   using folder = temporaryFolder("put");
   const file = join(folder.path, "bytes");
   const bytes = crypto.getRandomValues(new Uint8Array(60_000));
@@ -166,7 +166,7 @@ test("get works without the classes of a value and names the possible output for
   expect(await blob.text()).toBe("text");
 });
 
-test("a file in another format than its option says is refused with the reason", async () => {
+test("a file that does not match the given format is refused with the reason", async () => {
   const { name } = freshStore();
   const refused = async (form: string, input: string | Uint8Array) => {
     const { code, err } = await run(["put", "x", form, "--store", name], input);
@@ -186,7 +186,7 @@ test("a file in another format than its option says is refused with the reason",
   );
 });
 
-test("text and JSON are read equally with any line ends, a byte order mark or UTF-16", async () => {
+test("text and JSON are read the same with any line endings, a byte order mark or UTF-16", async () => {
   const store = freshStore();
   const json = '{\n  "name": "é"\n}\n';
   const saved: Record<string, Uint8Array> = {
@@ -244,7 +244,7 @@ test("ls, pin, touch, holders, stat and rm show and change the objects of a stor
   expect(store.contains(big)).toBe(false);
 });
 
-test("watch prints new objects, and wait ends when all of its names exist", async () => {
+test("watch prints new objects, and wait exits once all of its names exist", async () => {
   const store = freshStore();
   const at = ["--store", store.name];
   const watching = start(["watch", store.name, "--kind", "seal", "--existing", "--json"]);
@@ -319,7 +319,7 @@ test("put --create leaves no store behind if it fails", async () => {
   }
 });
 
-test("unpin with the text of an exported ref removes only the pin of that text", async () => {
+test("unpin with an exported ref string removes only that export's pin", async () => {
   const store = freshStore();
   const ref = store.put("kept", { name: "kept", pin: true });
   const args = ["unpin", ref.export({ ttlMs: 60_000 }), "--store", store.name];

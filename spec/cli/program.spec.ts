@@ -77,7 +77,7 @@ test("the options of a store may precede the command", async () => {
   expect((await run(["--store", store.name])).code).toBe(2);
 });
 
-test("no advice in the errors of commands and HTTP requests names a function of the package", async () => {
+test("advice in CLI and HTTP errors never names a function of the JavaScript API", async () => {
   // Only programs get these errors; commands and requests never do.
   const { CLOSED: _, SUBSCRIPTIONS_FULL: __, ...codes } = ERROR_CODES;
   for (const code of Object.values(codes)) {
@@ -104,7 +104,7 @@ test("bench prints its measurements and removes its store", async () => {
   expect(await output(["ls", "--stores"])).not.toContain("bench-");
 });
 
-test("the commands about whole stores take --store, too, and destroy ignores PLASMID_STORE", async () => {
+test("store-level commands also accept --store, and destroy ignores PLASMID_STORE", async () => {
   using folder = temporaryFolder("store-option");
   const file = join(folder.path, "saved");
   const [store, other] = [freshStore(), freshStore()];

@@ -73,7 +73,7 @@ test("ping checks the token against a server on TCP", async () => {
   });
 });
 
-test("serve reads options from the command line, variables and a file, and --print-config shows each source", async () => {
+test("serve reads options from flags, the environment and a file, and --print-config shows each source", async () => {
   using folder = temporaryFolder("config");
   const file = join(folder.path, "plasmid.toml");
   writeFileSync(file, 'stores = ["a", "b"]\ncapacity = "2MiB"\nlog = "json"\n');
@@ -124,7 +124,7 @@ test("serve refuses a --socket path that is another kind of file, and keeps the 
   expect(readFileSync(notes, "utf8")).toBe("mine");
 });
 
-test("a server keeps running after the reader of its log has gone", async () => {
+test("a server keeps running after the reader of its log has exited", async () => {
   const server = start(["serve", freshStore().name]);
   servers.push(server);
   const reader = server.stderr.getReader();

@@ -33,7 +33,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  test("goes to one of several creators, is no name of an object, and ends with its actor", async () => {
+  test("goes to one of several creators, is not an object name, and is released with its actor", async () => {
     await a.store.putAsync("object", { name: "raced", pin: true, anywhere: true });
     const attempts = [];
     for (const [i, node] of [a, b, a, b].entries()) {
@@ -50,7 +50,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await using _again = await Counter.create({ name: "raced" });
   }, 60_000);
 
-  test("is free when its node counts as dead, and stays with the new actor when that node returns", async () => {
+  test("is released when its node is declared dead, and stays with the new actor when that node returns", async () => {
     await enter(b);
     const old = await Counter.create({ name: "contested", args: [1] });
     await Counter.create({ name: "kept", args: [3] });
@@ -72,7 +72,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     expect([await valueOn(b, "contested"), await valueOn(b, "kept"), await valueOn(a, "kept")]).toEqual([2, 3, 3]);
   }, 60_000);
 
-  test("ends with the server of its node", async () => {
+  test("is released when its node's server stops", async () => {
     await enter(b);
     await Counter.create({ name: "mortal", detached: true });
     await b.kill();

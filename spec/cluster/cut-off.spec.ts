@@ -19,7 +19,7 @@ import {
 
 const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
-describe.skipIf(withoutDirectory)("a node that was cut off until it counted as dead", () => {
+describe.skipIf(withoutDirectory)("a node that was partitioned until it was declared dead", () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     cluster = await TestCluster.start(3, SMALL_STORE, { isSeparated: true, timeouts });

@@ -20,7 +20,7 @@ test("a call to a server that does not answer fails with the reason", async () =
   await expect(asked).rejects.toThrow(`The server on ${socket} does not answer`);
 });
 
-test("the waiting time of a request extends its timeout, and its signal ends the wait", async () => {
+test("a request's wait time extends its timeout, and its signal aborts the wait", async () => {
   using folder = new TestFolder();
   const socket = join(folder.path, "s");
   using _ = silentServer(socket);

@@ -32,7 +32,7 @@ afterEach(() => {
 const refusal = (status: number, code: string) => Response.json({ error: { code, message: "no" } }, { status });
 const wait = (options = {}) => node.get("rows", { anywhere: true, ...options }).catch(error => error);
 
-test("a wait for a name lasts longer than one request may", async () => {
+test("a wait for a name can outlast the time limit of a single request", async () => {
   const ref = node.store.put(7);
   answers = [refusal(404, "ERR_PLASMID_TIMED_OUT"), Response.json({ ref: String(ref) })];
   expect(await wait()).toBe(7);
@@ -51,7 +51,7 @@ test("a wait for a name ends with a NodeUnavailableError when the server stops",
   expect(await wait()).toBeInstanceOf(NodeUnavailableError);
 });
 
-test("a wait for a name checks its options as any get does", async () => {
+test("a wait for a name validates its options like any other get", async () => {
   for (const options of [{ timeoutMs: Number.NaN }, { timeoutMs: "100" }, { signal: {} }])
     expect(await wait(options)).toBeInstanceOf(InvalidArgumentError);
 });

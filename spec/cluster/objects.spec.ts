@@ -155,7 +155,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(await b.connection.get<number>("guarded", { anywhere: true })).toBe(1);
   });
 
-  test("a published name ends with its object, and a refused put leaves nothing behind", async () => {
+  test("a published name is withdrawn with its object, and a refused put leaves nothing behind", async () => {
     const role = { name: "role", anywhere: true, pin: "name" } as const;
     await a.store.putAsync("a", role);
     for (const _ of [1, 2]) {
@@ -201,7 +201,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(await ask("locate", ref.export())).toEqual(["n1"]);
   });
 
-  test("an HTTP client gets an object from any node, and the asked node does not keep it", async () => {
+  test("an HTTP client gets an object from any node, and that node does not retain it", async () => {
     const ref = b.store.put({ v: 13 }, { pin: true });
     const path = `/v1/stores/main/objects/${encodeURIComponent(String(ref))}`;
     const get = async () => {
@@ -223,7 +223,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(found).toEqual({ ready: [expect.stringContaining(second.slice(0, 40))], pending: [] });
   });
 
-  test("a wait for a name ends at its timeout or with its signal", async () => {
+  test("a wait for a name stops on timeout or abort", async () => {
     const wait = (options: WaitOptions) => b.connection.get("never", { anywhere: true, ...options });
     expect(await wait({ timeoutMs: 50 }).catch(error => error)).toBeInstanceOf(TimedOutError);
     const reason = new Error("enough");
@@ -249,7 +249,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(a.store.peek(a.store.parse(text, { adopt: true }))).toEqual([8]);
   });
 
-  test("a program without a server gets an error at once for a ref of another node", async () => {
+  test("a program without a server gets an error immediately for a ref of another node", async () => {
     const text = a.store.put([9]).export();
     using folder = new TestFolder();
     using store = Store.open("alone", { directory: folder.path, capacity: "4MiB" });

@@ -43,7 +43,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     expect(performance.now() - start).toBeLessThan(3000 + BUSY_MS);
   }, 60_000);
 
-  test("ends waiting reads at once with an error, and fetches their objects after its restart", async () => {
+  test("fails pending reads immediately with an error, and fetches their objects after its restart", async () => {
     using draft = a.store.allocate(Uint8Array, 8);
     const there = b.store.parse(String(draft.ref));
     const waiting = failureOf(b.store.get(there));
@@ -82,8 +82,8 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
   }, 60_000);
 });
 
-describe.skipIf(withoutDirectory)("a node that was cut off until it counted as dead", () => {
-  test("serves its objects from the moment of its return, before the others' next renewal", async () => {
+describe.skipIf(withoutDirectory)("a node that was partitioned until it was declared dead", () => {
+  test("serves its objects as soon as it returns, before the other nodes' next renewal", async () => {
     await cluster.untilComplete();
     const texts = ["before", "after"].map(value => String(b.store.put(value, { pin: true })));
     b.server.child.kill("SIGSTOP");

@@ -45,7 +45,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
       .filter(name => name.endsWith(".spill"))
       .map(name => join(disk.path, name));
 
-  test("is lost if its file was changed, and no byte of it arrives", async () => {
+  test("is lost if its file was modified, and none of its bytes are delivered", async () => {
     const ref = spilled(pattern(3 * MIB));
     const [path] = files() as [string];
     const file = openSync(path, "r+");
@@ -54,7 +54,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
     expect(await fetched(ref).catch(error => error)).toBeInstanceOf(ObjectLostError);
   });
 
-  test("arrives from its file, although leases fill its home's store", async () => {
+  test("is served from its file even if leases fill its home node's store", async () => {
     const child = home.store.put("inside");
     const values = [
       "short",
@@ -79,7 +79,7 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
     await until(() => !readdirSync(descriptors).some(isOpen));
   }, 60_000);
 
-  test("is read from any chunk on", async () => {
+  test("can be read starting at any chunk", async () => {
     const parts = [pattern(MIB + 3), pattern(2 * MIB)];
     const file = (await home.store.internals.node.openSpilled(spilled(parts)))!;
     const read = async (from: number) => Buffer.concat(await Array.fromAsync(file.chunks(from)));

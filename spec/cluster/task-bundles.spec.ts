@@ -83,7 +83,7 @@ describe.skipIf(withoutDirectory)("a bundle", () => {
     expect(pool.store.stats().used).toBeLessThan(3 * MIB);
   });
 
-  test("keeps the order of tasks that are submitted while it travels", async () => {
+  test("keeps the order of tasks that are submitted while it is being transferred", async () => {
     const { note, file } = await newTask("order", 100);
     const refs = [];
     for (let i = 0; i < 100; i++) {

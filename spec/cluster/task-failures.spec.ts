@@ -48,7 +48,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect((await third.store.get(third.store.parse<Float64Array>(String(filled)))).length).toBe(50_000);
   }, 60_000);
 
-  test("of `map` use the workers of all nodes, also if a busy one has all items", async () => {
+  test("created by `map` use the workers of all nodes, even if one busy node holds all items", async () => {
     using folder = temporaryFolder("meet");
     const item = second.store.put({ file: join(folder.path, "pids"), count: 3 }, { pin: true });
     const there = pool.store.parse<{ file: string; count: number }>(String(item));
@@ -61,7 +61,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(new Set(await pool.map(tasks.meet, [there, there, there])).size).toBe(3);
   }, 60_000);
 
-  test("run again after the death of their node if they can be repeated", async () => {
+  test("run again after the death of their node if they are retryable", async () => {
     const near = pool.store.parse(String(third.store.put(new Uint8Array(100_000), { pin: true })));
     const { done } = await reportOf(third);
     const unread = tasks.fill.with({ near }).submit(500_000, 3);
@@ -86,7 +86,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(lost.message).toMatch(/result of task "fill" was only on node .+, which is gone\. Submit the task again/);
   }, 60_000);
 
-  test("stay on their node without the directory, or wait if they need another one", async () => {
+  test("run locally while the directory is down, or wait if they need another node", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
     const link = new LinkClient((await second.connection.nodes())[0]!.address, {
       node: "00000000000000aa",
@@ -136,7 +136,7 @@ test.skipIf(withoutDirectory)(
 );
 
 test.skipIf(withoutDirectory)(
-  "the running tasks of a node fail if it restarts at once",
+  "a node's running tasks fail even if it restarts immediately",
   async () => {
     await using pool = await Pool.connect("main", { directory: first.folder.path });
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));

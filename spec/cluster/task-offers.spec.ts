@@ -51,7 +51,7 @@ async function receiver() {
   return { guests, seen };
 }
 
-test("a refused task comes back although the bundle of another one gets no answer", async () => {
+test("a refused task is returned even while the bundle of another task gets no response", async () => {
   const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
     if (parts.some(({ bundleRef }) => bundleRef !== undefined)) throw new Error("the link is cut");
     return ["lacking", "unknown"];
@@ -60,7 +60,7 @@ test("a refused task comes back although the bundle of another one gets no answe
   expect(await away.send(OTHER, jobs)).toEqual([jobs[0]!]);
 });
 
-test("tasks that wait for several messages with bundles keep their order", async () => {
+test("tasks keep their order while they wait for several bundle messages", async () => {
   const answers: ((replies: string[]) => void)[] = [];
   const sent: number[] = [];
   const { away } = sender((_, { parts }: CallsOf<SentCall>) => {
@@ -80,7 +80,7 @@ test("tasks that wait for several messages with bundles keep their order", async
   expect(sent).toEqual([1, 2, 1, 2, 3, 4]);
 });
 
-test("tasks that another node refuses get their places in the queue back", async () => {
+test("tasks that another node refuses return to their original queue positions", async () => {
   const { node, away } = sender(path =>
     path === TaskPath.IDLE ? { workers: 2, free: 2, idle: 2 } : ["refused", "refused"],
   );
@@ -99,7 +99,7 @@ test("tasks that another node refuses get their places in the queue back", async
   expect(queue.map(({ number }) => number)).toEqual([1, 2, 3]);
 });
 
-test("a task that a node without the directory has left waits until that node is back", async () => {
+test("a task declined by a node that has lost the directory waits until that node is back", async () => {
   const { away } = sender(path => (path === TaskPath.RUN ? ["absent"] : { workers: 1, free: 1, idle: 1 }));
   const job = jobOf(1);
   expect(await away.send(OTHER, [job])).toEqual([job]);
@@ -109,7 +109,7 @@ test("a task that a node without the directory has left waits until that node is
   expect(away.absent.has(OTHER)).toBe(false);
 });
 
-test("a task counts as failed also if the message about its end gets lost", async () => {
+test("a task counts as failed even if its completion message is lost", async () => {
   const ends: boolean[] = [];
   const scheduler = { finishAway: (_: Job, hasFailed: boolean) => ends.push(hasFailed) };
   const end = { number: 1, slots: [], hasFailed: true };
@@ -119,7 +119,7 @@ test("a task counts as failed also if the message about its end gets lost", asyn
   expect(ends).toEqual([true]);
 });
 
-test("steps keep the order of their places, until one is a second late", async () => {
+test("sequencer steps run in join order, unless one is a second late", async () => {
   const taken: number[] = [];
   const line = new Sequencer();
   const [late, second, third] = [line.join(), line.join(), line.join()];
@@ -131,7 +131,7 @@ test("steps keep the order of their places, until one is a second late", async (
   expect(taken).toEqual([2, 3, 1]);
 });
 
-test("the end of a program is told after that of its calls, and again if it gets lost", async () => {
+test("a client's exit is reported after its calls have finished, and resent if it is lost", async () => {
   const ends: unknown[] = [];
   let state: unknown = "running";
   const host = { hasEnded: () => true, scheduler: { finishAway: ignore } };
@@ -147,7 +147,7 @@ test("the end of a program is told after that of its calls, and again if it gets
   expect(ends).toEqual([[7], [7]]);
 });
 
-test("a cancellation that gets lost is sent again", async () => {
+test("a lost cancellation is resent", async () => {
   const cancels: unknown[] = [];
   const { away } = sender((path, { parts }) => {
     if (path === TaskPath.CANCEL && cancels.push(parts) === 1) throw new Error("the link is cut");
@@ -160,7 +160,7 @@ test("a cancellation that gets lost is sent again", async () => {
   expect(cancels).toEqual([[1], [1]]);
 });
 
-test("a cancellation that comes twice counts once", async () => {
+test("a duplicate cancellation counts once", async () => {
   const { guests, seen } = await receiver();
   for (const parts of [[1], [1]]) guests.cancel(OTHER, { epoch: "a", parts });
   expect(seen).toEqual(["cancel"]);
@@ -168,7 +168,7 @@ test("a cancellation that comes twice counts once", async () => {
   expect(seen).toEqual(["cancel", "cancel"]);
 });
 
-test("the calls of a node that has just joined go on before this node lists it", async () => {
+test("calls from a newly joined node keep running before this node has discovered it", async () => {
   const { guests } = await receiver();
   const state = () => guests.states(OTHER, { epoch: "a", parts: [1] });
   guests.removeOthers(new Set());

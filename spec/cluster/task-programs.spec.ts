@@ -18,7 +18,7 @@ const timeouts = { ...scaled(FAST_DEATH, DEFAULT_TIMEOUTS), taskOrderMs: PATIENT
 
 const OPTIONS = ["--capacity", "64MiB", "--workers", "1", "--modules", join(root, "spec")];
 
-describe.skipIf(withoutDirectory)("a program of a cluster", () => {
+describe.skipIf(withoutDirectory)("a client of a cluster", () => {
   let cluster: TestCluster;
   let [home, other] = [] as unknown as [TestNode, TestNode];
   let pool: ConnectedPool;
@@ -51,11 +51,11 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     expect(await orderOf("home", i => (i % 3 === 0 ? pool.store.put(i) : i))).toEqual(IN_ORDER);
   });
 
-  test("keeps that order on another node, although long lists of parameters arrive later", async () => {
+  test("keeps that order on another node, even though long argument lists arrive later", async () => {
     expect(await orderOf("other", i => (i % 5 === 0 ? new Uint8Array(100_000) : i))).toEqual(IN_ORDER);
   });
 
-  test("lets tasks pass one whose parameter is not made yet", async () => {
+  test("lets tasks overtake one whose argument does not exist yet", async () => {
     const never = pool.store.internals.refs.promise() as ObjectRef<number>;
     for (const near of [pool.store.put(0), elsewhere(0)]) {
       const add = tasks.add.with({ pool, near });
@@ -65,7 +65,7 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     }
   });
 
-  test("gives no worker a task before its parameters have arrived from another node", async () => {
+  test("assigns no task to a worker before its arguments have arrived from another node", async () => {
     const far = elsewhere(5);
     await pool.get(tasks.add.with({ pool }).submit(0, 0));
     other.server.child.kill("SIGSTOP");
@@ -80,14 +80,14 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     expect(await pool.get(sum)).toBe(6);
   });
 
-  test("runs a task at home if its own parameters are larger than those elsewhere", async () => {
+  test("runs a task locally if its local arguments are larger than its remote ones", async () => {
     const [pid] = await pool.get(
       tasks.where.with({ pool }).submit(elsewhere(new Float64Array(1000)), new Float64Array(100_000)),
     );
     expect(pid).toBe((await reportOf(home)).workers[0]!.pid);
   });
 
-  test("gets the lines of its own tasks from another node, unless it wants none", async () => {
+  test("receives the output of its own tasks from another node, unless it opts out", async () => {
     await using quiet = await connect({ logs: false });
     using log = spyOn(console, "log").mockImplementation(() => undefined);
     const near = elsewhere(0);
@@ -98,7 +98,7 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     expect(log.mock.calls).toEqual([["%s", `(say, pid ${pid}) hello`]]);
   });
 
-  test("ends the named actors that its tasks have made on another node", async () => {
+  test("stops the named actors that its tasks created on another node", async () => {
     const near = elsewhere(0);
     const names = async () => (await reportOf(other)).actors.map(({ name }) => name);
     const ending = await connect();
@@ -109,7 +109,7 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     expect(await names()).toEqual(["staying"]);
   });
 
-  test("ends its failed tasks and its named actors on a node that returns after it counted as dead", async () => {
+  test("stops its failed tasks and named actors on a node that returns after being declared dead", async () => {
     const ending = await connect();
     const on = { pool: ending, resources: { other: 1 } };
     await ending.get(tasks.makeNamed.with(on).submit("forgotten"));
@@ -123,7 +123,7 @@ describe.skipIf(withoutDirectory)("a program of a cluster", () => {
     await until(async () => (await reportOf(other)).actors.every(({ name }) => name !== "forgotten"));
   }, 60_000);
 
-  test("runs a task again that the other node has cancelled while this one counted as dead", async () => {
+  test("reruns a task that the other node cancelled while this node was considered dead", async () => {
     using folder = temporaryFolder("again");
     const gate = join(folder.path, "gate");
     const on = { pool, resources: { other: 1 } };

@@ -44,7 +44,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     own[Symbol.dispose]();
   });
 
-  test("count in the progress of their program, also if they fail on another node", async () => {
+  test("count toward their client's progress, even if they fail on another node", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
     await pool.store.wait([tasks.pidOf.with({ near }).submit(), tasks.fail.with({ near }).submit("far")]);
     await until(() => pool.progress().done === 2);
@@ -52,7 +52,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await reportOf(second)).toMatchObject({ done: 2 });
   });
 
-  test("run on the node that has most bytes of their parameters", async () => {
+  test("run on the node that holds the most bytes of their arguments", async () => {
     const rows = second.store.put(new Float64Array(1_000_000).fill(2), { pin: true });
     const here = pool.store.put(new Float64Array(10));
     const there = pool.store.parse<Float64Array>(String(rows));
@@ -82,7 +82,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(new Set(pids)).toEqual(new Set([await workerOf(first), await workerOf(second)]));
   }, 60_000);
 
-  test("end when they are cancelled", async () => {
+  test("stop when they are cancelled", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     const running = tasks.stubborn.with({ near }).submit();
     await until(async () => (await reportOf(second)).running === 1);
@@ -93,7 +93,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(await pool.get(tasks.add.with({ near }).submit(1, 2))).toBe(3);
   }, 60_000);
 
-  test("end when they are cancelled before their parameters arrive", async () => {
+  test("stop when they are cancelled before their arguments arrive", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
     const never = pool.store.internals.refs.promise() as ObjectRef<number>;
     const waiting = tasks.add.with({ near }).submit(never, 1);
@@ -128,7 +128,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     await expect(found.add(1)).rejects.toThrow(ActorDiedError);
   }, 60_000);
 
-  test("leave no actors running after the last proxy on another node has gone", async () => {
+  test("leave no actors running after the last proxy on another node is released", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     const use = async () => {
       const { owner, pids } = await pool.get(tasks.makeOwner.with({ near }).submit());
@@ -164,7 +164,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(readFileSync(file, "utf8").split("\n").length).toBeLessThan(100);
   }, 60_000);
 
-  test("leave no parameters in the stores of other nodes", async () => {
+  test("leave no arguments in the stores of other nodes", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     // All of them together take twice the space of a store.
     const sums = Array.from({ length: scaled(12, 30) }, (_, i) =>

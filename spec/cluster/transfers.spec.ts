@@ -113,7 +113,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     60_000,
   );
 
-  test("keeps the memory of its object until the connection ends, although all bytes are in its queues", async () => {
+  test("keeps its object leased until the connection closes, even if all bytes are already queued", async () => {
     const leases = (ref: ObjectRef) => a.store.internals.server.objectInfo(ref)?.leases ?? 0;
     const whole = a.store.put(value);
     await c.store.get(c.store.parse(String(whole)));

@@ -204,7 +204,7 @@ describe("views and their buffers", () => {
     expect(doubles.buffer).toBe(bytes.buffer);
   });
 
-  test("a getter runs once, although a later view shows more of the buffer than the first", () => {
+  test("a getter runs once, even if a later view covers more of the buffer than the first", () => {
     const buffer = new Uint8Array(64).map((_, i) => i).buffer;
     let calls = 0;
     const value = [new Uint8Array(buffer, 16, 4), new Uint8Array(buffer, 24, 4), 0];
@@ -217,7 +217,7 @@ describe("views and their buffers", () => {
     expect(calls).toBe(1);
   });
 
-  test("a view keeps the bytes that it had when it was met, although views of another buffer are written again", () => {
+  test("a view keeps the bytes it had when first visited, even if views of another buffer are re-encoded", () => {
     const buffer = new ArrayBuffer(16);
     const scratch = new Uint8Array(8).fill(1);
     const value = {
@@ -237,7 +237,7 @@ describe("views and their buffers", () => {
     expect(() => encode(value)).toThrow(EncodeError);
   });
 
-  test("views that widen their buffer leave the containers and large buffers around them intact", () => {
+  test("views that extend their buffer's encoded range leave surrounding containers and large buffers intact", () => {
     const shared = new Uint8Array(80_000).map((_, i) => i % 251).buffer;
     const { value } = fc.letrec<{ value: unknown }>(tie => ({
       value: fc.oneof(
@@ -262,7 +262,7 @@ describe("views and their buffers", () => {
     );
   });
 
-  test("a Uint8Array alone has the same bytes as in a list, whatever its properties and its buffer are", () => {
+  test("a top-level Uint8Array encodes the same as in an array, whatever its properties and its buffer", () => {
     const bytes = () => new Uint8Array(300).fill(3);
     const views = [
       bytes(),

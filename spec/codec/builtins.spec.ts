@@ -181,7 +181,7 @@ describe("built-in objects with a changed prototype", () => {
     }
   });
 
-  test("a Map is refused at any depth, also after the codec compiled code for objects with the same properties", () => {
+  test("a Map is refused at any depth, even after the codec compiled code for objects with the same properties", () => {
     for (const prototype of [Object.prototype, null]) {
       const value = Object.assign(Object.setPrototypeOf(new Map([[1, 2]]), prototype) as object, { a: 1, b: 2 });
       for (let i = 0; i < 2000; i++) encode([{ a: i, b: 2 }, Array.from({ length: 70 }, () => ({ a: i, b: 2 }))]);
@@ -231,7 +231,7 @@ describe("built-in objects with a changed prototype", () => {
     }
   });
 
-  test("a built-in of any size, with any number of own properties, is never taken for a plain object", () => {
+  test("a built-in of any size, with any number of own properties, is never mistaken for a plain object", () => {
     const growing: Readonly<Record<string, (length: number) => object>> = {
       ArrayBuffer: length => new ArrayBuffer(length),
       Error: length => new Error("a".repeat(length)),
@@ -295,7 +295,7 @@ describe("built-in objects with a changed prototype", () => {
   });
 });
 
-describe("an own property that hides a built-in one does not mislead the encoder", () => {
+describe("an own property that shadows a built-in one does not mislead the encoder", () => {
   const shadows =
     "byteLength buffer length size constructor byteOffset flags source global sticky name message type lastModified href forEach entries getTime valueOf toString resizable detached maxByteLength growable epochNanoseconds calendarId";
 

@@ -250,7 +250,7 @@ describe("functions", () => {
     ]);
   });
 
-  test("can capture `this`, also when that object contains the function", () => {
+  test("can capture `this`, even when that object contains the function", () => {
     class Counter {
       n = 1;
     }
@@ -704,7 +704,7 @@ describe("unsupported code is refused with its path, the reason and what to do",
     ["a thunk that returns undefined", capture(new Function("return helper") as never, (() => undefined) as never), "is undefined; give the variables by name"], // biome-ignore format: a case is a line
     ["a thunk that returns a number", capture(new Function("return 1") as never, (() => 5) as never), "is a number"],
     [
-      "a captured name that is no identifier",
+      "a captured name that is not an identifier",
       capture(
         () => 1,
         () => ({ "a-b": 1 }),
@@ -719,7 +719,7 @@ describe("unsupported code is refused with its path, the reason and what to do",
     });
   }
 
-  test("capture() refuses a value that is no function, and a call without a thunk", () => {
+  test("capture() refuses a value that is not a function, and a call without a thunk", () => {
     expect(() => capture(5 as never, () => ({}))).toThrow("capture() takes a function or class first");
     expect(() => capture(() => 5, { other } as never)).toThrow("capture(fn, () => ({ a, b }))");
   });

@@ -58,7 +58,7 @@ describe("encodeInto", () => {
     expect(encoder.encodeInto(value, new Uint8Array(whole.length + 16))).toBe(whole.length);
   });
 
-  test("encodeIntoOwn continues in new memory when the target is full, and reads the value only once", () => {
+  test("encodeIntoOwn continues in new memory when the target is full, and traverses the value only once", () => {
     let reads = 0;
     const shared = [1.5];
     const value = {
@@ -101,7 +101,7 @@ describe("encodeInto", () => {
     expect(encoder.encode(1)).toEqual(new Uint8Array([1]));
   });
 
-  test("accepts a long text whose bytes fit", () => {
+  test("accepts a long string whose bytes fit", () => {
     const text = "a".repeat(65_000);
     expect(new Encoder().encodeInto(text, target)).toBe(65_003);
   });
@@ -285,7 +285,7 @@ describe("a decoder", () => {
     expect(() => decode(memory.buffer as unknown as Uint8Array)).toThrow(TypeError);
   });
 
-  test("reads text again after its bytes changed", () => {
+  test("decodes a string again after its bytes changed", () => {
     const memory = encode(["same", "size"]);
     const decoder = new Decoder();
     const first = decoder.decodeFrom(memory, 0, memory.length, null, null);

@@ -35,24 +35,24 @@ function placeOf(error: Error, options = {}): unknown[] {
   return [line, column, sourceURL];
 }
 
-describe("the place in an error", () => {
-  test("a line and a column that the program assigned stay", () => {
+describe("the source position of an error", () => {
+  test("a line and column assigned by the application are preserved", () => {
     for (const errorStacks of [true, false]) {
       expect(placeOf(new AssignedError(99_000, 2000), { errorStacks })).toEqual([99_000, 2000, undefined]);
     }
     expect(placeOf(new AssignedError("a,b", null))).toEqual(["a,b", null, undefined]);
   });
 
-  test("they also stay when a decoded error is encoded again", () => {
+  test("they are also preserved when a decoded error is encoded again", () => {
     const decoded = decode(encode(new AssignedError(99_000, 2000))) as Error;
     expect(placeOf(decoded)).toEqual([99_000, 2000, undefined]);
   });
 
-  test("fields with the engine's names stay", () => {
+  test("fields named like JavaScriptCore's position fields are preserved", () => {
     expect(placeOf(new FieldsError())).toEqual([77_000, 3, "table.csv"]);
   });
 
-  test("the place that the engine noted is left out, whatever became of the stack", () => {
+  test("the position that JavaScriptCore recorded is omitted, even if the stack was replaced", () => {
     const recaptured = new Error("no");
     Error.captureStackTrace(recaptured);
     const errors = [new Error("no"), recaptured, Object.assign(new Error("no"), { stack: "elsewhere" })];

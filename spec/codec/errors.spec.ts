@@ -152,7 +152,7 @@ describe("errors of encode", () => {
     expect(message).not.toContain("register(");
   });
 
-  test("the error says when the registered class is another one of the same name", () => {
+  test("the error says when a different class with the same name is registered", () => {
     const copies = [0, 1].map(() => class Coin {}) as unknown as [typeof Object, typeof Object];
     register("Coin", copies[0]);
     expect(encodeError(new copies[1]()).message).toContain("its class is not the Coin that is registered");
@@ -235,7 +235,7 @@ describe("errors of encode", () => {
     }
   });
 
-  test("a function that goes with the first read of a getter does no harm, as in os.cpus()", () => {
+  test("a method that a getter deletes on first read is harmless, as in os.cpus()", () => {
     const lazy = () => ({
       get model() {
         Object.defineProperty(this, "model", { value: "m1", enumerable: true });
@@ -279,7 +279,7 @@ describe("errors of encode", () => {
     }
   });
 
-  test("the message after a refused value is complete", () => {
+  test("the next message after a refused value is encoded correctly", () => {
     for (let i = 0; i < 3; i++) {
       encodeError([{}, {}, {}, {}, {}, {}, {}, {}, {}, new Uint8Array(9), () => 1]);
       expect(encode([{ a: 1 }, [2]]).toHex()).toBe("9281a161019102");

@@ -62,7 +62,7 @@ describe("explain", () => {
     expect(Bun.inspect(explained)).toBe(String(explained));
   });
 
-  test("reports a buffer as shared only from `bufferThreshold` bytes on", () => {
+  test("reports a buffer as shared only if it has at least `bufferThreshold` bytes", () => {
     expect(explain(new Uint8Array(600)).shared).toBe(600);
     expect(explain(new Uint8Array(600), { bufferThreshold: 1000 }).shared).toBe(0);
   });
@@ -90,7 +90,7 @@ describe("the tree of a message", () => {
     new Array(200_000),
   ];
 
-  test("gives each part at least the bytes of its own parts, for any value", () => {
+  test("attributes to each node at least the total bytes of its children, for any value", () => {
     const check = (value: unknown) => {
       const message = encode(value, { code: true });
       const { root } = readTree(message, whole);

@@ -51,7 +51,7 @@ describe("large chunks, which the encoder copies last", () => {
     });
   }
 
-  test("are correct in messages larger than the memory that an encoder keeps", () => {
+  test("are correct in messages larger than the memory that an encoder retains", () => {
     const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     const target = new Uint8Array(100);
     // The second message fits into the memory of the first, and the third needs more.

@@ -79,7 +79,7 @@ describe("hostile bytes", () => {
     for (const message of [...CORPUS, DEEP]) expect(survives(message) || isCode(message)).toBe(true);
   });
 
-  test("a message that is cut off at any byte is refused", () => {
+  test("a message that is truncated at any byte is refused", () => {
     for (const message of [...CORPUS, DEEP]) {
       for (let length = 0; length < message.length; length++) expect(survives(message.slice(0, length))).toBe(false);
     }
@@ -176,7 +176,7 @@ describe("hostile bytes", () => {
     120_000,
   );
 
-  test("any message is refused when cut off, and a changed byte causes no error other than a DecodeError", () => {
+  test("any message is refused when truncated, and a changed byte causes no error other than a DecodeError", () => {
     const some = fc.tuple(
       fc.oneof(
         anything,
@@ -273,7 +273,7 @@ describe("memory stays in proportion to the message", () => {
     expect(encode(value).length).toBeLessThan(bytes.length * 2);
   });
 
-  test(`${scaled("100,000", "a million")} nested containers decode, and are refused when cut off`, () => {
+  test(`${scaled("100,000", "a million")} nested containers decode, and are refused when truncated`, () => {
     const levels = scaled(100_000, 1_000_000);
     for (const open of [[0x91], [0x81, 0xa1, 0x6b], [0x81, 0x01]]) {
       const bytes = new Uint8Array(levels * open.length + 1).map((_, i) => open[i % open.length]!);

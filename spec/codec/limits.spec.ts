@@ -5,7 +5,7 @@ import { setProperty } from "../../src/codec/types/property.ts";
 import { be32 } from "./bytes.ts";
 import { decodeError, encodeError } from "./refused.ts";
 
-test("a negative limit is refused, and one of another type counts as its number", () => {
+test("a negative limit is refused, and a non-number limit is coerced to a number", () => {
   const bytes = encode([[1]]);
   for (const name of ["maxDepth", "maxElements", "maxResizable", "maxWorkMs"]) {
     for (const wrong of [-1, "-1"]) expect(() => decode(bytes, { [name]: wrong })).toThrow(`${name} is `);
@@ -14,7 +14,7 @@ test("a negative limit is refused, and one of another type counts as its number"
   expect(() => decode(bytes, { maxDepth: "1" as never })).toThrow(DecodeError);
 });
 
-test("an array in place of the options is ignored, and so are buffers that are no array", async () => {
+test("an array passed as the options is ignored, and so is a `buffers` that is not an array", async () => {
   const value = new Uint8Array(100_000).fill(1);
   for (const options of [[], { buffers: new Set() }, null] as never[]) {
     expect(decode(encode(value, options), [] as never)).toEqual(value);
@@ -101,7 +101,7 @@ describe("a short message cannot make the decoder allocate a long array", () => 
   });
 });
 
-describe("data that takes the engine disproportionate time is refused unless an option raises the limit", () => {
+describe("data that is disproportionately slow to decode is refused unless an option raises the limit", () => {
   /** Returns an extension whose payload is an array of these parts. */
   const extension = (code: number, parts: unknown[]) => {
     const payload = encode(parts, { standard: true });

@@ -13,7 +13,7 @@ const TIMEOUT_MS = scaled(90_000, 120_000);
 
 for (const file of readdirSync(join(root, FOLDER))) {
   test(
-    `the tests in memory/${file} pass in a process of their own`,
+    `the tests in memory/${file} pass in a separate process`,
     async () => {
       const child = Bun.spawn([process.execPath, "test", "--timeout=60000", `./${FOLDER}/${file}`], {
         cwd: root,

@@ -141,7 +141,7 @@ describe("any MessagePack decodes", () => {
     expect((decode(hex("c70cff3b9ac9ffffffffffffffffff")) as Date).getTime()).toBe(-1);
   });
 
-  test("the last value of a repeated key counts", () => {
+  test("the last value of a repeated key wins", () => {
     expectSame(decode(hex("82a16101a16102")), { a: 2 });
   });
 });

@@ -281,7 +281,7 @@ describe("each value is read only once", () => {
     expect(Object.keys(back[11]!)).toEqual(["a"]);
   });
 
-  test("an accessor that changes its answer is encoded with its first answer", () => {
+  test("an accessor whose value changes is encoded with its first value", () => {
     const array: unknown[] = list(100, i => i * 1000);
     let turn = 0;
     Object.defineProperty(array, 5, { enumerable: true, get: () => (turn++ === 0 ? 7 : { valueOf: () => 9 }) });
@@ -339,8 +339,8 @@ describe("the decoder of packed data", () => {
     ["more records than bytes", array("08", `${keys} ce ff ff ff ff 91 01`), /more than may still come/],
     ["arrays of an unknown kind", array("0c", "02 01 00 90"), /of kind 2/],
     ["more arrays than bytes", array("0c", "01 ce ff ff ff ff 90"), /more than may still come/],
-    ["arrays that are cut off within their lengths", array("0c", "04 05 00 00 90"), /cut off/],
-    ["arrays with fewer elements than announced", array("0c", "01 02 01 02 92 01 02"), /2 values for arrays of 3/],
+    ["arrays that are truncated within their lengths", array("0c", "04 05 00 00 90"), /cut off/],
+    ["arrays with fewer elements than declared", array("0c", "01 02 01 02 92 01 02"), /2 values for arrays of 3/],
     ["arrays that end before the payload does", array("0c", "01 01 01 91 01 01"), /end elsewhere/],
     ["packed arrays outside of a container", "c7 04 0c 01 01 00 90", /outside of a packed container/],
     ["back references without a graph", array("09", "01 00"), /does not announce any/],
@@ -371,7 +371,7 @@ describe("the decoder of packed data", () => {
     expect(() => decode(bytes.with(bytes.length - 20_000, 0x80))).toThrow(/not UTF-8/);
   });
 
-  test("throws only DecodeErrors for a message that is cut off or changed at any byte", () => {
+  test("throws only DecodeErrors for a message that is truncated or changed at any byte", () => {
     const nodes = list(70, i => ({ id: i * 999, name: `né${i}`, made: new Date(i), next: null as unknown }));
     for (const node of nodes) node.next = nodes[(node.id + 5) % 70];
     const value = { nodes, map: new Map(list(64, i => [`k${i}`, i / 3])), set: new Set(list(64, i => `s${i}`)) };

@@ -62,7 +62,7 @@ describe.skipIf(python === undefined)("a Python decoder written from docs/format
     20_000,
   );
 
-  test("refuses a message that is cut off, with an error of its own", () => {
+  test("refuses a truncated message with its own error type", () => {
     const cut = freshVectors().flatMap(({ bytes }) => {
       const size = bytes.length / 2;
       return [1, size >> 1, size - 1].filter(end => end < size).map(end => bytes.slice(0, end * 2));

@@ -135,7 +135,7 @@ describe("values that change during encoding", () => {
     expect((decode(encode(set)) as Set<unknown>).size).toBe(1);
   });
 
-  test("a Proxy with inconsistent answers gives a valid message or an error", () => {
+  test("a Proxy with inconsistent trap results gives a valid message or an error", () => {
     let calls = 0;
     const shifty = new Proxy({} as Record<string, unknown>, {
       ownKeys: () => (calls++ % 2 === 0 ? ["a", "b"] : ["b"]),

@@ -125,7 +125,7 @@ describe("round trips", () => {
     expectRoundTrip(new Set<unknown>([3, 1, "1", null, new Set(), Number.NaN]));
   });
 
-  test("an array of another context decodes to an ordinary array", () => {
+  test("an array of another realm decodes to an ordinary array", () => {
     expectSame(decode(encode(runInNewContext("[1, [2]]"))), [1, [2]]);
   });
 

@@ -128,7 +128,7 @@ describe("the compiled code for objects of one shape", () => {
     }
   });
 
-  test("refuses a message that is cut off at any byte", () => {
+  test("refuses a message that is truncated at any byte", () => {
     const value = { cut: 1, off: "text", at: { cut: 2, off: "more", at: null } };
     train(value);
     const bytes = encode(value);
@@ -208,7 +208,7 @@ describe("shape profiles", () => {
     }
   });
 
-  test("recompile ever less often while code keeps missing, and as often as before after code that fits", () => {
+  test("back off recompilation while code keeps missing, and reset the backoff once code matches", () => {
     let right = false;
     let made = 0;
     const habits = new ShapeProfiles<() => void>({

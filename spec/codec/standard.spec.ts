@@ -110,7 +110,7 @@ describe("the standard mode", () => {
     expect(() => encode(1, { standard: true, references: { index: () => 0 } })).toThrow(TypeError);
   });
 
-  test("passes on the error of a getter", () => {
+  test("propagates a getter's error", () => {
     const value = {
       get a() {
         throw new TypeError("mine");

@@ -311,7 +311,7 @@ describe("extra properties and attributes of objects", () => {
     expectRound({ 0: 1, [Symbol.toStringTag]: "Arguments" });
   });
 
-  test("an object of another context's built-in class decodes to this context's class", () => {
+  test("an object of another realm's built-in class decodes to this realm's class", () => {
     const values = `[
       { a: 1, b: [1, { c: 2 }] }, new Map([[1, new Set([2])]]), new Date(5), /a/gi, new TypeError("no"), new Uint16Array([1, 2]),
       new DataView(new ArrayBuffer(3)), new ArrayBuffer(2), Array.from({ length: 99 }, (_, i) => ({ i, date: new Date(i) })),

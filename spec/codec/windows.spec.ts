@@ -35,7 +35,7 @@ test("a decoder reads the current bytes when messages overwrite each other in on
   }
 });
 
-test("a string far from the start is refused if it is cut off or not UTF-8", () => {
+test("a string far from the start is refused if it is truncated or not UTF-8", () => {
   const bytes = encode(Array.from({ length: 60 }, (_, n) => `text ${n}, somewhat longer than short`));
   expect(() => decode(bytes.subarray(0, bytes.length - 1))).toThrow(DecodeError);
   bytes[bytes.length - 1] = 0xff;

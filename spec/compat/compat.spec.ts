@@ -178,7 +178,7 @@ describe.skipIf(!FIRST_RELEASE.runs)("a process of the first release beside one 
   };
   afterEach(() => rmSync(join(directory, "..", `plasmid-old-${process.pid}`), { recursive: true, force: true }));
 
-  test("keeps its store: this version refuses the store, and converts it after the process has ended", async () => {
+  test("keeps its store: this version refuses the store, and converts it after the process has exited", async () => {
     const child = old(`
       const store = plasmid.Store.open("shared", { directory, capacity: "1MiB" });
       store.put({ from: "old" }, { name: "x", pin: true });

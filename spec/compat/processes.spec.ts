@@ -86,7 +86,7 @@ for (const release of LATER_RELEASES) {
     });
     afterAll(() => installed[Symbol.dispose]());
 
-    test("refs in the JSON of an ended process of this version do not fill the store for the release", async () => {
+    test("JSON refs from an exited process of this version do not fill the store for the release", async () => {
       const old = await startPeer(installed.path, "logs");
       const texts: string[] = [];
       {

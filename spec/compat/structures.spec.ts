@@ -62,7 +62,7 @@ describe.each(LATER_RELEASES.map(release => [release.commit, release] as const))
     store.check();
   });
 
-  test("channels keep their modes, their counts and their end", async () => {
+  test("channels keep their modes, counts and ended state", async () => {
     const store = restore("structures");
     using recent = Channel.open(store, "recent");
     using frames = Channel.open(store, "frames");

@@ -28,7 +28,7 @@ test("await saves the async context before it reads the promise's constructor", 
   expect(await result).toBe("set before the await");
 });
 
-test("a flow covers the code after its await, but not the callers, also in optimized code", async () => {
+test("a flow covers the code after its await but not its callers, even in optimized code", async () => {
   async function holder(): Promise<number> {
     await acquire("lock");
     return permitsIn(currentFlow(), "lock");

@@ -27,11 +27,11 @@ const samples: [BuiltinName, object][] = [
   ["Error", new Error("message")],
 ];
 
-test("the engine's estimates are the expected ones", () => {
+test("JavaScriptCore's size estimates have the expected values", () => {
   expect(areSizesKnown).toBe(true);
 });
 
-test.each(samples)("%s has a size that the table lists for it", (name, sample) => {
+test.each(samples)("%s has one of the sizes listed in the table", (name, sample) => {
   expect(candidatesBySize[Math.min(shallowSizeOf(sample), MAX_SIZE)]).toContain(name);
 });
 

@@ -93,7 +93,7 @@ test.each(["stream", "file"] as const)("a %s with a flipped bit is read or refus
   expect(refused).toBeGreaterThan(bytes.length / scaled(12, 4));
 });
 
-test("a batch that announces other rows than its columns have is refused", () => {
+test("a batch whose declared row count differs from its columns is refused", () => {
   const bytes = Buffer.from(flechette.tableToIPC(flechette.tableFromArrays({ x: new Int8Array(77) }), {})!);
   const rows = Buffer.from(BigInt64Array.of(77n).buffer);
   bytes[bytes.indexOf(rows)] = 78;

@@ -36,7 +36,7 @@ test.each([
     expect(explain(bytes, given)).toStartWith(`it is ${name}`);
 });
 
-test("a faulty file of the given format is not taken for another one", () => {
+test("a malformed file of the given format is not mistaken for another format", () => {
   expect(explain(Buffer.from('{\n"a": 1,\n"b": 2,\n"c": 3,\n}'), "json")).toBeUndefined();
   expect(explain(Buffer.from("[1,2]\n[3,4]\n[5,\n"), "jsonLines")).toBeUndefined();
   expect(explain(latin1("\x93NUMPY\x01\0"), "npy")).toBeUndefined();
@@ -44,7 +44,7 @@ test("a faulty file of the given format is not taken for another one", () => {
   expect(explain(new Uint8Array(0), "arrow")).toBeUndefined();
 });
 
-describe("by HTTP", () => {
+describe("over HTTP", () => {
   let server: TestServer;
   beforeAll(async () => {
     server = await TestServer.start();
@@ -62,7 +62,7 @@ describe("by HTTP", () => {
     "application/x-npy",
     "application/vnd.apache.arrow.stream",
     "application/x-plasmid",
-  ])("a Parquet file of any size that is sent as %s is named", async type => {
+  ])("the error identifies a Parquet file of any size that is sent as %s", async type => {
     for (const padding of [0, 200_000]) {
       expect(await errorOf(await put(type, Buffer.concat([PARQUET, new Uint8Array(padding)])))).toMatchObject({
         code: "ERR_PLASMID_BODY",
@@ -71,7 +71,7 @@ describe("by HTTP", () => {
     }
   });
 
-  test("a body of an unknown type is named too", async () => {
+  test("the error also identifies the format of a body with an unknown media type", async () => {
     expect(await errorOf(await put("application/x-ndjson", "{}\n{}\n"))).toMatchObject({
       code: "ERR_PLASMID_TYPE",
       message: expect.stringMatching(/it is JSON Lines.*send it as application\/json: python/),

@@ -63,7 +63,7 @@ describe("syntax errors", () => {
     ["[\n007]", "line 2, column 1: expected a value, but found '007'"],
     ["[\n\u00a01]", "line 2, column 1: expected a value, but found U+00A0"],
     ["{\n12345678901234567890: 1}", "line 2, column 1: expected a key in double quotes"],
-  ])("%j has the same position with any line ends and encoding", (text, message) => {
+  ])("%j has the same position with any line endings and encoding", (text, message) => {
     const marked = `\ufeff${text.replaceAll("\n", "\r\n")}`;
     for (const bytes of [
       Buffer.from(text),
@@ -80,7 +80,7 @@ describe("syntax errors", () => {
       expect(() => lines(["1", "", " ", '{"a" 1}', "2"].join(end))).toThrow("line 4, column 6: expected ':'");
   });
 
-  test("a fault after a string of millions of characters is found", () => {
+  test("a syntax error after a string of millions of characters is found", () => {
     expect(() => json(`["${"a".repeat(12e6)}",\n,]`)).toThrow("line 2, column 1");
   });
 });
@@ -104,7 +104,7 @@ describe("nesting", () => {
   });
 });
 
-test("JsonParser accepts the same texts as JSON.parse, with the same values", () => {
+test("JsonParser accepts the same inputs as JSON.parse, with the same values", () => {
   const edit = fc.tuple(fc.nat(), fc.nat(2), fc.constantFrom("", ...'[]{},:"\\ \t\n\v01-+.eEun/\0é'));
   const outcome = (parse: () => unknown) => {
     try {

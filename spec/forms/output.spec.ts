@@ -101,7 +101,7 @@ const COLUMNS: Record<string, readonly [json: string, text?: string]> = {
 };
 
 describe("a table", () => {
-  test("is exact for every type in JSON, on the terminal and on the page", () => {
+  test("is exact forevery type in JSON, on the terminal and on the page", () => {
     const parsed = tableIn("every-type.arrows");
     expect(parsed.names).toEqual(Object.keys(COLUMNS));
     for (const table of [parsed, decode(encode(parsed)) as flechette.Table]) {
@@ -133,7 +133,7 @@ describe("a table", () => {
     expect(preview({ table })).toMatchObject({ root: { parts: [{ type: "table, 1", parts: [{ parts }] }] } });
   });
 
-  test("is marked where it is cut off", () => {
+  test("is marked where it is truncated", () => {
     const table = flechette.tableFromArrays({ list: Array.from({ length: 25 }, () => new Int32Array(2000)) });
     const shown = readable(table, 8);
     expect(shown).toEndWith("… and 5 more rows");
@@ -167,7 +167,7 @@ test("a decimal can have any scale", () => {
 });
 
 describe("JSON", () => {
-  test("keeps the digits of large integers, and keeps large doubles apart from them", () => {
+  test("keeps the digits of large integers, and distinguishes large doubles from them", () => {
     const value = { id: 1234567890123456789n, list: [-(2n ** 70n), 2 ** 60, -1e21, 1e16, 2 ** 53 - 1, -0] };
     const text =
       '{"id":1234567890123456789,"list":[-1180591620717411303424,1.152921504606847e+18,-1e+21,10000000000000000,9007199254740991,-0.0]}';
@@ -177,7 +177,7 @@ describe("JSON", () => {
     expect([isJson([2n]), toJson([2n])]).toEqual([false, "[2]"]);
   });
 
-  test("of plain values is laid out as by JSON.stringify", () => {
+  test("of plain values is formatted like JSON.stringify", () => {
     fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom(0, 2), (json, indent) => {
         const value = JSON.parse(JSON.stringify(json), (_, part) =>
@@ -213,7 +213,7 @@ describe("JSON", () => {
   });
 });
 
-describe("values for people", () => {
+describe("human-readable values", () => {
   const strided = new Tensor(
     Int32Array.from({ length: 3000 }, (_, i) => i),
     [2, 1500],

@@ -11,7 +11,7 @@ test.each([
   ["npy", "a typed array", data],
   ["encoded", "an object", { before: 1, data, bytes: new Uint8Array(20_000).fill(3), after: "z" }],
   ["encoded", "a graph", [twice, twice, new Map([[1, twice]])]],
-])("the %s form of %s has its array without a copy", (name, _, value) => {
+])("the %s form of %s references its array without copying", (name, _, value) => {
   const form = FORMS.find(form => form.name === name)!;
   const pieces = form.pieces!(value) as Pieces;
   // The pieces must outlast the next call.

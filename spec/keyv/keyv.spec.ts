@@ -47,7 +47,7 @@ for (const [version, KeyvClass] of [
       expect([await keyv.has("short"), await keyv.has("long")]).toEqual([false, true]);
     });
 
-    test("keeps the keys of namespaces apart", async () => {
+    test("isolates the keys of different namespaces", async () => {
       const name = freshName();
       const [a, b] = ["a", "b"].map(namespace => new KeyvClass({ store: adapter(name), namespace })) as [Keyv, Keyv];
       await Promise.all([a.set("key", 1), a.set("other", 3), b.set("key", 2)]);

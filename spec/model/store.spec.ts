@@ -40,7 +40,7 @@ async function check(mutant: string, optimise: string, promises = false): Promis
 describe.skipIf(spin === null)("two processes, one of which may be killed at any step", () => {
   // It takes a minute. Run it after each change of the model: PLASMID_TEST_LONG=1.
   test.if(isLong)(
-    "never drop a kept object, read another object or wait for ever",
+    "never drop a retained object, read the wrong object or wait forever",
     async () => {
       const { errors, states, said } = await check("0", "-O2");
       expect(said).toContain("elapsed time");

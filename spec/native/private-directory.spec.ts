@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { runText, temporaryFolder, well } from "../support/program.ts";
 
-test("the core uses the cache folder and the temporary folder for a user without a home folder", async () => {
+test("the core uses the cache or temporary directory for a user without a home directory", async () => {
   using folder = temporaryFolder("homeless");
   const caches = join(folder.path, "caches");
   mkdirSync(caches, { mode: 0o700 });

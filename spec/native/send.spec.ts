@@ -59,7 +59,7 @@ function check(body: Uint8Array): void {
 }
 
 for (const host of ["127.0.0.1", "::"]) {
-  test(`a thread of the core continues responses of node:http, repeatedly on one connection (${host})`, async () => {
+  test(`a core thread writes the bodies of node:http responses, repeatedly on one connection (${host})`, async () => {
     const { url, segment } = await serve(host);
     for (let i = 0; i < 10; i++) {
       const response = await fetch(url);

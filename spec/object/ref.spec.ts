@@ -4,7 +4,7 @@ import fc from "../support/fast-check.ts";
 
 const word = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 
-test("a ref survives the conversion to text and back", () => {
+test("a ref survives conversion to a string and back", () => {
   fc.assert(
     fc.property(word, word, word, word, word, (slot, a, b, c, d) => {
       const ref = new ObjectRef(slot, a, b, c, d, null, null);
@@ -16,7 +16,7 @@ test("a ref survives the conversion to text and back", () => {
   );
 });
 
-test("invalid text is refused", () => {
+test("an invalid ref string is refused", () => {
   const good = new ObjectRef(7, 1, 2, 3, 4, null, null).toString();
   for (const bad of ["", "plasmid:", good.slice(1), `${good}x`, good.replace("@", "#"), ` ${good}`]) {
     expect(() => ObjectRef.parse(bad)).toThrow(InvalidArgumentError);

@@ -33,7 +33,7 @@ function stored(field: object, length: number, column: object): object {
   return { [Symbol.for("plasmid.reduce")]: () => [tableOf, [schema, batches]] };
 }
 
-arrowTest("tables of every type go from Python through both libraries of Bun and back", async () => {
+arrowTest("tables of every type round-trip from Python through both JavaScript Arrow libraries", async () => {
   const store = freshStore({ capacity: "64MiB" });
   const program = `${OPEN}
 import json
@@ -65,7 +65,7 @@ say([is_mapped(store.get("large" + suffix)) for suffix in ["", "/flechette", "/a
   expect(await child.exited).toBe(0);
 });
 
-arrowTest("pandas, polars, DuckDB and parts of pyarrow become tables for Python, Bun and the CLI", async () => {
+arrowTest("pandas, polars, DuckDB and pyarrow objects become tables for Python, Bun and the CLI", async () => {
   const store = freshStore();
   const program = `${OPEN}
 values = of_other_libraries()
@@ -120,7 +120,7 @@ for key in ["stream", "file", "cli"]:
   expect(lines).toEqual(["5.0", ...Array(3).fill("[True, 5.0, 1, 0]")]);
 });
 
-arrowTest("unusual tables of Bun are read, and damaged ones are refused with their path", async () => {
+arrowTest("unusual tables written by Bun are read, and damaged ones are refused with their path", async () => {
   const store = freshStore();
   const int32 = { name: "", format: "i", nullable: true };
   const part = (...values: number[]) => ({ length: values.length, buffers: [null, Int32Array.from(values)] });
@@ -173,7 +173,7 @@ for i in range(${values.length}):
   ]);
 });
 
-arrowTest("a put of a table captures each batch, spills, and survives errors and interrupts", async () => {
+arrowTest("putting a table snapshots each batch, spills, and survives errors and interrupts", async () => {
   const store = freshStore({ spill: spillFolder() });
   const program = `${OPEN}${INTERRUPTING}
 scratch = np.zeros(5000, np.int64)

@@ -28,9 +28,11 @@ ${OTHER_THREAD}`;
   60_000,
 );
 
-pythonTest("interrupts from real signals, also during the cleanup of the last one, leave nothing held", async () => {
-  const store = freshStore();
-  const program = `${CALLS}
+pythonTest(
+  "interrupts from real signals, also during the cleanup of the previous one, leave nothing held",
+  async () => {
+    const store = freshStore();
+    const program = `${CALLS}
 import os, signal
 def on_alarm(_, frame):
     if "plasmid_store" in frame.f_code.co_filename:
@@ -52,9 +54,10 @@ gc.collect()
 stats = store.stats()
 say([stats["leases"], stats["handles"], len(os.listdir("/proc/self/fd")) - files])
 ${OTHER_THREAD}`;
-  expect(await runPython(program, store.name)).toBe("[0, 0, 0]\na");
-  store.check();
-});
+    expect(await runPython(program, store.name)).toBe("[0, 0, 0]\na");
+    store.check();
+  },
+);
 
 pythonTest("a close that was interrupted at any step can be repeated", async () => {
   const program = `${INTERRUPTING}

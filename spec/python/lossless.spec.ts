@@ -67,7 +67,7 @@ store.put(instants[0], name="again", pin=True)
   expect(String(store.peek("again"))).toBe(texts[0]!);
 });
 
-pythonTest("scalars are stored exactly, or refused with advice that loses nothing", async () => {
+pythonTest("scalars are stored exactly, or refused with a suggested lossless conversion", async () => {
   const classes = `
 import datetime as dt
 class Masked(str):
@@ -97,7 +97,7 @@ class Labelled:
 });
 
 arrowTest(
-  "values of pandas, polars and pyarrow that make no exact table are refused with advice that loses nothing",
+  "pandas, polars and pyarrow values with no exact table form are refused with a suggested lossless conversion",
   async () => {
     const refused = {
       "pd.Timedelta(1)": "store value.isoformat()",

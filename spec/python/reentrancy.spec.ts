@@ -20,7 +20,7 @@ def nested(*_):
     assert store.peek("b") == "b"
 `;
 
-pythonTest("a call that is nested at any line of another one changes neither result", async () => {
+pythonTest("a reentrant call at any line of another call changes neither result", async () => {
   const store = freshStore();
   const program = `${CALLS}${TRACING}${NESTED}
 for call in calls:
@@ -105,7 +105,7 @@ say(os.read(own[0], 4))
   expect(await runPython(program, freshStore().name)).toBe("inner\nouter\nb'open'");
 });
 
-pythonTest("a call that another thread makes at any line of a call does not wait for it", async () => {
+pythonTest("a call from another thread at any line of a running call does not block on it", async () => {
   const program = `${CALLS}${TRACING}
 from concurrent.futures import ThreadPoolExecutor
 with ThreadPoolExecutor(1) as pool:
@@ -177,7 +177,7 @@ last = create()
   expect(await runPython(program, freshStore().name)).toBe("[1, 'kept', False]\n[1, 'kept', False]");
 });
 
-pythonTest("a put that waits for space stores the arrays as they were at the call", async () => {
+pythonTest("a put that waits for space stores the arrays as they were at call time", async () => {
   const store = freshStore();
   const program = `
 import gc
@@ -196,7 +196,7 @@ say([int(stored.max()), int(scratch[0])])
   expect(await runPython(program, store.name)).toBe("[1, 2]");
 });
 
-pythonTest("threads whose puts fit into the store only one after the other all succeed", async () => {
+pythonTest("concurrent puts that fit into the store only one at a time all succeed", async () => {
   const program = `
 from concurrent.futures import ThreadPoolExecutor
 store = Store.open(name, full_timeout=0)

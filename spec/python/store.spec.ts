@@ -286,7 +286,7 @@ with ThreadPoolExecutor(8) as pool:
   store.check();
 });
 
-pythonTest("a full store evicts objects, then moves arrays away, and then raises an error", async () => {
+pythonTest("a full store evicts objects, then moves arrays to private memory, and then raises an error", async () => {
   const store = freshStore();
   const program = `
 store = Store.open(name)
@@ -327,7 +327,7 @@ say([int(array[-1]) for array in arrays])
   expect(await runPython(program, store.name, ...texts)).toBe("[0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 99]");
 });
 
-pythonTest("Python creates stores where Bun finds them, and creates no folder for a missing store", async () => {
+pythonTest("Python creates stores where Bun finds them, and creates no directory for a missing store", async () => {
   const name = freshName();
   const none = join(directory, "none");
   const program = `
@@ -373,7 +373,7 @@ for call in [lambda: Store.open(5), lambda: Store.open("a/../b"), lambda: Store.
   expect(Store.list({ directory })).not.toContain(name);
 });
 
-pythonTest("any text is a valid name in both languages, except the text of a ref", async () => {
+pythonTest("any string is a valid name in both languages, except a ref string", async () => {
   const store = freshStore();
   const names = ["https://example.com/a/", "/x", "../y", "..", "\ufeffa", "plasmid:"];
   for (const name of names) store.put(name, { name });
@@ -419,7 +419,7 @@ pythonTest("the example of the Python README runs", async () => {
   expect(store.peek<{ rows: Tensor }>("latest")!.rows.shape).toEqual([1000, 64]);
 });
 
-pythonTest("refs in the JSON of an ended process do not fill the store for Python", async () => {
+pythonTest("refs that an exited process serialized to JSON do not fill the store for Python", async () => {
   const store = freshStore({ capacity: "1MiB" });
   for (let i = 0; i < 10; i++) JSON.stringify(store.put(new Uint8Array(100_000)));
   store.close();

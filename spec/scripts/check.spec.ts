@@ -33,7 +33,7 @@ test("a changed C file selects the tests closest to it", () => {
   expect(near("src/index.ts", "docs/guide.md")).toEqual([]);
 });
 
-test("a changed TypeScript file selects its namesake, its importers, its feature, and then indirect importers", () => {
+test("a changed TypeScript file selects its own spec, its importers, its feature, then indirect importers", () => {
   using tree = temporaryTree({
     "src/cache/tags.ts": "",
     "src/cache/index.ts": 'import "./tags.ts";',

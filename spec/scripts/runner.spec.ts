@@ -16,8 +16,8 @@ async function outcomeOf(body: string, slowness = 1): Promise<Outcome> {
 
 const namesOf = ({ failures }: Outcome) => failures.map(({ name }) => name.split("a.spec.ts: ").at(-1));
 
-describe("a failing test leaves its name, seed and output", () => {
-  test("also among many other failures and much output", async () => {
+describe("a failing test is reported with its name, seed and output", () => {
+  test("even among many other failures and a lot of output", async () => {
     // The skipped test is part of the fixture: the runner has to count it.
     const outcome = await outcomeOf(`
       test("passes", () => console.log("noise\\n".repeat(500)));
@@ -87,7 +87,7 @@ describe("a failing test leaves its name, seed and output", () => {
   });
 });
 
-test("jobs start in order while their loads fit, and an oversized one runs alone", async () => {
+test("jobs start in order while there are enough free cores, and an oversized one runs alone", async () => {
   const slots = new Slots(2);
   const running = new Set<string>();
   const seen: string[] = [];

@@ -37,7 +37,7 @@ const useFlechette = () => useArrow(flechette, { useBigInt: true, useDate: true 
 beforeEach(useFlechette);
 afterAll(useFlechette);
 
-test("an Arrow body with a length becomes a table for both libraries, whatever max-body is", async () => {
+test("an Arrow body with a Content-Length becomes a table for both libraries, whatever max-body is", async () => {
   await using server = await TestServer.start({ "max-body": "1KiB" });
   using store = Store.open("main", { directory: server.directory });
   for (const [name, table, format] of [
@@ -74,7 +74,7 @@ test("a damaged Arrow body is refused, and leaves nothing", async () => {
   expect(store.stats()).toMatchObject({ objects: 0, used: 0 });
 });
 
-test("an Arrow body is in the store before its end, and leaves nothing when its connection is cut", async () => {
+test("an Arrow body is streamed into the store, and leaves nothing behind if its connection drops", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const body = arrow.tableToIPC(single, "stream");
@@ -106,7 +106,7 @@ test("a table is sent from the memory of its columns, as a whole and in ranges",
   }
 });
 
-test("a table with 2 GiB in one buffer is sent with its true length", async () => {
+test("a table with 2 GiB in one buffer is sent with its correct length", async () => {
   await loadArrow();
   // Nothing touches the pages of the array, so they take no memory.
   const table = flechette.tableFromArrays({ x: new Float64Array(2 ** 28) });

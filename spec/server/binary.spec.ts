@@ -54,7 +54,7 @@ if (import.meta.main) {
   console.log(await pool.get(double.submit(21)));
 }`;
 
-test("the binary runs tasks of modules beside the installed package", async () => {
+test("the binary runs tasks from modules next to the installed package", async () => {
   const app = join(folder.path, "app");
   const directory = join(folder.path, "task-stores");
   mkdirSync(join(app, "node_modules"), { recursive: true });

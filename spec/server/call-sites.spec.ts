@@ -71,14 +71,14 @@ test("the server reads the call sites of a blocked program, until it is killed",
   expect(await siteOf(server, "one")).toBeUndefined();
 });
 
-test("a program has no file of call sites without the option", async () => {
+test("a program has no call-site file without the option", async () => {
   await using server = await TestServer.start();
   await using plain = await start(server.directory, `open(false).put(1, { name: "one", pin: true });`);
   expect(siteFilesOf(plain.pid)).toEqual([]);
   expect(await siteOf(server, "one")).toBeUndefined();
 });
 
-test.if(isLong)("a program with stores in its own memory has no file of call sites", async () => {
+test.if(isLong)("a program with in-process stores has no call-site file", async () => {
   await using alone = await start("/stores", "open(true).put(1);", { PLASMID_BACKEND: "memory" });
   expect(siteFilesOf(alone.pid)).toEqual([]);
 });
@@ -95,7 +95,7 @@ test("the threads of a program share one file", async () => {
   expect(siteFilesOf(program.pid)).toHaveLength(1);
 });
 
-test("an object never gets the call site of an earlier one in its slot, and the store has no more objects", async () => {
+test("a reused slot never reports the previous object's call site, and call sites add no objects", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory, callSites: true });
   const ref = store.put(1);

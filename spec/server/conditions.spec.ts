@@ -53,7 +53,7 @@ test.each([
   ["an array", new Float64Array(20_000), ["application/octet-stream", "application/x-npy", MESSAGE]],
   ["a Map", new Map([["a", 1]]), [JSON_TYPE, MESSAGE]],
   ["a table", undefined, [STREAM, "application/vnd.apache.arrow.file", MESSAGE]],
-])("each form of %s has a strong ETag, which validates no other form", async (_, value, types) => {
+])("each representation of %s has a strong ETag that matches no other representation", async (_, value, types) => {
   const old = bind("a", value ?? tableFromArrays({ x: new Float64Array(20_000) }));
   const tags = await Promise.all(types.map(type => tagOf("a", type)));
   expect(new Set([...tags, old]).size).toBe(types.length + 1);
@@ -80,7 +80,7 @@ test.each([
   }
 });
 
-test("an ETag changes with bytes that the value alone does not determine", () => {
+test("an ETag tracks response bytes that the value alone does not determine", () => {
   const ref = store.put(1);
   const stored = new Uint8Array(8);
   for (const form of [undefined, "arrow", "arrow-file", "encoded"] as const) {
@@ -91,7 +91,7 @@ test("an ETag changes with bytes that the value alone does not determine", () =>
   }
 });
 
-test("the forms whose ETags have no hash keep their bytes", () => {
+test("representations whose ETags contain no hash have stable bytes", () => {
   const textOf = (value: unknown, type: string) =>
     Buffer.concat([(bodyOf(value, type) as Body).bytes].flat()).toString("latin1");
   expect(textOf({ b: [1e21, -0, 0.1, null], a: "\u2028\n" }, JSON_TYPE)).toBe(
@@ -105,7 +105,7 @@ test.each([
   [TEXT, "text"],
   [JSON_TYPE, '{"a":1}'],
   [STREAM, tableToIPC(tableFromArrays({ x: [1] }), { format: "stream" })!],
-])("the ETag of a PUT of %s validates that form only, and permits changes", async (type, body) => {
+])("the ETag from a PUT of %s matches only that representation, and permits updates", async (type, body) => {
   const put = await server.fetch(`${OBJECTS}/a?replace`, { method: "PUT", body, headers: { "content-type": type } });
   const tag = put.headers.get("etag")!;
   expect(await statusOf("GET", "a?wait=1s", { "if-none-match": tag })).toBe(304);
@@ -114,7 +114,7 @@ test.each([
   expect(await statusOf("PUT", "a", { "if-match": tag })).toBe(412);
 });
 
-test("a client that polls a long body does not cause it to be decoded again", async () => {
+test("a client that polls a large body does not cause it to be decoded again", async () => {
   const rows = Array.from({ length: 20_000 }, (_, i) => i);
   bind("a", rows);
   const headers = { "if-none-match": await tagOf("a") };
@@ -172,7 +172,7 @@ test("preconditions in several header lines form one list", async () => {
   expect(answer).toStartWith("HTTP/1.1 412 ");
 });
 
-test("an error without preconditions is the same error with them", async () => {
+test("preconditions do not change the status of a request that fails anyway", async () => {
   const freed = store.put(1);
   store.free(freed);
   bind("a", { a: 1 });
@@ -184,7 +184,7 @@ test("an error without preconditions is the same error with them", async () => {
   }
 });
 
-test("a PUT needs an object for If-Match, and ?replace for If-None-Match with another tag", async () => {
+test("a PUT with If-Match needs an existing object, and a non-matching If-None-Match still needs ?replace", async () => {
   expect(await statusOf("PUT", "fresh", { "if-match": "*" })).toBe(412);
   expect(await statusOf("PUT", "fresh", { "if-none-match": '"other"' })).toBe(201);
   expect(await statusOf("PUT", "fresh", { "if-none-match": '"other"' })).toBe(409);
@@ -219,7 +219,7 @@ const BODIES = [10, 20_000].flatMap((length): [number, string, Uint8Array][] => 
   ];
 });
 
-test.each(BODIES)("of racing conditional PUTs of %d elements in %s, only one wins", async (_, type, body) => {
+test.each(BODIES)("only one of several racing conditional PUTs of %d elements in %s wins", async (_, type, body) => {
   const condition = `If-Match: ${bind("a", "first")}`;
   const puts = await Promise.all(Array.from({ length: 4 }, () => beginPut("a", condition, type, body)));
   expect((await Promise.all(puts.map(finish => finish()))).sort()).toEqual([201, 412, 412, 412]);
@@ -249,7 +249,7 @@ test.each(BODIES)("a PUT of %d elements in %s loses to a put just after its last
   expect([await finish(), store.peek("a")]).toEqual([412, "second"]);
 });
 
-test("of conditional PUTs that wait for space, only one wins", async () => {
+test("only one of several conditional PUTs that wait for space wins", async () => {
   await using full = await TestServer.start({ capacity: "4MiB" });
   using filled = Store.open("main", { directory: full.directory });
   const first = filled.put("first", { name: "a", pin: true });
@@ -264,7 +264,7 @@ test("of conditional PUTs that wait for space, only one wins", async () => {
   expect((await Promise.all(puts)).map(({ status }) => status).sort()).toEqual([201, 412]);
 });
 
-test("a PUT whose precondition fails is refused before its body", async () => {
+test("a PUT whose precondition fails is refused before its body is read", async () => {
   const fields = `If-None-Match: ${bind("a", 1)}\r\nContent-Length: 9\r\nExpect: 100-continue`;
   const answer = await server.exchange(
     `PUT ${OBJECTS}/a?replace HTTP/1.1\r\nHost: localhost\r\n${fields}\r\n\r\n`,

@@ -62,7 +62,7 @@ test("PLASMID_CONFIG can name the configuration file, and the --config option ov
   expect(collectSettings({}, two, { PLASMID_CONFIG: one }).get("log")?.from).toBe("default");
 });
 
-test("a variable with a misspelt name is refused, and unrelated variables are ignored", () => {
+test("a misspelt environment variable is refused, and unrelated variables are ignored", () => {
   const collect = (name: string) => collectSettings({}, undefined, { [name]: "1" });
   expect(() => collect("PLASMID_CAPACTIY")).toThrow(
     "unknown variable PLASMID_CAPACTIY; did you mean PLASMID_CAPACITY?",
@@ -78,7 +78,7 @@ test("times are in seconds unless they have a unit", () => {
   for (const wrong of [-1, "soon", "80%", true]) expect(() => secondsOf(wrong)).toThrow('or a time such as "5m"');
 });
 
-test("the variable of a flag turns it on only with a word for yes", () => {
+test("a flag's environment variable enables it only with a truthy value", () => {
   const flagOf = (text: string) =>
     resolveSettings(collectSettings({ stores: ["a"] }, undefined, { PLASMID_ALLOW_CODE: text })).allowCode;
   for (const text of ["1", "true", "YES", "on"]) expect(flagOf(text)).toBe(true);

@@ -24,7 +24,7 @@ async function exhaust(server: TestServer): Promise<Release> {
   };
 }
 
-test("stalled clients of a text share one body, which no new client gets after a free", async () => {
+test("stalled clients of a string share one response body, which new clients do not get after a free", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const ref = store.put("a".repeat(LONG), { name: "text" });
@@ -40,7 +40,7 @@ test("stalled clients of a text share one body, which no new client gets after a
   for (const client of clients) expect(await readRest(client, 97)).toEqual({ bytes: LONG, wrong: 0 });
 });
 
-test("long copies wait for memory, and views and short responses do not", async () => {
+test("large copied responses wait for memory, but views and small responses do not", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const rows = Array.from({ length: 100 }, (_, i) => String(i).repeat(200));
@@ -70,7 +70,7 @@ test("long copies wait for memory, and views and short responses do not", async 
   for (const report of reports) expect(JSON.parse(Buffer.from(report).toString())).toBeObject();
 });
 
-test("a budget serves in order, and forgets a request that has ended", async () => {
+test("a budget grants requests in order, and drops an aborted request", async () => {
   const budget = new Budget(10);
   const first = budget.tryTake(6)!;
   const gone = new AbortController();
@@ -86,7 +86,7 @@ test("a budget serves in order, and forgets a request that has ended", async () 
   expect(budget.tryTake(6)).toBeFunction();
 });
 
-test("four listings run at once, and one whose client has gone ends", async () => {
+test("four listings run concurrently, and a listing stops when its client disconnects", async () => {
   await using server = await TestServer.start();
   using list = spyOn(Housekeeping.prototype, "list");
   await server.fetch(OBJECTS);

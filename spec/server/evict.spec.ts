@@ -9,7 +9,7 @@ const evict = async (server: TestServer, path: string) => {
   return response.status === 204 ? 204 : [response.status, ((await response.json()) as { error: Error }).error.message];
 };
 
-test("an evicted object moves to disk, or is deleted if nothing keeps it", async () => {
+test("an evicted object moves to disk, or is deleted if nothing references it", async () => {
   using folder = temporaryFolder("evict");
   await using server = await TestServer.start({ spill: [join(folder.path, "spill")] });
   using store = Store.open("main", { directory: server.directory });
@@ -32,7 +32,7 @@ test("an evicted object moves to disk, or is deleted if nothing keeps it", async
   expect(await evict(server, "evict")).toEqual([400, expect.stringContaining("name the object")]);
 });
 
-test("a store without a folder on disk refuses to evict a pinned object", async () => {
+test("a store without a spill directory refuses to evict a pinned object", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   store.put(new Uint8Array(100_000), { name: "pinned", pin: true });

@@ -52,7 +52,7 @@ test("a body waits for space while the server answers other requests", async () 
   expect(store.peek<Uint8Array>("new")!.at(-1)).toBe(7);
 }, 60_000);
 
-test("a deleted spill folder costs only the objects on disk, and the server keeps running", async () => {
+test("a deleted spill directory loses only the objects on disk, and the server keeps running", async () => {
   using folder = new TestFolder();
   using spill = new TestFolder();
   await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB", "--spill", spill.path]);
@@ -85,7 +85,7 @@ test("a stopped server delays no program, and answers its requests when it conti
   expect(await (await late).text()).toBe("there");
 }, 60_000);
 
-test("a missing certificate ends the server at once with the reason", async () => {
+test("a missing certificate makes the server exit immediately with the reason", async () => {
   using folder = new TestFolder();
   const token = `${folder.path}/tokens`;
   writeFileSync(token, "write a-token-of-this-test\n", { mode: 0o600 });

@@ -45,7 +45,7 @@ test("every non-public route needs a token, and every change needs a write token
   expect((await ask("/v1/stores", { authorization: `Bearer ${WRITE}` })).status).toBe(200);
 });
 
-test("every route refuses requests from other sites and for other host names", async () => {
+test("every route refuses requests from other origins and for other host names", async () => {
   const { server, ask } = await start();
   await using _ = server;
   const authorization = `Bearer ${WRITE}`;
@@ -73,7 +73,7 @@ test("a client that sends one byte each second is disconnected", async () => {
   expect((await server.fetch("/v1/stores/main/objects/slow")).status).toBe(404);
 }, 60_000);
 
-test("allow-host adds names of the server, in any case of letters, with and without a port", async () => {
+test("allow-host adds host names, case-insensitively, with and without a port", async () => {
   const { server, ask } = await start({ "allow-host": ["Store.example", "proxy.example:8443", "fd00::7"] });
   await using _ = server;
   for (const host of ["store.example", "STORE.example:80", "proxy.example:8443", "[fd00::7]:80"])

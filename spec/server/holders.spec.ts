@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { type HolderSummary, Store, type Usage } from "../../src/index.ts";
 import { TestServer } from "./client.ts";
 
-test("the server sums up the holders in parts and gets the same result as the store", async () => {
+test("the server aggregates holders incrementally and gets the same result as the store", async () => {
   await using server = await TestServer.start({ capacity: "64MiB" });
   using store = Store.open("main", { directory: server.directory });
   // Each part has 512 objects.

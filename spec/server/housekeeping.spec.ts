@@ -40,7 +40,7 @@ test.each([
   [2000, 0],
   [200_000, 1_000_000],
 ])(
-  "the server spills objects of %d bytes from 80%% down to 70%%, and does not count %d bytes of cache",
+  "the server spills objects of %d bytes from 80%% down to 70%%, and ignores %d evictable bytes",
   async (size, cache) => {
     using folder = new TestFolder();
     using spill = new TestFolder();
@@ -83,10 +83,10 @@ test("a server reaps a dead process while none of its threads runs JavaScript", 
 }, 60_000);
 
 test.each([
-  ["without a spill folder", false],
-  ["with a spill folder", true],
+  ["without a spill directory", false],
+  ["with a spill directory", true],
 ])(
-  "the server of a crowded store with some cache asks programs to collect garbage, %s",
+  "the server of a nearly full store with some evictable objects asks clients to collect garbage, %s",
   async (_, spills) => {
     using folder = new TestFolder();
     using spill = new TestFolder();
@@ -190,7 +190,7 @@ test("the housekeeping removes the store and the spilled objects of a killed pro
   worker.terminate();
 }, 60_000);
 
-test("the events of a destroyed store end, and the next request for them learns why", async () => {
+test("the event stream of a destroyed store ends, and the next request for it gets the reason", async () => {
   await using server = await TestServer.start();
   const events = await server.fetch("/v1/stores/main/events");
   Store.destroy("main", { directory: server.directory });
@@ -199,7 +199,7 @@ test("the events of a destroyed store end, and the next request for them learns 
   expect([next.status, await next.text()]).toEqual([503, expect.stringContaining("ERR_PLASMID_DESTROYED")]);
 });
 
-test("a listing and an eviction tell that a store is destroyed, also if a new one has its name", async () => {
+test("a listing and an eviction report that a store is destroyed, even if a new store has its name", async () => {
   await using server = await TestServer.start();
   const { directory } = server;
   const objects = "/v1/stores/main/objects";

@@ -34,7 +34,7 @@ test(`${CONNECTIONS} idle connections use little memory, are closed in time and 
   expect((await server.fetch("/v1/stores")).status).toBe(200);
 }, 180_000);
 
-test("a client is refused at once if the process may have no more descriptors", async () => {
+test("a client is refused immediately if the process is at its file descriptor limit", async () => {
   using folder = new TestFolder();
   const limited = ["sh", "-c", 'ulimit -n 64; exec "$@"', "sh", process.execPath, join(root, "src", "cli", "main.ts")];
   await using server = await ServeProcess.startProgram(limited, folder.path, ["--capacity", "1MiB"], process.env);
@@ -52,7 +52,7 @@ test("a client is refused at once if the process may have no more descriptors", 
     );
 }, 60_000);
 
-test("a server without TCP gives most of its descriptors to the connections of its socket", async () => {
+test("a server without TCP allows most of its file descriptors for Unix socket connections", async () => {
   using folder = new TestFolder();
   const limited = ["sh", "-c", 'ulimit -n 256; exec "$@"', "sh", process.execPath, join(root, "src", "cli", "main.ts")];
   await using server = await ServeProcess.startProgram(limited, folder.path, ["--capacity", "1MiB"], process.env);

@@ -96,7 +96,7 @@ test("objects that are put over HTTP without a pin are evicted when the store is
   expect(store.contains("kept")).toBe(true);
 });
 
-test("a client that disconnects ends the lease or the draft of its transfer", async () => {
+test("a client that disconnects releases the lease or draft of its transfer", async () => {
   using folder = new TestFolder();
   await using server = await ServeProcess.start(folder.path, ["--capacity", "64MiB"]);
   using store = Store.open("main", { directory: folder.path });

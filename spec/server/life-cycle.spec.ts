@@ -27,7 +27,7 @@ test("a stopping server finishes its running requests and refuses new ones", asy
   expect(existsSync(server.socket)).toBe(false);
 }, 60_000);
 
-test("a signal during the start does not end the server before it has removed its socket", async () => {
+test("a signal during startup does not make the server exit before it has removed its socket", async () => {
   using folder = new TestFolder();
   const tokens = join(folder.path, "tokens");
   writeFileSync(tokens, "write a-secret-of-this-test\n", { mode: 0o600 });
@@ -53,7 +53,7 @@ test("a signal during the start does not end the server before it has removed it
   expect([await child.exited, child.signalCode, existsSync(socket)]).toEqual([1, null, false]);
 }, 60_000);
 
-test("a client that waits for an object does not delay a stop, and its abort is not logged as a failure", async () => {
+test("a client that waits for an object does not delay shutdown, and its abort is not logged as a failure", async () => {
   using folder = new TestFolder();
   await using server = await ServeProcess.start(folder.path, CAPACITY);
   const wait = (init?: RequestInit) => server.fetch("/v1/stores/main/objects/never?wait=60s", init);
@@ -85,7 +85,7 @@ test("a killed server harms no program, and the next server adopts its store", a
   expect(await next.child.exited).toBe(0);
 }, 60_000);
 
-test("invalid settings end the server at once with exit code 2 and the reason", async () => {
+test("invalid settings make the server exit immediately with exit code 2 and the reason", async () => {
   using folder = new TestFolder();
   const directory = folder.path;
   const file = (name: string, text: string, mode = 0o600) => {
@@ -114,7 +114,7 @@ test("invalid settings end the server at once with exit code 2 and the reason", 
 }, 60_000);
 
 test.skipIf(Bun.which("python3") === null)(
-  "systemd is notified when the server is ready, reloads, still runs and stops",
+  "systemd is notified when the server is ready, reloading, alive and stopping",
   async () => {
     using folder = new TestFolder();
     const socket = join(folder.path, "notify");
@@ -155,7 +155,7 @@ while True:
   60_000,
 );
 
-test("the log names the options that an adopted store does not follow", async () => {
+test("the log names the options that do not apply to an adopted store", async () => {
   using folder = new TestFolder();
   using spill = new TestFolder();
   const args = (size: number) => ["--capacity", `${size}`, "--spill", spill.path];
@@ -167,7 +167,7 @@ test("the log names the options that an adopted store does not follow", async ()
   expect(making.log).not.toContain("not applied");
 });
 
-test("a server that cannot start removes the stores that it has made, and keeps an adopted one", async () => {
+test("a server that cannot start removes the stores that it created, and keeps an adopted one", async () => {
   using folder = new TestFolder();
   const directory = folder.path;
   Store.open("old", { directory, capacity: "16MiB" }).close();

@@ -4,7 +4,7 @@ import { startProcess } from "../store/process.ts";
 import { TestServer } from "./client.ts";
 import { TestFolder } from "./serve.ts";
 
-test("a stopped owner of the lock delays only one request, and the store is served again after its end", async () => {
+test("a stopped lock holder delays only one request, and the store is served again after it exits", async () => {
   using folder = new TestFolder();
   // The first Store of a process decides about the timeout.
   using _ = Store.open("main", { directory: folder.path, capacity: "8MiB", lockTimeoutMs: 200 });

@@ -75,7 +75,7 @@ test.each([
   ["application/json; charset=iso-8859-1", '"\xc3\xa9"', 201, "é"],
   ["application/json; charset=iso-8859-1", '"\xe9"', 400, undefined],
   ["multipart/form-data; boundary=b", "--b\r\n\r\na\r\n--b--\r\n", 415, undefined],
-])("a body in %s is decoded as it says, or refused: %j", async (type, body, status, value) => {
+])("a body in %s is decoded as declared, or refused: %j", async (type, body, status, value) => {
   expect(await put([`Content-Type: ${type}`, `Content-Length: ${body.length}`], body)).toEqual([status, value]);
 });
 
@@ -107,13 +107,13 @@ test.each([
   ["bytes=-", "0123456789", 200, "0123456789"],
   ["bytes=-3", "", 200, ""],
   ["bytes=0-", "", 416, undefined],
-])("range %# gets its bytes, the whole, or status 416", async (range, value, status, text) => {
+])("range %# returns its bytes, the whole body, or status 416", async (range, value, status, text) => {
   store.put(value, { name: "range", replace: true, pin: "name" });
   const response = await server.fetch(`${OBJECTS}/range`, { headers: { range } });
   expect([response.status, response.ok ? await response.text() : undefined]).toEqual([status, text]);
 });
 
-test("a name in the query must be UTF-8, and only there is + a space", async () => {
+test("a name in the query must be UTF-8, and + means a space only in the query", async () => {
   const nameOf = async (target: string) => {
     const response = await server.fetch(OBJECTS + target, { method: "PUT", body: "x" });
     return response.ok ? ((await response.json()) as { name: string }).name : response.status;
@@ -122,7 +122,7 @@ test("a name in the query must be UTF-8, and only there is + a space", async () 
   expect(await Promise.all(targets.map(nameOf))).toEqual([400, 400, "café", "100%", "a b", "a+b"]);
 });
 
-test("the target of a request may be a whole URL, whose host replaces the Host header", async () => {
+test("the target of a request may be an absolute URL, whose host replaces the Host header", async () => {
   const get = (fields: string) =>
     server.exchange(`GET http://localhost/healthz HTTP/1.1\r\n${fields}\r\nConnection: close\r\n\r\n`);
   expect(await get("Host: localhost")).toStartWith("HTTP/1.1 200 ");

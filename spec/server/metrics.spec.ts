@@ -28,7 +28,7 @@ function promtool(args: string[], input: string): string {
   return exitCode === 0 ? "" : `${stdout}${stderr}`;
 }
 
-test.skipIf(PROMTOOL === null)("promtool finds no fault in the metrics of two stores", async () => {
+test.skipIf(PROMTOOL === null)("promtool finds no problems in the metrics of two stores", async () => {
   await using server = await TestServer.start({ stores: ["main", "a-second.one"] });
   using store = Store.open("main", { directory: server.directory });
   store.put(new Uint8Array(100_000), { name: "object" });

@@ -55,7 +55,7 @@ async function statusOf(socket: Socket): Promise<number> {
   return Number(String(answer).split(" ")[1]);
 }
 
-test("a .npy body with a length becomes the Tensor of its file, whatever max-body is", async () => {
+test("a .npy body with a Content-Length is stored as a Tensor, regardless of max-body", async () => {
   await using server = await TestServer.start({ "max-body": "1KiB" });
   using store = Store.open("main", { directory: server.directory });
   const files = [
@@ -79,7 +79,7 @@ test("a .npy body with a length becomes the Tensor of its file, whatever max-bod
   expect((await put(server, "whole", chunked(files[3]!))).status).toBe(413);
 });
 
-test("a wrong .npy body gets the same answer with and without a length, and leaves nothing", async () => {
+test("an invalid .npy body gets the same response with or without a length, and leaves nothing behind", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const good = npy("<f4", "20000,", 80_000);
@@ -120,7 +120,7 @@ test("a .npy body follows the rules of names, pins and sizes", async () => {
   expect(store.holders("n").map(({ kind }) => kind)).toEqual(["pin"]);
 });
 
-test("the header of a .npy body may come in several parts", async () => {
+test("the header of a .npy body may arrive in several chunks", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   for (const count of [3, 20_000]) {
@@ -137,7 +137,7 @@ test("the header of a .npy body may come in several parts", async () => {
   }
 });
 
-test("a .npy body is in the store before its end, and leaves nothing when its connection is cut", async () => {
+test("a .npy body is streamed into the store, and leaves nothing behind if its connection drops", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const file = npy("|u1", `${MIB},`, MIB);
@@ -149,7 +149,7 @@ test("a .npy body is in the store before its end, and leaves nothing when its co
   expect(store.stats().objects).toBe(0);
 });
 
-test("a .npy body waits for space, and a client that leaves meanwhile gets none", async () => {
+test("a .npy body waits for space, and a client that disconnects meanwhile allocates none", async () => {
   await using server = await TestServer.start({ capacity: "16MiB" });
   using store = Store.open("main", { directory: server.directory });
   store.put(new Uint8Array(12 * MIB), { name: "old", pin: true });

@@ -117,7 +117,7 @@ test("a large body is stored unchanged, and ranges, ETags and HEAD work for it",
   expect([head.headers.get("content-length"), await head.text()]).toEqual([String(large.length), ""]);
 });
 
-test("a text is decoded according to its charset", async () => {
+test("a text body is decoded according to its charset", async () => {
   await using server = await TestServer.start();
   const put = (charset: string) => {
     const headers = { "content-type": `text/plain; charset=${charset}` };
@@ -129,7 +129,7 @@ test("a text is decoded according to its charset", async () => {
   expect(await (await server.fetch(`${OBJECTS}/ISO-8859-1`)).text()).toBe("cé");
 });
 
-test("the most specific part of Accept selects the format, and q=0 excludes it", async () => {
+test("the most specific media range in Accept selects the format, and q=0 excludes it", async () => {
   await using server = await TestServer.start();
   await server.fetch(`${OBJECTS}/t`, { method: "PUT", body: "text", headers: { "content-type": "text/plain" } });
   for (const [accept, type] of [
@@ -211,7 +211,7 @@ test("a body that is too large for an array is refused before it arrives", async
   socket.destroy();
 });
 
-test("the advice in errors names HTTP requests", async () => {
+test("the advice in errors refers to HTTP requests", async () => {
   await using server = await TestServer.start();
   const message = async (method: string, path: string) => {
     const response = await server.fetch(path, { method, ...(method === "PUT" && { body: "x" }) });
@@ -286,7 +286,7 @@ test("objects are listed page by page, in each order", async () => {
   }
 });
 
-test("each client receives events, and a returning client also receives those that it missed", async () => {
+test("each client receives events, and a reconnecting client also receives those that it missed", async () => {
   await using server = await TestServer.start();
   const open = async (headers: Record<string, string> = {}) => {
     const stop = new AbortController();
@@ -317,7 +317,7 @@ test("each client receives events, and a returning client also receives those th
   old.stop();
 });
 
-test("a HEAD request for the events ends at once", async () => {
+test("a HEAD request for the events ends immediately", async () => {
   await using server = await TestServer.start();
   const head = await server.fetch("/v1/stores/main/events", { method: "HEAD" });
   expect([head.headers.get("content-type"), await head.text()]).toEqual(["text/event-stream", ""]);
@@ -365,7 +365,7 @@ test("JSON with a negative zero comes back as JSON", async () => {
   expect([response.headers.get("content-type"), await response.text()]).toEqual(["application/json", body]);
 });
 
-test("a value that cannot be written in the accepted form is refused with the form that it has", async () => {
+test("the error for a value that cannot be written in the accepted format names one that works", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   let deep: unknown[] = [];
@@ -378,7 +378,7 @@ test("a value that cannot be written in the accepted form is refused with the fo
   }
 });
 
-test("a wrong cursor is refused as a cursor, with and without an order", async () => {
+test("an invalid cursor is reported as such, with and without an order", async () => {
   await using server = await TestServer.start();
   for (const name of ["a", "b"]) await server.fetch(`${OBJECTS}/${name}?pin`, { method: "PUT", body: name });
   const { cursor } = (await (await server.fetch(`${OBJECTS}?sort=bytes&limit=1`)).json()) as { cursor: string };
@@ -389,7 +389,7 @@ test("a wrong cursor is refused as a cursor, with and without an order", async (
   }
 });
 
-test.each(["", "&sort=bytes"])("other work runs while a long page is made: limit=10000%s", async sort => {
+test.each(["", "&sort=bytes"])("other work runs while a long page is built: limit=10000%s", async sort => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "16MiB", maxObjects: 20_000 });
   for (let i = 0; i < 10_000; i++) store.put(i, { pin: true })[Symbol.dispose]();
@@ -403,7 +403,7 @@ test.each(["", "&sort=bytes"])("other work runs while a long page is made: limit
   expect(rows(page.objects)).toEqual(rows([...store.objects()]));
 });
 
-test("unpin with the text of an exported ref removes only the pin of that text", async () => {
+test("unpin with an exported ref string removes only that export's pin", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const unpin = async (text: string, headers = {}) =>

@@ -4,7 +4,7 @@ import { Store } from "../../src/index.ts";
 import { TestServer } from "./client.ts";
 import { OPERATIONS, operationOf } from "./described.ts";
 
-test("a linter finds no fault in the OpenAPI document", async () => {
+test("a linter finds no problems in the OpenAPI document", async () => {
   await using server = await TestServer.start();
   const source = await (await server.fetch("/v1/openapi.json")).text();
   const config = await createConfig({ extends: ["recommended-strict"] });

@@ -20,14 +20,14 @@ async function withWorker(args: string[], use: (pid: () => Promise<number>) => P
   await use(() => pool.get(pidOf.submit()));
 }
 
-test("--worker-tasks replaces a worker after so many tasks", async () => {
+test("--worker-tasks replaces a worker after that number of tasks", async () => {
   await withWorker(["--worker-tasks", "2"], async pid => {
     const pids = [await pid(), await pid(), await pid(), await pid()];
     expect(pids.map(one => pids.indexOf(one))).toEqual([0, 0, 2, 2]);
   });
 }, 60_000);
 
-test("--worker-memory replaces only a worker that takes more", async () => {
+test("--worker-memory replaces only a worker that exceeds the limit", async () => {
   await withWorker(["--worker-memory", "1MiB"], async pid => {
     const first = await pid();
     // The server may learn of the memory after the program has the result.

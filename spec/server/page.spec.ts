@@ -308,7 +308,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
-  test("gets each form of an object through the browser's cache", async () => {
+  test("gets each representation of an object through the browser's cache", async () => {
     await using opened = await open({});
     const path = "/v1/stores/main/objects/cached?pin";
     await server.fetch(path, { method: "PUT", body: "text", headers: { "content-type": "text/plain" } });
@@ -414,7 +414,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     store.free(ref);
   }, 60_000);
 
-  test("loads a long list while the user scrolls, and keeps few elements", async () => {
+  test("loads a long list while the user scrolls, and keeps few DOM elements", async () => {
     using store = Store.open("main", { directory: server.directory });
     for (let i = 0; i < 1200; i++) store.put(i, { name: `many/${String(i).padStart(4, "0")}`, pin: true });
     await using opened = await open({}, READ, "#/main/objects?prefix=many/");
@@ -475,7 +475,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
   ];
   // The phone has the light colours, too.
   for (const [look, options] of isLong || SHOTS !== undefined ? looks : looks.slice(1)) {
-    test(`has no serious accessibility fault in any view (${look})`, async () => {
+    test(`has no serious accessibility violation in any view (${look})`, async () => {
       await using opened = await open(options, READ);
       const { page, faults } = opened;
       const views: Record<string, string> = {

@@ -66,7 +66,7 @@ test.skipIf(withoutOpenssl)(
   60_000,
 );
 
-test("SIGHUP applies new options of the file, and the log names those that need a restart", async () => {
+test("SIGHUP applies new options from the configuration file, and the log names those that need a restart", async () => {
   using folder = new TestFolder();
   const file = join(folder.path, "plasmid.toml");
   writeFileSync(file, 'capacity = "16MiB"\n');
@@ -86,7 +86,7 @@ test("SIGHUP applies new options of the file, and the log names those that need 
   expect(await put("third")).toBe(413);
 }, 60_000);
 
-test("SIGHUP changes the level at which the server starts to spill", async () => {
+test("SIGHUP changes the threshold at which the server starts to spill", async () => {
   using folder = new TestFolder();
   const file = join(folder.path, "plasmid.toml");
   writeFileSync(file, "");

@@ -43,7 +43,7 @@ test("50 stalled clients use little memory, and a freed object is still sent com
   for (const client of clients) expect(await readRest(client, 7)).toEqual({ bytes: LARGE, wrong: 0 });
 }, 120_000);
 
-test("the event loop gets a turn after each part for a client that keeps up", async () => {
+test("the server yields to the event loop after each chunk, even for a fast client", async () => {
   let turns = 0;
   const turnsOfParts: number[] = [];
   const response = Object.assign(new EventEmitter(), {
@@ -59,7 +59,7 @@ test("the event loop gets a turn after each part for a client that keeps up", as
   expect(new Set(turnsOfParts).size).toBeGreaterThanOrEqual(7);
 });
 
-test("long bodies that are decoded wait for each other, and short ones do not", async () => {
+test("large bodies are decoded one at a time, and small ones do not wait", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const begin = (name: string, length: number, part: string) => {
@@ -85,7 +85,7 @@ test("long bodies that are decoded wait for each other, and short ones do not", 
   }
 });
 
-test("a client that stops reading a long listing can be cut off", async () => {
+test("a client that stops reading a long listing can be disconnected", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   for (let i = 0; i < 4000; i++) store.put(i, { name: String(i).padEnd(500), pin: true });
@@ -101,7 +101,7 @@ test("a client that stops reading a long listing can be cut off", async () => {
   }
 });
 
-test("a long listing stays whole while its client stalls and others get their pages", async () => {
+test("a long listing stays complete while its client stalls and others get their pages", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   const names = Array.from({ length: 4000 }, (_, i) => String(i).padEnd(200, "é"));
@@ -116,7 +116,7 @@ test("a long listing stays whole while its client stalls and others get their pa
   expect(namesIn(Buffer.concat(parts).toString().split("\r\n\r\n")[1]!)).toEqual(names);
 });
 
-test("a client of the socket that ends its side behind the request gets the whole response", async () => {
+test("a Unix socket client that half-closes after its request gets the whole response", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   store.put(new Uint8Array(8 * MIB).fill(7), { name: "large", pin: true });
@@ -145,7 +145,7 @@ test("the requests of one connection run one after the other", async () => {
   expect(store.contains("large")).toBe(false);
 });
 
-test("a client that stops reading events can be cut off", async () => {
+test("a client that stops reading events can be disconnected", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   using watch = spyOn(StallWatch.prototype, "watch");

@@ -76,7 +76,7 @@ for (const [kind, install] of Object.entries(FAKE_TIMERS)) {
       expect(work).not.toHaveBeenCalled();
     });
 
-    test("values, their grace and errors expire exactly on time, in each installation", async () => {
+    test("values, grace periods and errors expire exactly on time, each time timers are faked", async () => {
       using earlier = Cache.open(freshName(), SMALL);
       for (let i = 0; i < 3; i++) {
         using timers = install();
@@ -127,7 +127,7 @@ for (const [kind, install] of Object.entries(FAKE_TIMERS)) {
       expect(Math.round(left.at(-1)! / HOUR)).toBe(7);
     });
 
-    test("the windows of a rate limiter end exactly on time, and its uses outlast the fake timers", () => {
+    test("the windows of a rate limiter end exactly on time, and its counts outlast the fake timers", () => {
       const store = freshStore();
       const options = { limit: 2, window: HOUR };
       const limiter = new RateLimiter(store, "api", options);
@@ -162,7 +162,7 @@ for (const [kind, install] of Object.entries(FAKE_TIMERS)) {
   });
 }
 
-test("setSystemTime does not move the clock of a cache, and a second installation does not hide an advance", () => {
+test("setSystemTime does not move the clock of a cache, and installing fake timers again does not hide an advance", () => {
   using cache = Cache.open(freshName(), SMALL);
   using timers = FAKE_TIMERS["bun:test"]!();
   timers.advance(HOUR);

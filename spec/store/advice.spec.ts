@@ -22,7 +22,7 @@ test("misspelt options and surplus names each cause one warning, however often t
   ]);
 });
 
-test("a misspelt option causes a warning where it would leave a wait or a pin without an end", async () => {
+test("a misspelt option causes a warning where it would leave a wait or a pin without a time limit", async () => {
   using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
   const store = freshStore();
   const ref = store.put(1);
@@ -72,7 +72,7 @@ test("the error of a closed store names the usual reason", () => {
   expect(() => store.put(1)).toThrow("At the top level of a module, `using` closes a store");
 });
 
-test("printing the objects of a store shows them", () => {
+test("printing the objects of a store shows their contents", () => {
   const store = freshStore();
   store.put(1, { name: "shown" });
   const objects = store.objects();

@@ -54,7 +54,7 @@ test("an option of a wrong type is refused, and the error shows its value", asyn
 });
 
 // spec/compat/programs/820d8cf/arguments.ts checks the results of such calls.
-test("each wrong use that the first release accepted warns once", async () => {
+test("each misuse that the first release accepted warns once", async () => {
   const { stdout, ...ended } = await runText(`import { Store } from "plasmid-store";
     import { decode, encode } from "plasmid-store/codec";
     process.emitWarning = text => console.log(text.split(". ")[0]);
@@ -88,7 +88,7 @@ test("each wrong use that the first release accepted warns once", async () => {
   ]);
 });
 
-test("a Store is not made by its constructor", () => {
+test("a Store cannot be created with its constructor", () => {
   expect(() => Reflect.construct(Store, ["main"])).toThrow('The constructor is private. Call Store.open("main").');
 });
 
@@ -120,7 +120,7 @@ test("a list that is not an array is refused", async () => {
   }
 });
 
-test("a call that waits uses its list and its options as they were at the call", async () => {
+test("a call that waits snapshots its list and options at call time", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const names = ["a", "b"];
   const waiting = store.wait(names, { count: 1 });

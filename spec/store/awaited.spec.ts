@@ -5,7 +5,7 @@ import { type Body, startProcess, startWorker } from "./process.ts";
 
 cleanUpAfterEach();
 
-test("an awaited object stays until the get reads it, even if puts in the same turn fill the store", async () => {
+test("an awaited object stays until the get reads it, even if puts in the same tick fill the store", async () => {
   const store = freshStore({ capacity: "16MiB" });
   for (const bytes of [10, 100_000, 5_000_000]) {
     const later = [store.get<Uint8Array>("b"), store.get<Uint8Array>(["b"]), store.wait(["b"])] as const;
@@ -38,7 +38,7 @@ test("a get returns the newest version if the object is replaced, and keeps wait
   expect(await again).toBe(2);
 });
 
-test("an object is not kept for long for a waiter that is stopped or dead", async () => {
+test("an object is not kept for long on behalf of a waiter that is stopped or dead", async () => {
   const wait: Body<[string, string]> = async ({ plasmid, say }, name, directory) => {
     const store = plasmid.Store.open(name, { directory, mustExist: true });
     const later = store.get("b");

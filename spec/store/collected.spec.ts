@@ -32,7 +32,7 @@ test("Store objects of one thread share the descriptors of their store, and can 
   again.close();
 });
 
-test("the collector closes an abandoned Store once no ref and no view of it is left", async () => {
+test("the garbage collector closes an abandoned Store once no ref and no view of it is left", async () => {
   const name = freshName();
   const open = () => Store.open(name, { directory, capacity: "4MiB", lifetime: "last-close" });
   const exists = () => Store.list({ directory }).includes(name);

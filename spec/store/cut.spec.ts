@@ -95,7 +95,7 @@ for (const [where, length] of Object.entries(cuts)) {
   });
 }
 
-test("after a truncation that is undone at once, every call reports a destroyed store", async () => {
+test("after a truncation that is undone immediately, every call reports a destroyed store", async () => {
   const store = filled();
   const bytes = statSync(fileOf(store)).size;
   truncateSync(fileOf(store), 0);
@@ -154,7 +154,7 @@ test("without waiters, an unlinked file is noticed within seconds, or when its n
   expect(sameStore(fresh).peek(fresh.put(5))).toBe(5);
 });
 
-test("an access to a lost page outside of all stores ends the process as it would without a store", async () => {
+test("an access to a lost page outside of all stores terminates the process as it would without a store", async () => {
   const store = filled();
   const file = `${directory}/other`;
   const lose = `

@@ -62,7 +62,7 @@ test("after kill -9 of a process with leases, handles and a draft, only its pin 
   store.check();
 });
 
-test("after the end of a Worker with leases, handles and a draft, only its pin is left", async () => {
+test("after a Worker with leases, handles and a draft exits, only its pin is left", async () => {
   const store = freshStore();
   store.put(new Uint8Array(100_000).fill(1), { name: "shared", pin: true });
   const before = store.stats();
@@ -82,7 +82,7 @@ test("after the end of a Worker with leases, handles and a draft, only its pin i
   store.check();
 });
 
-test("after kill -9 of the owner of the lock, the other processes continue", async () => {
+test("after kill -9 of the lock holder, the other processes continue", async () => {
   const store = freshStore();
   const ref = store.put("before");
   for (let turn = 0; turn < 3; turn++) {
@@ -136,7 +136,7 @@ test("a Worker that is terminated while it has the lock releases it first", asyn
   store.check();
 });
 
-test("a stopped owner of the lock causes a timeout, is not reaped, and can continue", async () => {
+test("a stopped lock holder causes a timeout, is not reaped, and can continue", async () => {
   const store = freshStore({ lockTimeoutMs: 200 });
   const child = startProcess(
     async ({ plasmid, Segment, say, hear }, name, directory) => {

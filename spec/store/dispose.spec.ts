@@ -24,7 +24,7 @@ test("a publisher that disposes its refs keeps only the newest version", () => {
   store.check();
 });
 
-test("a disposed ref can still read its object while something else keeps the object", () => {
+test("a disposed ref can still read its object while something else retains the object", () => {
   const store = freshStore({ capacity: "1MiB" });
   const text = "x".repeat(1000);
   const [pinned] = store.putMany([text], { pin: true });
@@ -44,7 +44,7 @@ test("a disposed ref can still read its object while something else keeps the ob
   store.check();
 });
 
-test("each ref of a decoded value keeps its object until the ref is disposed", () => {
+test("each ref of a decoded value keeps its object alive until the ref is disposed", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 200 }), fc.infiniteStream(fc.boolean()), (count, random) => {
       const store = freshStore();

@@ -81,7 +81,7 @@ test("if all objects were read, the oldest are evicted first", () => {
   });
 });
 
-test("evictions that a quota causes spare the objects that the process has read", () => {
+test("evictions caused by a quota spare the objects that the process has read", () => {
   const store = freshStore({ capacity: "16MiB" });
   const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 0, flags: 0, quota: 1 << 20 };
   const segment = Segment.open(directory, store.name, settings);

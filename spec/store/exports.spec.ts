@@ -53,7 +53,7 @@ test("JSON.stringify pins an object only once, also for repeated calls and for s
   store.check();
 });
 
-test("an object can be unpinned once for each time that its ref was written as JSON", () => {
+test("an object can be unpinned once for each time that its ref was serialized to JSON", () => {
   const store = freshStore();
   const ref = store.put("x", { pin: true });
   JSON.stringify([ref, ref]);
@@ -64,7 +64,7 @@ test("an object can be unpinned once for each time that its ref was written as J
   store.check();
 });
 
-test("the pins of process-owned exports end when the process is killed, and other pins stay", async () => {
+test("the pins of process-owned exports are released when the process is killed, and other pins stay", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const child = startProcess(
     async ({ plasmid, say }, name, directory) => {
@@ -94,7 +94,7 @@ test("the pins of process-owned exports end when the process is killed, and othe
   store.check();
 });
 
-test("the pins of process-owned exports end when the process closes the store, and those of JSON stay", async () => {
+test("the pins of process-owned exports are released when the process closes the store, and JSON pins stay", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const child = startProcess(
     ({ plasmid, say }, name, directory) => {
@@ -132,7 +132,7 @@ test("a put that waits for space gets it when a pin expires", async () => {
   expect(store.peek(ref)![0]).toBe(7);
 });
 
-test("the text of an exported ref can be adopted only once, and the adoption ends its pin", () => {
+test("an exported ref string can be adopted only once, and adoption releases its pin", () => {
   const store = freshStore();
   const ref = store.put("x");
   for (const text of [
@@ -152,7 +152,7 @@ test("the text of an exported ref can be adopted only once, and the adoption end
   store.check();
 });
 
-test("the adoption of a plain text leaves the pin of the name, and the pins of other texts", () => {
+test("adopting a plain ref string leaves the name's pin and the pins of other exports", () => {
   const store = freshStore();
   const ref = store.put("x", { name: "a", pin: "name" });
   const timed = ref.export({ ttlMs: 60_000 });
@@ -164,7 +164,7 @@ test("the adoption of a plain text leaves the pin of the name, and the pins of o
   expect(pinsOf(store, ref)).toBe(1);
 });
 
-test("an adopted ref keeps its object until the ref is collected", async () => {
+test("an adopted ref keeps its object alive until the ref is collected", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const text = (() => store.put("x").export({ ttlMs: 3_600_000 }))();
   press(store);
@@ -176,7 +176,7 @@ test("an adopted ref keeps its object until the ref is collected", async () => {
   expect(await evicted(store, text)).toBe(true);
 });
 
-test("free ends all pins of an object", () => {
+test("free releases all pins of an object", () => {
   const store = freshStore();
   const ref = store.put("x");
   const texts = [ref.export(), ref.export({ ttlMs: 60_000 }), ref.export({ owner: "process" })];
@@ -225,7 +225,7 @@ test("structuredClone and postMessage turn a ref into a plain object, which a st
   expect(ref).toEqual(store.parse(String(ref)) && ref);
 });
 
-test("unpin of an exported text ends the pin of that text, and leaves the other pins of the object", () => {
+test("unpin with an exported ref string releases that export's pin, and leaves the object's other pins", () => {
   const store = freshStore();
   for (const pin of [true, "name"] as const) {
     const ref = store.put(1, { name: `kept/${pin}`, pin });

@@ -38,7 +38,7 @@ test("waits time out although fake timers replaced the global timers before the 
 
 afterEach(() => void jest.useRealTimers());
 
-test("waits time out under the fake timers of bun:test, which stop all clocks and timers of the engine", async () => {
+test("waits time out under the fake timers of bun:test, which stop all clocks and timers of the runtime", async () => {
   const codeOf = (error: { code: string }) => error.code;
   jest.useFakeTimers();
   const stopped = performance.now();
@@ -53,7 +53,7 @@ test("waits time out under the fake timers of bun:test, which stop all clocks an
   expect(performance.now()).toBe(stopped);
 }, 10_000);
 
-test("the time limit of a wait that has already ended has no effect", async () => {
+test("the timeout of a wait that has already settled has no effect", async () => {
   jest.useFakeTimers();
   using store = Store.open(`fake-${process.pid}`, { capacity: "4MiB", lifetime: "last-close" });
   const early = store.get("early", { timeoutMs: 30 });

@@ -52,7 +52,7 @@ function mount(path: string, type: string, mode: number): void {
   chmodSync(path, mode);
 }
 
-test("missing parent folders are created, and only this user can access them", () => {
+test("missing parent directories are created, and only this user can access them", () => {
   const directory = join(base, "made", "for", "stores");
   const spill = join(base, "made", "for-all", "spill");
   expect(openIn(directory, "umask 0177")).toBe("works 1");
@@ -68,13 +68,13 @@ test("missing parent folders are created, and only this user can access them", (
   expect(readdirSync(base)).not.toContain("nowhere");
 });
 
-test("the error names a folder that cannot be created", () => {
+test("the error names a directory that cannot be created", () => {
   const directory = join(base, "file", "stores");
   writeFileSync(join(base, "file"), "");
   expect(() => Store.open("x", { ...options, directory })).toThrow(directory);
 });
 
-test("a folder that is a symbolic link is refused, and the error reports the link", () => {
+test("a directory that is a symbolic link is refused, and the error reports the link", () => {
   const directory = join(base, "link");
   symlinkSync(folder("linked", 0o700), directory);
   expect(() => Store.open("x", { ...options, directory })).toThrow("is a symbolic link");
@@ -106,7 +106,7 @@ describe.if(canMount("tmpfs"))("a store works in a mounted volume", () => {
     });
   }
 
-  test("that is a bind mount of a folder in the same file system", () => {
+  test("that is a bind mount of a directory in the same file system", () => {
     const source = folder("bind-source", 0o777);
     const directory = folder("bind target", 0o700);
     expect(Bun.spawnSync(["mount", "--bind", source, directory]).exitCode).toBe(0);
@@ -133,7 +133,7 @@ test("a store opens even if the system refuses statfs", () => {
   expect(openIn(join(base, "sandbox"), "true", refuse + check)).toBe("works 1");
 });
 
-test("a folder that other users can read is locked with a file that only this user can access", () => {
+test("a directory that other users can read is locked with a file that only this user can access", () => {
   const directory = folder("readable", 0o755);
   const spill = folder("readable-spill", 0o700);
   using _ = Store.open("x", { ...options, directory, spill });
@@ -142,7 +142,7 @@ test("a folder that other users can read is locked with a file that only this us
   expect(Store.list({ directory })).toEqual(["x"]);
 });
 
-test.if(canChown())("the error for another user's folder names the user and the `directory` option", () => {
+test.if(canChown())("the error for another user's directory names the user and the `directory` option", () => {
   const directory = folder("theirs", 0o700);
   chownSync(directory, 65534, 65534);
   expect(() => Store.open("x", { ...options, directory })).toThrow(BadSegmentError);

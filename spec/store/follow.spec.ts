@@ -202,7 +202,7 @@ test("a version that cannot be decoded causes errors until the next version", as
   expect([current.value, await follower.next()]).toEqual([2, { done: false, value: 2 }]);
 });
 
-test("a current value keeps only the newest version, and none after it is collected", async () => {
+test("a current value retains only the newest version, and none after it is garbage-collected", async () => {
   const store = freshStore();
   const writer = sameStore(store);
   const put = (version: number) => {
@@ -227,7 +227,7 @@ test("a current value keeps only the newest version, and none after it is collec
   expect(await collected(() => store.stats().handles === 0)).toBe(true);
 });
 
-test("a program that follows a name ends when it awaits nothing", async () => {
+test("a program that follows a name exits when it awaits nothing", async () => {
   const store = freshStore();
   store.put(1, bound());
   const program: Body<[string, string]> = async ({ plasmid, say }, name, directory) => {

@@ -21,7 +21,7 @@ test(`a store of 16 MiB accepts ${scaled("500,000", "10^7")} puts in one synchro
   store.check();
 }, 300_000);
 
-test("a loop whose refs fill the table needs a full collection only now and then", () => {
+test("a loop whose refs fill the table needs a full collection only occasionally", () => {
   const store = freshStore({ capacity: "1MiB" });
   using everything = spyOn(Bun, "gc");
   const putAll = () => {
@@ -248,7 +248,7 @@ test("a put that waits for space notices dead processes and reclaims their space
   store.check();
 }, 60_000);
 
-test("a put frees the objects of a dead process at once, without a wait", async () => {
+test("a put frees the objects of a dead process immediately, without a wait", async () => {
   const fill: Body<[string, string]> = async ({ plasmid, say, hear }, name, directory) => {
     const store = plasmid.Store.open(name, { directory, mustExist: true });
     const leases = Array.from({ length: 6 }, (_, i) => store.lease(store.put(new Uint8Array(1_000_000).fill(i))));

@@ -327,7 +327,7 @@ for (const [where, step] of [
   ["the same pages", 1],
   ["pages of its own", 1_024],
 ] as const) {
-  test(`Workers can write to transferred views at once, each to ${where}, without changing the object`, async () => {
+  test(`Workers can write to transferred views concurrently, each to ${where}, without changing the object`, async () => {
     const store = freshStore();
     const ref = store.put(new Int32Array(COUNT).fill(4), { name: "given" });
     // The Workers open no store, but the pages are still private. Each Worker writes to every other step.
@@ -363,7 +363,7 @@ for (const [where, step] of [
   });
 }
 
-test("when two threads write to their views of the same objects at once, no write is lost", async () => {
+test("when two threads write to their views of the same objects concurrently, no write is lost", async () => {
   const store = freshStore();
   const objects = scaled(20, 60);
   const refs = Array.from({ length: objects }, (_, i) => store.put(new Int32Array(COUNT), { name: `o${i}` }));
@@ -441,7 +441,7 @@ test("a view on reused memory shows the sealed bytes of the new object", async (
   await child.exited;
 });
 
-test("the end of a lease frees the written pages of its view", () => {
+test("releasing a lease frees the written pages of its view", () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(50_000));
   store.lease(ref).use(view => {
@@ -514,7 +514,7 @@ test("a program that exits right after its write still gets the warning", async 
   expect(err).toContain('"rows"');
 });
 
-test('with readonly: "trap", a write ends the process with an error that names the object', async () => {
+test('with readonly: "trap", a write terminates the process with an error that names the object', async () => {
   const store = freshStore();
   const ref = store.put(new Float64Array(10_000).fill(7), { name: "rows" });
   const { out, err, end } = await ran(`${opened(store.name, ', readonly: "trap"')}
@@ -536,7 +536,7 @@ const crash = `
   const { dlopen } = require("bun:ffi");
   dlopen(${JSON.stringify(LIBC)}, { memset: { args: ["u64", "i32", "u64"], returns: "u64" } }).symbols.memset(64n, 1, 8n);`;
 
-test("a memory fault outside of all stores ends the process as it would without a store", async () => {
+test("a memory fault outside of all stores terminates the process as it would without a store", async () => {
   const store = freshStore();
   store.put(new Uint8Array(50_000), { name: "rows", pin: true });
   const without = await ran(crash);

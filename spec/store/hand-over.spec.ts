@@ -66,7 +66,7 @@ test("an object is evicted if its sender dies before the export", async () => {
   store.check();
 });
 
-test("an exported object survives its sender, and ends with the receiver that adopted it", async () => {
+test("an exported object survives its sender, and is released with the receiver that adopted it", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const sender = startSender(store);
   await sender.line();
@@ -103,7 +103,7 @@ test("if a receiver dies before the adoption, another receiver can adopt the obj
   store.check();
 });
 
-test("if the sender and the receiver die before the adoption, the pin ends when it expires", async () => {
+test("if the sender and the receiver die before the adoption, the pin is released when it expires", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const sender = startSender(store);
   await sender.line();
@@ -121,7 +121,7 @@ test("if the sender and the receiver die before the adoption, the pin ends when 
   store.check();
 });
 
-test("if several receivers adopt an object at once, exactly one succeeds", async () => {
+test("if several receivers adopt an object concurrently, exactly one succeeds", async () => {
   const store = freshStore();
   const text = store.put("handed over").export({ ttlMs: TTL_MS });
   const receivers = [1, 2, 3].map(() =>

@@ -111,7 +111,7 @@ test("usage() adds up objects and bytes by process and kind", async () => {
   expect(store.contains(inner)).toBe(true); // keeps the ref in use until here
 });
 
-test("with `callSites`, objects() and usage() report the line that made an object", async () => {
+test("with `callSites`, objects() and usage() report the line that created an object", async () => {
   const store = freshStore({ callSites: true });
   const kept: ObjectRef[] = [store.put("one")];
   for (let i = 0; i < 3; i++) kept.push(store.put({ i }));
@@ -134,7 +134,7 @@ test("with `callSites`, objects() and usage() report the line that made an objec
   expect(plain.usage().every(row => row.site === undefined)).toBe(true);
 });
 
-test("the message of a full store names the processes that keep the most, and counts the others", () => {
+test("the error of a full store names the processes that hold the most, and counts the others", () => {
   const row = (pid: number): HolderSummary => ({
     pid,
     leasedCount: 0,

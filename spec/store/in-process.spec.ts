@@ -30,7 +30,7 @@ const USES = `const store = Store.open("elsewhere", { capacity: "16MiB" });
   console.log(store.shared, rows.length, rows[9_999], made.getTime(), Store.list().join());
   store.close();`;
 
-test("stores live within one process on systems without a core, or with PLASMID_BACKEND=memory", () => {
+test("stores are in-process on systems without a core, or with PLASMID_BACKEND=memory", () => {
   expect(decide(undefined, "linux", "x64")).toBe(false);
   expect(decide("", "linux", "arm64")).toBe(false);
   expect(decide("memory", "linux", "x64")).toBe(true);
@@ -45,7 +45,7 @@ test("linuxOnlyLines finds code that needs Linux, but no comments about Linux", 
   expect(linuxOnlyLines(text)).toEqual([2, 4]);
 });
 
-describe("a store within one process", () => {
+describe("an in-process store", () => {
   test("works on a system without a core, warns once, and reads no Linux path", async () => {
     const { stderr, ...ended } = await runText(`${ELSEWHERE} ${USES} Store.open("b").close();
       (await import("node:fs")).existsSync("/proc/self");
@@ -87,7 +87,7 @@ describe("a store within one process", () => {
     expect(lines[3]).toBe("0 false");
   });
 
-  test("refuses a resize, and ends a getSync of a missing object at once", async () => {
+  test("refuses a resize, and fails a getSync of a missing object immediately", async () => {
     const program = `${IN_PROCESS}
       using store = Store.open("alone", { capacity: "4MiB" });
       const message = call => { try { call(); } catch (error) { console.log(error.code + ": " + error.message); } };
@@ -148,7 +148,7 @@ describe("a store within one process", () => {
     expect(await runText(program)).toEqual({ ...well, stdout: "312\n" });
   });
 
-  test("allocates memory only as needed, because the collector waits for garbage of the same size", async () => {
+  test("allocates memory on demand, because a large reservation would delay garbage collection", async () => {
     const program = `${IN_PROCESS}
       const { heapStats } = await import("bun:jsc");
       const stores = Array.from({ length: 20 }, (_, i) => Store.open("grows-" + i, { capacity: "16MiB" }));
@@ -166,7 +166,7 @@ describe("a store within one process", () => {
     expect(await runText(program)).toEqual({ ...well, stdout: "false 10000 2 0 elsewhere\n12\n" });
   });
 
-  test("has at most 1 GiB, and an error reports that no further store fits", async () => {
+  test("is limited to 1 GiB, and an error reports that no further store fits", async () => {
     const program = `${IN_PROCESS}
       const open = i => Store.open("large-" + i, { capacity: "64GiB" });
       console.log(open(0).stats().capacity === 2 ** 30, open(0).stats().capacity === 2 ** 30);

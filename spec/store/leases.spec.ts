@@ -7,7 +7,7 @@ import { cleanUpAfterEach, collected, freshStore, leasedCount, repetitions } fro
 
 cleanUpAfterEach();
 
-test("the end of a `using` block detaches the views of a lease, which ends once they are collected", async () => {
+test("the end of a `using` block detaches the views of a lease, which is released once they are collected", async () => {
   const store = freshStore();
   const ref = store.put({ rows: new Float64Array(100_000).fill(2), tag: "t" });
   let rows: Float64Array;
@@ -36,7 +36,7 @@ test("a lease can be released twice, and its value cannot be read afterwards", (
   expect(() => lease.value).toThrow(InvalidArgumentError);
 });
 
-test("the end of a lease does not affect other views of the object", () => {
+test("releasing a lease does not affect other views of the object", () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(100_000).fill(8));
   const got = store.peek(ref)!;

@@ -22,7 +22,7 @@ function limitOf(files: Record<string, string>): number {
   }
 }
 
-test("with cgroup v2, the smallest limit of a group and its parents counts, and `max` means no limit", () => {
+test("with cgroup v2, the smallest limit of a group and its parents applies, and `max` means no limit", () => {
   const proc = { "proc/self/cgroup": "0::/pod/app\n", "proc/meminfo": "MemTotal:        8388608 kB\n" };
   const group = "sys/fs/cgroup";
   expect(limitOf(proc)).toBe(8192 * MIB);
@@ -40,7 +40,7 @@ test("with cgroup v2, the smallest limit of a group and its parents counts, and 
   expect(limitOf(inside)).toBe(200 * MIB);
 });
 
-test("with cgroup v1, alone or beside v2, the smallest limit of a group and its parents counts", () => {
+test("with cgroup v1, alone or beside v2, the smallest limit of a group and its parents applies", () => {
   const groups = "9:name=systemd:/x\n4:cpu,memory:/docker/abc\n0::/\n";
   const unlimited = "9223372036854771712\n";
   const root = "sys/fs/cgroup/memory";

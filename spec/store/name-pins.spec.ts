@@ -30,7 +30,7 @@ const WAYS: Record<string, (store: Store, value: number, options: PutOptions & {
 };
 
 for (const [way, putUnder] of Object.entries(WAYS)) {
-  test(`a name that ${way} pins keeps only the newest version`, async () => {
+  test(`a name that ${way} pins retains only the newest version`, async () => {
     const store = freshStore({ capacity: "8MiB" });
     const versions = scaled(25, 100);
     for (let version = 1; version <= versions; version++) {
@@ -44,7 +44,7 @@ for (const [way, putUnder] of Object.entries(WAYS)) {
   });
 }
 
-test("the pin of a name ends when the name is freed, or replaced without a pin", async () => {
+test("the pin of a name is released when the name is freed, or replaced without a pin", async () => {
   const store = freshStore({ capacity: "8MiB" });
   (() => store.put(1, { name: "n", pin: "name" }))();
   const { ref } = [...store.objects()].find(info => info.name === "n")!;
@@ -60,7 +60,7 @@ test("the pin of a name ends when the name is freed, or replaced without a pin",
   store.check();
 });
 
-test("the pin of a name counts beside other pins, and unpin removes it last", () => {
+test("the pin of a name counts in addition to other pins, and unpin removes it last", () => {
   const store = freshStore();
   const ref = store.put(1, { name: "n", pin: "name" });
   store.pin(ref);

@@ -5,7 +5,7 @@ import { codePoint } from "../support/code-point.ts";
 import fc from "../support/fast-check.ts";
 import { refText } from "./names-of-any-text.ts";
 
-test("an object's name can be any well-formed text of 1 to 512 bytes", () => {
+test("an object's name can be any well-formed string of 1 to 512 bytes", () => {
   const names = [
     "a",
     "https://example.com/a/",
@@ -31,7 +31,7 @@ test("an object's name can be any well-formed text of 1 to 512 bytes", () => {
   );
 });
 
-test("the text of a ref is refused as a name, and similar texts are accepted", () => {
+test("a ref string is refused as a name, and similar strings are accepted", () => {
   fc.assert(
     fc.property(refText, fc.constantFrom(" ", "x", "\n", "!"), (text, more) => {
       expect(() => checkObjectName(text)).toThrow("is the text of a ref, and always means that object");
@@ -41,7 +41,7 @@ test("the text of a ref is refused as a name, and similar texts are accepted", (
   );
 });
 
-test("a store's name must be a relative path of 1 to 200 bytes without the part `..`", () => {
+test("a store's name must be a relative path of 1 to 200 bytes without the segment `..`", () => {
   for (const name of ["a", "team/features", "a..b", "...", "ä/ö", " ", "x".repeat(200)])
     expect(checkStoreName(name)).toBe(name);
   for (const name of [

@@ -112,7 +112,7 @@ test("another Store finds objects with names of any length and with any characte
   store.check();
 });
 
-test("every call accepts any text as a name and returns it unchanged", async () => {
+test("every call accepts any string as a name and returns it unchanged", async () => {
   const store = freshStore();
   const other = sameStore(store);
   const bytes = new Uint8Array(10);
@@ -135,7 +135,7 @@ test("every call accepts any text as a name and returns it unchanged", async () 
   store.check();
 });
 
-test("the text of a ref always refers to its object, and cannot be a name", async () => {
+test("a ref string always refers to its object, and cannot be a name", async () => {
   const store = freshStore();
   const ref = store.put({ id: 7 }, { name: "n" });
   const text = ref.export();
@@ -183,7 +183,7 @@ test("the text of a ref always refers to its object, and cannot be a name", asyn
   );
 });
 
-test("a read by the text of a ref leaves no handle", async () => {
+test("a read by ref string leaves no handle", async () => {
   const store = freshStore();
   const [small, large] = [store.put(1), store.put(new Uint8Array(100_000))] as const;
   for (const ref of [small, large]) {
@@ -196,7 +196,7 @@ test("a read by the text of a ref leaves no handle", async () => {
   expect(store.stats().handles).toBe(0);
 });
 
-test("a get by the text of a ref waits for the seal of its draft", async () => {
+test("a get by ref string waits for its draft to be sealed", async () => {
   const store = freshStore();
   const draft = store.allocate(Uint8Array, 3);
   const text = String(draft.ref);

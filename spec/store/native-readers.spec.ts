@@ -116,7 +116,7 @@ test("the memory of a sealed or aborted draft is not reused while native code us
   }
 });
 
-test("thousands of leases fit into a small store, because ended ones are collected in time", async () => {
+test("thousands of leases fit into a small store, because released ones are collected in time", async () => {
   const store = freshStore({ capacity: "8MiB" });
   const ref = store.put(new Uint8Array(1_000_000).fill(5), { pin: true });
   for (let i = 0; i < 1_500; i++) {

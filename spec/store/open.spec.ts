@@ -44,7 +44,7 @@ function fileOf(name: string): string {
   return join(directory, `${encodeURIComponent(name)}.plasmid`);
 }
 
-test("all Stores of one name share their objects, and destroy ends the store for all of them", () => {
+test("all Stores of one name share their objects, and destroy removes the store for all of them", () => {
   const store = freshStore();
   const other = sameStore(store);
   const ref = other.put("x");
@@ -106,7 +106,7 @@ test("store names with special characters stay distinct", () => {
   for (const name of names) expect(freshStore({ capacity: undefined, mustExist: true }, name).peek("me")).toBe(name);
 });
 
-test("processes that open the same name at once get one store", async () => {
+test("processes that open the same name concurrently get one store", async () => {
   const name = freshName();
   const children = Array.from({ length: 6 }, (_, i) =>
     startProcess(
@@ -163,7 +163,7 @@ test("maxClients is enforced, and several Stores of one process count as one cli
   expect(await open().line()).toBe("open");
 });
 
-test("a last-close store ends with its last client, even if that client exits without a close", async () => {
+test("a last-close store is removed with its last client, even if that client exits without a close", async () => {
   const store = freshStore({ lifetime: "last-close" });
   const child = startProcess(
     async ({ plasmid, say, hear }, name, directory) => {
@@ -306,7 +306,7 @@ describe("hostile files are refused", () => {
     });
   }
 
-  test.if(canChown())("a file or a folder that belongs to another user", () => {
+  test.if(canChown())("a file or a directory that belongs to another user", () => {
     const store = freshStore({ capacity: "1MiB" });
     store.close();
     const file = fileOf(store.name);
@@ -327,7 +327,7 @@ describe("hostile files are refused", () => {
     }
   });
 
-  test("a folder that other users can write to, and a symbolic link to a folder", () => {
+  test("a directory that other users can write to, and a symbolic link to a directory", () => {
     const folder = `${directory}-open`;
     mkdirSync(folder);
     chmodSync(folder, 0o777);
@@ -366,7 +366,7 @@ test("a copy of a store causes one warning if it was made while the store was in
   process.removeListener("warning", listen);
 });
 
-test("a folder on a disk works, with a warning", async () => {
+test("a directory on a disk works, with a warning", async () => {
   const folder = join(tmpdir(), `plasmid-disk-${process.pid}`);
   const script = `
     const { Store } = await import(${JSON.stringify(join(import.meta.dir, "..", "..", "src", "index.ts"))});

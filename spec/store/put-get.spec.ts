@@ -23,9 +23,9 @@ const values: [string, unknown][] = [
   ["small arrays", { f: new Float64Array([1, 2, 3]), u: new Uint8Array(10), none: new Int16Array(0) }],
   ["a large array", Float64Array.from({ length: 200_000 }, (_, i) => i)],
   ["two large arrays", [new Uint8Array(40_000).fill(1), { deep: new Int32Array(20_000).fill(-5) }]],
-  ["a large text", "äbc".repeat(50_000)],
+  ["a large string", "äbc".repeat(50_000)],
   ["an array of 60 KB and nothing else", new Uint8Array(60_000).fill(7)],
-  ["many small things", Array.from({ length: 20_000 }, (_, i) => ({ i, text: `row ${i}` }))],
+  ["many small values", Array.from({ length: 20_000 }, (_, i) => ({ i, text: `row ${i}` }))],
 ];
 
 for (const [what, value] of values) {
@@ -73,7 +73,7 @@ test("any value that can be encoded comes back unchanged", () => {
   );
 });
 
-test("a store returns values that exceed the limits for untrusted messages", () => {
+test("a store returns values that exceed the decoder's limits for untrusted messages", () => {
   const store = freshStore();
   const many = Array.from({ length: 5_000 }, () => new ArrayBuffer(1, { maxByteLength: 2 }));
   const headers = new Headers(Array.from({ length: 5_000 }, (_, i) => [`x-${i}`, "1"] as [string, string]));
@@ -219,7 +219,7 @@ describe("every way to put reads a value only once", () => {
     }
   }
 
-  test("a getter can put a value that does not fit into the exchange", () => {
+  test("a getter can put a value that does not fit into the exchange buffer", () => {
     const store = freshStore({ capacity: "64MiB" });
     const inner = store.put("inner");
     const large = () => ["z".repeat(90_000), new Uint8Array(40_000).fill(3), inner];
@@ -289,7 +289,7 @@ test("a value that cannot be encoded is refused with its path, and leaves no obj
   expect(store.peek(store.put(1))).toBe(1);
 });
 
-test("free removes an object at once, even if it is pinned, and its views stay valid", async () => {
+test("free removes an object immediately, even if it is pinned, and its views stay valid", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(100_000).fill(1), { name: "n", pin: true });
   const view = store.peek(ref)!;
@@ -364,7 +364,7 @@ test("an encoding error of putMany names the index of the value", () => {
   expect([...store.objects()]).toEqual([]);
 });
 
-test("putMany takes a hole for undefined, and its errors name the value in a list of any length", () => {
+test("putMany treats a hole as undefined, and its errors identify the value in a list of any length", () => {
   const store = freshStore();
   expect(store.getSync(store.putMany(new Array(2)))).toEqual([undefined, undefined]);
   const bad = { lock: new WeakMap() };
@@ -395,7 +395,7 @@ test("a frozen ref reads a large object as it reads a small one", () => {
   expect(store.peek(ref)!.buffer).toBe(store.peek(ref)!.buffer);
 });
 
-test("a parsed ref that is frozen works like any other, and keeps its object", async () => {
+test("a parsed ref that is frozen works like any other, and keeps its object alive", async () => {
   const store = freshStore();
   const first = store.put([1, 2]);
   const ref = Object.freeze(ObjectRef.parse<number[]>(String(first))) as ObjectRef<number[]>;
@@ -405,7 +405,7 @@ test("a parsed ref that is frozen works like any other, and keeps its object", a
   expect([store.stats().evictable, store.peek(ref)]).toEqual([0, [1, 2]]);
 });
 
-test("the block of a frozen ref ends without an error", () => {
+test("the `using` block of a frozen ref exits without an error", () => {
   const store = freshStore();
   const ref = Object.freeze(store.put(1)) as ObjectRef<number>;
   ref[Symbol.dispose]();

@@ -45,7 +45,7 @@ test("a process over its quota evicts only its own objects, the least recently u
   store.check();
 });
 
-test("without own objects to evict, the StoreFullError names the quota", () => {
+test("with none of its own objects to evict, the StoreFullError names the quota", () => {
   const store = freshStore({ capacity: "8MiB", quota: "1MiB", fullTimeoutMs: 10 });
   const refs: ObjectRef[] = [];
   let error: unknown;

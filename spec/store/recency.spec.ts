@@ -209,22 +209,25 @@ test("gets count as uses even while another process has the lock", async () => {
 });
 
 // `refresh` is the old name of `touch`.
-test.each(["touch", "refresh"] as const)("%s uses an object without holding it, and reports a missing one", touch => {
-  const store = freshStore({ capacity: "1MiB" });
-  const other = sameStore(store);
-  const text = store.put(new Uint8Array(100_000), { name: "a" }).toString();
-  expect(() => store[touch]("nothing")).toThrow(ObjectNotFoundError);
-  expect(() => store[touch](5 as unknown as string)).toThrow();
-  const parsed = ObjectRef.parse(text);
-  store.close();
-  other[touch](parsed);
-  other[touch]("a");
-  expect(other.holders(parsed)).toEqual([]);
-  for (let i = 0; i < 30; i++) {
-    // The new object is dropped at once. Only "a" is used again each time.
-    withSegment(store.name, ({ core, at }) => core.plasmid_forget(at, core.plasmid_put_small(at, 60_000)));
+test.each(["touch", "refresh"] as const)(
+  "%s marks an object used without holding it, and reports a missing one",
+  touch => {
+    const store = freshStore({ capacity: "1MiB" });
+    const other = sameStore(store);
+    const text = store.put(new Uint8Array(100_000), { name: "a" }).toString();
+    expect(() => store[touch]("nothing")).toThrow(ObjectNotFoundError);
+    expect(() => store[touch](5 as unknown as string)).toThrow();
+    const parsed = ObjectRef.parse(text);
+    store.close();
+    other[touch](parsed);
     other[touch]("a");
-  }
-  expect(other.contains("a")).toBe(true);
-  other.check();
-});
+    expect(other.holders(parsed)).toEqual([]);
+    for (let i = 0; i < 30; i++) {
+      // The new object is dropped at once. Only "a" is used again each time.
+      withSegment(store.name, ({ core, at }) => core.plasmid_forget(at, core.plasmid_put_small(at, 60_000)));
+      other[touch]("a");
+    }
+    expect(other.contains("a")).toBe(true);
+    other.check();
+  },
+);

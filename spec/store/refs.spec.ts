@@ -15,7 +15,7 @@ function press(store: ReturnType<typeof freshStore>): void {
   for (let i = 0; i < 3000; i++) store.put("y".repeat(1000));
 }
 
-test("a ref keeps its object, and an object without a ref can be evicted", async () => {
+test("a ref keeps its object alive, and an object without a ref can be evicted", async () => {
   const store = freshStore({ capacity: "1MiB" });
   let ref: ObjectRef<string> | null = store.put("kept");
   const text = ref.toString();
@@ -34,7 +34,7 @@ test("a ref keeps its object, and an object without a ref can be evicted", async
   store.check();
 });
 
-test("a container keeps the objects that it refers to, directly and indirectly", () => {
+test("a container retains the objects that it refers to, directly and indirectly", () => {
   const store = freshStore({ capacity: "1MiB" });
   const build = () => {
     const leaf = store.put({ leaf: "l".repeat(100) });
@@ -111,7 +111,7 @@ test("a value can contain 10,000 refs, and be read repeatedly", () => {
   store.check();
 });
 
-test("a group of refs keeps its objects until its last ref is collected", async () => {
+test("a group of refs keeps its objects alive until its last ref is collected", async () => {
   const store = freshStore({ capacity: "64MiB" });
   let list: ObjectRef | null = store.put(store.putMany(Array.from({ length: 1000 }, (_, i) => i)));
   let last: ObjectRef | null = (store.peek(list) as ObjectRef[])[999]!;
@@ -127,7 +127,7 @@ test("a group of refs keeps its objects until its last ref is collected", async 
   store.check();
 });
 
-test("a ref of a value with many refs keeps at most 64 KiB of other objects", async () => {
+test("a ref from a value with many refs retains at most 64 KiB of other objects", async () => {
   const store = freshStore({ capacity: "64MiB" });
   for (const [bytes, most] of [
     [1_000, 64],
@@ -201,7 +201,7 @@ test("an export pins its object and works in another Store, and printing a ref p
   expect(() => ref.export()).toThrow(FreedError);
 });
 
-test("a parsed ref keeps its object from its first use on", () => {
+test("a parsed ref keeps its object alive once it has been used", () => {
   const store = freshStore({ capacity: "1MiB" });
   const ref = (() => ObjectRef.parse<string>(store.put("kept").toString()))();
   expect(store.peek(ref)).toBe("kept");
@@ -210,7 +210,7 @@ test("a parsed ref keeps its object from its first use on", () => {
   expect(store.peek(ref)).toBe("kept");
 });
 
-test("the text of a ref with a wrong slot refers to no object, even if that slot has one", () => {
+test("a ref string with a wrong slot refers to no object, even if that slot is occupied", () => {
   const store = freshStore();
   const ref = store.put("x");
   store.put("y");
@@ -221,7 +221,7 @@ test("the text of a ref with a wrong slot refers to no object, even if that slot
   }
 });
 
-test("refs of a closed Store can be used in another, and still keep their objects", () => {
+test("refs of a closed Store can be used in another, and still keep their objects alive", () => {
   const store = freshStore({ capacity: "1MiB" });
   const other = sameStore(store);
   const ref = store.put("kept");

@@ -134,7 +134,7 @@ test("more concurrent gets than there are read requests return the right objects
   store.check();
 }, 30_000);
 
-test("a close during gets from disk ends them, and leaves nothing leased", async () => {
+test("closing a store during gets from disk stops them, and leaves nothing leased", async () => {
   const { store } = spilling();
   const refs = fill(store);
   const other = sameStore(store);

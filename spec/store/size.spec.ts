@@ -3,7 +3,7 @@ import { sizeText } from "../../src/base/size-text.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { parseSize } from "../../src/store/size.ts";
 
-test("parseSize accepts numbers, and texts with common units", () => {
+test("parseSize accepts numbers, and strings with common units", () => {
   expect(parseSize(4096)).toBe(4096);
   expect(parseSize("4096")).toBe(4096);
   expect(parseSize("2GiB")).toBe(2 ** 31);

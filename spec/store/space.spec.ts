@@ -21,7 +21,7 @@ function fill(store: Store, bytes: number, count = Infinity): ObjectRef[] {
   return refs;
 }
 
-test("a put fails at once if no other thread could free anything", () => {
+test("a put fails immediately if no other thread could free anything", () => {
   const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 20_000 });
   sameStore(store);
   const begin = performance.now();
@@ -31,7 +31,7 @@ test("a put fails at once if no other thread could free anything", () => {
   expect(refs.length).toBeGreaterThan(30);
 });
 
-test("a put beyond the limit on disk use fails at once if no other thread could free anything", () => {
+test("a put beyond the limit on disk use fails immediately if no other thread could free anything", () => {
   const spill = { directories: spillFolder(), limit: "2MiB" };
   const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 20_000, spill });
   const begin = performance.now();
@@ -231,7 +231,7 @@ test("waiting puts of one thread get space in order, and an aborted one lets the
   store.check();
 });
 
-test("a put that cannot delay the first waiter succeeds", async () => {
+test("a put succeeds if it cannot delay the first waiter", async () => {
   const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
   const large = [store.put(new Uint8Array(1_300_000)), store.put(new Uint8Array(1_300_000))];
   const waiting = store.putAsync(new Uint8Array(2_000_000), { timeoutMs: 20_000 });

@@ -114,7 +114,7 @@ test("values with sizes close to the capacity come back unchanged", () => {
   );
 });
 
-test("the file of an oversize object stays until its last holder ends, even a view of another process", async () => {
+test("the file of an oversize object stays until its last holder is gone, even a view in another process", async () => {
   const { store, root } = small();
   const ref = store.put(numbers(5), { name: "n", pin: true });
   const other = startProcess(

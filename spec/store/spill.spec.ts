@@ -105,7 +105,7 @@ test("a spilled container comes back, and its refs lead to the right small objec
   store.check();
 });
 
-test("spilled objects are spread over several folders, and are removed with the store", () => {
+test("spilled objects are spread over several directories, and are removed with the store", () => {
   const two = [spillFolder(), spillFolder()];
   const store = spilling({ spill: { directories: two, fileBytes: "1MiB" } });
   const refs = Array.from({ length: COUNT }, (_, i) => store.put(numbers(i)));
@@ -195,7 +195,7 @@ test("at the disk limit and with full memory, all objects can be read, and freed
   await readAll(store, next, to, i => i < count && i % 2 === 0);
 }, 60_000);
 
-test("objects on a full disk stay readable, and their private copies end with the values", async () => {
+test("objects on a full disk stay readable, and their private copies are released with the values", async () => {
   const root = spillFolder();
   const store = spilling({ spill: root, fullTimeoutMs: 10 });
   const to = store.put("what others contain");
@@ -217,7 +217,7 @@ test("objects on a full disk stay readable, and their private copies end with th
   store.check();
 }, 60_000);
 
-test("if one of several spill folders accepts no file, the others are used", async () => {
+test("if one of several spill directories accepts no file, the others are used", async () => {
   const [deaf, other] = [spillFolder(), spillFolder()];
   const store = spilling({ spill: [deaf, other], fullTimeoutMs: 10 });
   const [own] = readdirSync(deaf) as [string];
@@ -229,7 +229,7 @@ test("if one of several spill folders accepts no file, the others are used", asy
   store.check();
 }, 60_000);
 
-test("if one of several spill folders accepts no file, oversize objects go to the others", () => {
+test("if one of several spill directories accepts no file, oversize objects go to the others", () => {
   const [deaf, other] = [spillFolder(), spillFolder()];
   const store = spilling({ spill: [deaf, other] });
   const [own] = readdirSync(deaf) as [string];
@@ -244,7 +244,7 @@ test("if one of several spill folders accepts no file, oversize objects go to th
   store.check();
 });
 
-test("a removed spill folder is created again by the next spill, and by an open that names it", () => {
+test("a removed spill directory is created again by the next spill, and by an open that names it", () => {
   const folder = join(spillFolder(), "inner");
   const store = spilling({ spill: folder });
   const fill = () => Array.from({ length: 12 }, (_, i) => store.put(new Uint8Array(500_000).fill(i)));
@@ -260,7 +260,7 @@ test("a removed spill folder is created again by the next spill, and by an open 
   expect(filesIn(folder).length).toBeGreaterThan(0);
 });
 
-test("a changed byte in a spill file causes an ObjectLostError that names the folder", async () => {
+test("a changed byte in a spill file causes an ObjectLostError that names the directory", async () => {
   const root = spillFolder();
   const store = spilling({ spill: { directories: root, fileBytes: "64KiB" } });
   const refs = Array.from({ length: COUNT }, (_, i) => store.put(numbers(i)));

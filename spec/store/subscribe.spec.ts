@@ -72,7 +72,7 @@ test("events of this and of another process arrive in order", async () => {
   store.check();
 });
 
-test("an event does not keep its object, and contains the text of its ref", async () => {
+test("an event does not keep its object alive, and contains its ref string", async () => {
   const store = freshStore();
   const events = store.subscribe({ kinds: ["seal"] });
   const other = sameStore(store);
@@ -203,7 +203,7 @@ test("existing and new objects are each reported exactly once while two processe
   store.check();
 }, 30_000);
 
-test("a store with preallocated space reports events from the first put on", async () => {
+test("a store with preallocated space reports events starting with the first put", async () => {
   const store = freshStore({ capacity: "64MiB" });
   const other = sameStore(store);
   for (let i = 0; i < 100; i++) store.put(i);
@@ -253,7 +253,7 @@ test("a subscription ends on return(), on an abort, and when its store is closed
   expect(store.stats().subscribers).toBe(0);
 });
 
-test("the number of subscribers soon drops after the process or the Worker of a subscriber ends", async () => {
+test("the number of subscribers soon drops after the process or the Worker of a subscriber exits", async () => {
   const store = freshStore({ capacity: "64MiB" });
   const body = async (
     { plasmid, say, hear }: Parameters<Parameters<typeof startProcess>[0]>[0],

@@ -69,7 +69,7 @@ test("an open of another store also removes the last-close store of a killed pro
   expect(readdirSync(spill)).toEqual([]);
 });
 
-test("the spill folder of a vanished store is removed only when no process uses it", async () => {
+test("an orphaned spill directory is removed only when no process uses it", async () => {
   const spill = spillFolder();
   const name = freshName();
   const child = await program(name, "last-close", spill);
@@ -84,7 +84,7 @@ test("the spill folder of a vanished store is removed only when no process uses 
   expect(existsSync(file)).toBe(false);
 });
 
-test("no process loses an open store while many open, end and sweep stores at once", async () => {
+test("no process loses an open store while many open, close and sweep stores concurrently", async () => {
   const children = Array.from({ length: 4 }, () =>
     startProcess(
       ({ plasmid, say }, directory, opens) => {

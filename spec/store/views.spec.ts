@@ -5,7 +5,7 @@ import { startWorker } from "./process.ts";
 
 cleanUpAfterEach();
 
-test("a view keeps its object until the view is collected", async () => {
+test("a view keeps its object alive until the view is collected", async () => {
   const store = freshStore();
   let view: Uint8Array | null = store.peek(store.put(new Uint8Array(1_000_000).fill(1)))!;
   // The ref is gone, and space is short, so an object without a holder would be evicted.
@@ -22,7 +22,7 @@ test("a view keeps its object until the view is collected", async () => {
   store.check();
 });
 
-test("a transferred buffer keeps its object until the buffer is collected", async () => {
+test("a transferred buffer keeps its object alive until the buffer is collected", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(1_000_000).fill(1));
   let moved: ArrayBuffer | null = (store.peek(ref)!.buffer as ArrayBuffer).transfer();
@@ -36,7 +36,7 @@ test("a transferred buffer keeps its object until the buffer is collected", asyn
   store.check();
 });
 
-test("a buffer that was transferred to a Worker keeps its object until the Worker is terminated", async () => {
+test("a buffer that was transferred to a Worker keeps its object alive until the Worker is terminated", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(1_000_000).fill(1));
   const worker = startWorker(async ({ say, hear }) => {
@@ -62,7 +62,7 @@ test("a buffer that was transferred to a Worker keeps its object until the Worke
   store.check();
 });
 
-test("a Worker's own views end with the Worker", async () => {
+test("a Worker's own views are released with the Worker", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(1_000_000).fill(1));
   const worker = startWorker(

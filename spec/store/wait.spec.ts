@@ -34,7 +34,7 @@ test("a get of a name waits until the name is bound", async () => {
   expect(await waiting[2]).toEqual([1, 2]);
 });
 
-test("waits end after their timeout, even if it is 0, and invalid timeouts are refused", async () => {
+test("waits time out, even with a timeout of 0, and invalid timeouts are refused", async () => {
   const store = freshStore();
   await expect(store.get("a", { timeoutMs: 0 })).rejects.toThrow(TimedOutError);
   const begin = performance.now();
@@ -103,7 +103,7 @@ test("a wake loop without a working socket reports an error, and refuses waits",
   expect(() => loop.hold()).toThrow(SystemError);
 });
 
-test("no thread checks for dead clients after the end of the last wait", async () => {
+test("no thread checks for dead clients after the last wait has settled", async () => {
   const store = freshStore();
   await store.get("nothing", { timeoutMs: 5 }).catch(() => {});
   await Bun.sleep(400);
@@ -126,7 +126,7 @@ function switches(): Map<string, number> {
   return counts;
 }
 
-test("an abort signal does not keep the values of waits that have ended", async () => {
+test("an abort signal does not retain the values of settled waits", async () => {
   const store = freshStore();
   const controllers = Array.from({ length: 20 }, () => new AbortController());
   const refs = controllers.map(() => store.internals.refs.promise());
@@ -264,7 +264,7 @@ test("wait returns once `count` targets are ready, in order, and lost objects co
   expect((await store.wait(["n", refs[1]!], { count: 1 })).ready).toEqual(["n"]);
 });
 
-test("one putMany ends a thousand waits at once", async () => {
+test("one putMany resolves a thousand waits at once", async () => {
   const store = freshStore();
   const waiting = Array.from({ length: 1000 }, (_, i) => store.get(`n/${i}`));
   await Bun.sleep(1);
@@ -397,7 +397,7 @@ test("the death of a producer is noticed within 2 seconds, and usually within 15
   expect(delays.at(-1)!).toBeLessThan(2000);
 }, 60_000);
 
-test("closing or destroying a store ends every wait", async () => {
+test("closing or destroying a store rejects every wait", async () => {
   const store = freshStore();
   const other = sameStore(store);
   const closed = [store.get("a"), store.wait(["a"])].map(promise => promise.catch(error => error));

@@ -32,14 +32,14 @@ function churn(store: Store): void {
 
 for (const eviction of ["sieve", "lru"] as const) {
   describe(eviction, () => {
-    test("an object and the objects in it outlive all others", () => {
+    test("a weakly pinned object and the objects it contains are evicted last", () => {
       const [store, [text]] = afterClose({ eviction }, first => [logged(first.put([first.put(bytesOf(7))]))]);
       churn(store);
       expect(store.peek(store.peek<ObjectRef[]>(text!)![0]!)).toEqual(bytesOf(7));
       store.check();
     });
 
-    test("a put that finds no other space takes that of the oldest objects", () => {
+    test("a put that finds no other space evicts the oldest weakly pinned objects", () => {
       const [store, texts] = afterClose({ eviction }, logMany(10));
       store.put(bytesOf(0), { pin: true });
       expect(texts.map(text => isThere(store, text))).toEqual(texts.map((_, i) => i > 0));
@@ -51,7 +51,7 @@ for (const eviction of ["sieve", "lru"] as const) {
 }
 
 for (const end of ["exit", "SIGKILL"]) {
-  test(`the object stays after its process ends by ${end}`, async () => {
+  test(`a weakly pinned object survives when its process ends by ${end}`, async () => {
     const store = freshStore({ capacity: "1MiB" });
     const child = startProcess(
       ({ plasmid, say }, name, directory, end) => {
@@ -71,7 +71,7 @@ for (const end of ["exit", "SIGKILL"]) {
   });
 }
 
-test("putAsync and a draft get the space too, also without time to wait", async () => {
+test("putAsync and drafts also reclaim weakly pinned space, even with no time to wait", async () => {
   const [store] = afterClose({}, logMany(10));
   await store.putAsync(bytesOf(0), { pin: true });
   await store.putAsync(bytesOf(0), { pin: true, timeoutMs: 0 });
@@ -87,7 +87,7 @@ test("weak pins cannot fill the object table, not even those of pinned objects",
   store.check();
 });
 
-test("a put that fails leaves the weak pins whose end would not help it", () => {
+test("a failing put keeps the weak pins whose release would not help it", () => {
   const [store, [text]] = afterClose({}, logMany(1));
   {
     using _ref = store.parse(text!);
@@ -100,7 +100,7 @@ test("a put that fails leaves the weak pins whose end would not help it", () => 
   expect(limited.holders(text!)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
 });
 
-test("a store that spills moves such objects to disk, up to its limit", async () => {
+test("a store that spills moves weakly pinned objects to disk, up to its limit", async () => {
   using folder = temporaryFolder("weak");
   const spill = { directories: folder.path, limit: "4MiB" };
   const [store, texts] = afterClose({ spill }, logMany(20));
@@ -112,7 +112,7 @@ test("a store that spills moves such objects to disk, up to its limit", async ()
   Store.destroy(store.name, { directory });
 });
 
-test("the exports of all ended processes share one pin, and each can be unpinned or adopted", () => {
+test("the exports of all exited processes share one pin, and each can be unpinned or adopted", () => {
   const name = freshName();
   let text = "";
   for (let i = 0; i < 3; i++) {
@@ -128,14 +128,14 @@ test("the exports of all ended processes share one pin, and each can be unpinned
   store.check();
 });
 
-test("unpin removes a lasting pin before a weak one", () => {
+test("unpin removes a permanent pin before a weak one", () => {
   const [store, [text]] = afterClose({}, first => [logged(first.put(new Uint8Array(900_000), { pin: true }))]);
   store.unpin(text!);
   store.put(new Uint8Array(900_000));
   expect(store.contains(ObjectRef.parse(text!))).toBe(false);
 });
 
-test("pins with a time still end on time beside weak ones", async () => {
+test("pins with a TTL still expire on time alongside weak pins", async () => {
   const [store, [text]] = afterClose({}, logMany(1));
   const ref = store.put(1);
   ref.export({ ttlMs: 20 });

@@ -6,7 +6,7 @@ import { startWorker } from "./process.ts";
 
 cleanUpAfterEach();
 
-test("several Workers and this thread can use one store at once", async () => {
+test("several Workers and this thread can use one store concurrently", async () => {
   const store = freshStore({ capacity: "32MiB" });
   const workers = Array.from({ length: 4 }, (_, id) =>
     startWorker(
@@ -47,7 +47,7 @@ test("several Workers and this thread can use one store at once", async () => {
   store.check();
 }, 60_000);
 
-test("the handles of a Worker end with the Worker, and those of this thread stay", async () => {
+test("the handles of a Worker are released with the Worker, and those of this thread stay", async () => {
   const store = freshStore();
   const mine = store.put("mine");
   const worker = startWorker(
@@ -70,7 +70,7 @@ test("the handles of a Worker end with the Worker, and those of this thread stay
   store.check();
 });
 
-test("a ref can be sent to a Worker as text", async () => {
+test("a ref can be sent to a Worker as a string", async () => {
   const store = freshStore();
   const worker = startWorker(
     async ({ plasmid, say, hear }, name, directory) => {
@@ -89,7 +89,7 @@ test("a ref can be sent to a Worker as text", async () => {
   store.check();
 });
 
-test("a Worker that is terminated while it blocks ends, and its descriptors and handles are released", async () => {
+test("a Worker can be terminated while it blocks, and its descriptors and handles are released", async () => {
   const store = freshStore({ capacity: "2MiB" });
   const draft = store.allocate(Uint8Array, 100, { name: "draft" });
   const full = store.put(new Uint8Array(1_500_000));

@@ -13,7 +13,7 @@ const number64 = fc.oneof(
   fc.constantFrom(0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n)),
 );
 
-test("a counter calculates like a signed 64-bit integer", () => {
+test("a counter behaves like a signed 64-bit integer", () => {
   const store = freshStore();
   let made = 0;
   const step = fc.oneof(

@@ -64,7 +64,7 @@ test("ten thousand callers of one thread get a lock one after the other", async 
   await Promise.all(Array.from({ length: 10_000 }, (_, i) => work(i)));
 }, 60_000);
 
-test("callers that wait behind others also end at their timeout, with their signal or with the store", async () => {
+test("queued callers also stop waiting on timeout, on abort, or when the store closes", async () => {
   const store = freshStore();
   using lock = Lock.tryAcquire(store, "busy")!;
   const first = Lock.acquire(store, "busy");
@@ -165,7 +165,7 @@ test("locks that are requested concurrently cause no false deadlock error", asyn
   await Promise.all(uses);
 });
 
-test("a wait for a lock ends at its timeout, with its signal or with its store", async () => {
+test("a wait for a lock stops on timeout, on abort, or when its store closes", async () => {
   const store = freshStore();
   const owner = sameStore(store);
   using lock = Lock.tryAcquire(owner, "busy")!;
@@ -195,7 +195,7 @@ test("a wait for a lock ends at its timeout, with its signal or with its store",
   last.release();
 });
 
-test("a lock ends when its store is closed, but not when its store is garbage-collected", async () => {
+test("a lock is released when its store is closed, but not when its store is garbage-collected", async () => {
   const store = freshStore();
   const owner = sameStore(store);
   const lock = await Lock.acquire(owner, "leader");
@@ -229,7 +229,7 @@ test("a freed lock is lost, and the next call creates another", async () => {
   expect(next.held).toBe(true);
 });
 
-test("a killed owner leaves its lock to the next process, and a stopped owner keeps it", async () => {
+test("a killed owner's lock passes to the next process, and a stopped owner keeps it", async () => {
   const store = freshStore();
   await using owner = await startActor(store);
   await using waiter = await startActor(store);
@@ -272,7 +272,7 @@ test("Workers acquire a lock one at a time", async () => {
   for (const worker of workers) await worker.end();
 });
 
-test("a lock can have more waiting threads than rows", async () => {
+test("a lock can have more waiting threads than its table has rows", async () => {
   const store = freshStore();
   const lock = Lock.tryAcquire(store, "crowd")!;
   // Each Store counts as a thread.

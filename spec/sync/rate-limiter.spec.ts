@@ -29,7 +29,7 @@ test("each key has its own limit, counted over all users of the store", () => {
   );
 });
 
-test("a refused use is accepted after the time that the answer names", async () => {
+test("a refused request is accepted after the reported retry delay", async () => {
   const limiter = new RateLimiter(freshStore(), "api", { limit: 3, window: "30ms" });
   for (let round = 0; round < 5; round++) {
     let answer = limiter.take("x");
@@ -40,7 +40,7 @@ test("a refused use is accepted after the time that the answer names", async () 
   }
 });
 
-test("keys that exceed the space of a limiter get fewer uses, and never more than the limit", () => {
+test("with more keys than a limiter has room for, keys get fewer requests, never more than the limit", () => {
   const limiter = new RateLimiter(freshStore(), "api", { limit: 20, window: "1h", keys: 160 });
   const keys = 1000;
   const used = new Array<number>(keys).fill(0);

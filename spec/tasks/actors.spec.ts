@@ -36,7 +36,7 @@ test("the calls of a caller run in order", async () => {
   expect(await pool.store.get(refs)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
 });
 
-test("calls wait for space for their parameters, and stay in order", async () => {
+test("calls wait for space for their arguments, and stay in order", async () => {
   const numbers = Array.from({ length: 12 }, (_, i) => i);
   await using own = await Recorder.create();
   expect(await record.run(own)).toEqual(numbers);
@@ -60,7 +60,7 @@ test("cancel() drops calls that have not begun, signals a running one, and keeps
   expect(await counter.restarted()).toBe(false);
 });
 
-test("a call that is cancelled behind a computing one never runs, also after the death of an actor", async () => {
+test("a cancelled call queued behind a busy one never runs, even after the death of an actor", async () => {
   using folder = temporaryFolder("cancel");
   const file = join(folder.path, "begun");
   await using counter = await Counter.create({ restarts: 1 });
@@ -86,7 +86,7 @@ test("tasks can call actors that they receive or look up", async () => {
   expect(await pool.get(useActor.submit(shared))).toEqual([10, 110]);
 });
 
-test("the death of an actor fails its running call, and the actor restarts if it may", async () => {
+test("the death of an actor fails its running call, and the actor restarts if allowed", async () => {
   await using counter = await Counter.create({ restarts: 1, args: [3] });
   const dead = counter.call.die();
   const behind = counter.call.add(1);
@@ -108,13 +108,13 @@ test("every later call reports why its actor has ended", async () => {
   await expect(counter.add(1)).rejects.toThrow(why);
 });
 
-test("a call after the end of its actor's block fails", async () => {
+test("a call fails after its actor's `using` block has exited", async () => {
   const counter = await Counter.create();
   await counter[Symbol.asyncDispose]();
   await expect(counter.add(1)).rejects.toThrow(/"Counter.add" is gone: its block, /);
 });
 
-test("an ending actor finishes a short call, but does not wait for an endless one", async () => {
+test("a stopping actor finishes a short call, but does not wait for an endless one", async () => {
   const counter = await Counter.create();
   const short = counter.slowly(1);
   const endless = counter.wait().catch(error => error.message);
@@ -132,7 +132,7 @@ test("a call of a generator method fails with the advice to return a list", asyn
   await expect(loop()).rejects.toThrow(/Return a list/);
 });
 
-test("actors end after their last proxies, even if these were in parameters and results", async () => {
+test("actors stop when their last proxy is released, even one in an argument or a result", async () => {
   const use = async () => {
     const { owner, pids } = await pool.get(makeOwner.submit());
     expect(await owner.add(2)).toBe(2);
@@ -147,7 +147,7 @@ test("actors end after their last proxies, even if these were in parameters and 
   }
 }, 60_000);
 
-test("an actor can be converted to text", async () => {
+test("an actor can be converted to a string", async () => {
   await using counter = await Counter.create();
   expect(`${counter}`).toMatch(/^actor \d+$/);
   expect(await counter.add(1)).toBe(1);

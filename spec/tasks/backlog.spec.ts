@@ -48,7 +48,7 @@ test("thousands of waiting tasks run in order, even without a ref to their resul
   pool.store.check();
 }, 60_000);
 
-test("tasks that a worker returns behind a long task keep their order", async () => {
+test("tasks taken back from a worker that is busy with a long task keep their order", async () => {
   using folder = temporaryFolder("given-back");
   const file = join(folder.path, "order");
   await using pool = await open("given-back");
@@ -97,7 +97,7 @@ test("a closing pool cancels all waiting tasks", async () => {
   expect((failures.at(-1) as PromiseRejectedResult).reason).toBeInstanceOf(TaskCancelledError);
 }, 60_000);
 
-test("parameters wait for space in a store that cannot hold all of them", async () => {
+test("arguments wait for space in a store that cannot hold all of them", async () => {
   const lengths = Array.from({ length: scaled(24, 60) }, (_, i) => (i % 3 === 0 ? 100 : 3_000_000 + i));
   await using pool = await open("large");
   const arrays = lengths.values().map(length => new Uint8Array(length));
@@ -152,13 +152,13 @@ test("a worker pauses while too many results wait for space in the store", async
 // Each call has a parameter of 10 MB, so three calls fill the store.
 const large = (value: number) => new Uint8Array(10_000_000).fill(value);
 
-test("a result can take the space of its task's parameters", async () => {
+test("a result can reuse the space of its task's arguments", async () => {
   await using pool = await open("own-space");
   const results = [0, 1, 2].map(value => next.submit(large(value)));
   for (let i = 0; i < 3; i++) expect((await pool.get(results.shift()!, { timeoutMs: 15_000 })).at(-1)).toBe(i + 1);
 }, 60_000);
 
-test("the result of an idempotent task can take the space of its parameters after a while", async () => {
+test("the result of an idempotent task can reuse the space of its arguments after a while", async () => {
   using _ = workerTimeouts(scaled({ keptArgumentsMs: 200 }, {}));
   await using pool = await open("own-space-at-last");
   const others = [pool.store.put(large(1)), pool.store.put(large(2))];
@@ -166,7 +166,7 @@ test("the result of an idempotent task can take the space of its parameters afte
   expect(others.map(ref => pool.store.getSync(ref)[0])).toEqual([1, 2]);
 }, 60_000);
 
-test("generator values and actor results can take the space of their parameters", async () => {
+test("generator values and actor results can reuse the space of their arguments", async () => {
   await using pool = await open("own-space-of-others");
   await using recorder = await Recorder.create();
   const calls = [0, 1].map(value => recorder.call.next(large(value)));

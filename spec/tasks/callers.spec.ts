@@ -30,7 +30,7 @@ test("the calls of each caller keep their order among many callers", async () =>
   }
 });
 
-test("a call that waits for its parameter keeps its place in the order", async () => {
+test("a call that waits for its argument keeps its place in the order", async () => {
   await using log = await Log.create();
   const text = pool.store.internals.refs.promise();
   const refs = [log.call.add("first"), log.call.add(text as never), log.call.add("third")];

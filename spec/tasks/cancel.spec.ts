@@ -30,7 +30,7 @@ afterAll(async () => {
 
 const noted = () => (existsSync(file) ? readFileSync(file, "utf8") : "");
 
-test("a task that is cancelled behind a running task never starts, and the running task continues", async () => {
+test("a cancelled task queued behind a running task never starts, and the running task continues", async () => {
   const busy = tasks.busy.submit(200);
   const behind = ["a", "b", "c"].map(text => tasks.note.submit(file, text));
   await Bun.sleep(50);
@@ -41,7 +41,7 @@ test("a task that is cancelled behind a running task never starts, and the runni
   expect(noted()).toBe("ac");
 });
 
-test("a cancelled task that waits for its parameter never runs", async () => {
+test("a cancelled task that waits for its argument never runs", async () => {
   const text = pool.store.internals.refs.promise();
   const waiting = tasks.note.submit(file, text as never);
   await Bun.sleep(50);
@@ -79,7 +79,7 @@ test("an aborted signal cancels all of its tasks", async () => {
   expect(noted()).toBe("");
 });
 
-test("a cancelled task that ignores its signal ends with its worker", async () => {
+test("a cancelled task that ignores its signal is killed with its worker", async () => {
   const controller = new AbortController();
   const running = tasks.stubborn.with({ signal: controller.signal }).submit();
   while (pool.progress().running === 0) await Bun.sleep(1);

@@ -16,7 +16,7 @@ function lives(pid: number): boolean {
   }
 }
 
-test("a killed program ends its workers, and its results are lost", async () => {
+test("a killed program's workers exit, and its results are lost", async () => {
   const store = freshStore();
   const program = [process.execPath, join(import.meta.dir, "program.ts"), store.name, directory];
   const child = Bun.spawn(program, { stdio: ["ignore", "pipe", "inherit"] });

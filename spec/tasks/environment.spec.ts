@@ -74,7 +74,7 @@ async function observed(args: string[], env?: Record<string, string>): Promise<R
   return { ...result.app, count: result.others.length, stderr };
 }
 
-test("workers, their replacements and actors get the variables, arguments, preloads and flags", async () => {
+test("workers, their replacements and actors get the environment variables, arguments, preloads and flags", async () => {
   const flags = ["--env-file", ".env.staging", "--import=./b.ts", "-r", "./a.ts", "--conditions", "custom"];
   const args = ["all", "--", "--smol", "", "a b"];
   const seen = await observed([...flags, "-dDEFINED:7", "--expose-gc", "probe.ts", ...args]);
@@ -114,7 +114,7 @@ test("the flags of bun test reach workers, and a preload that fails there causes
   expect(stderr).toContain("The preload ./hooks.ts failed in a worker");
 }, 60_000);
 
-test("the workers of a server get its variables and Bun flags, but not its arguments", async () => {
+test("the workers of a server get its environment variables and Bun flags, but not its arguments", async () => {
   const program = [process.execPath, "--cwd", app.path, "--env-file=.env.staging", "-r", "./b.ts"];
   const args = ["--capacity", "16MiB", "--workers", "1", "--modules", app.path];
   const env = { ...process.env, NODE_ENV: undefined };

@@ -28,7 +28,7 @@ async function valuesOf<T>(pool: Pool, stream: ReturnType<typeof tasks.numbers.s
   return values;
 }
 
-test("getSync() returns the result of a task in a worker, and throws at once in a pool without workers", async () => {
+test("getSync() returns the result of a task in a worker, and throws immediately in a pool without workers", async () => {
   for (const workers of [0, 1]) {
     await using pool = await open(`sync-${workers}`, { workers });
     const ref = tasks.add.submit(1, 2);
@@ -48,7 +48,7 @@ test("an actor can submit tasks to a pool without workers", async () => {
   expect(pool.progress().done).toBe(1);
 });
 
-test("a pool can close while a task computes endlessly", async () => {
+test("a pool can close while a task is in an infinite loop", async () => {
   const pool = await open("computes");
   await pool.get(tasks.add.submit(1, 2));
   const result = tasks.spin.submit();
@@ -62,7 +62,7 @@ test("create() rejects if the actor's process dies in the constructor", async ()
   await tasks.Stillborn.create({ restarts: 1 }).catch(() => undefined);
 });
 
-test("a worker is replaced after its last task even if that task runs again", async () => {
+test("a worker is replaced after its last task even if that task is retried", async () => {
   using folder = temporaryFolder("last-task");
   await using pool = await open("last-task", { maxTasksPerWorker: 1 });
   expect(await pool.get(tasks.flaky.submit(join(folder.path, "a")), { timeoutMs: 20_000 })).toBe(2);
@@ -82,7 +82,7 @@ test("a cancelled generator ends while it waits for its reader", async () => {
   expect(error).toBeInstanceOf(TaskCancelledError);
 }, 60_000);
 
-test("a generator is not repeated, because its reader may already have values", async () => {
+test("a generator is not retried, because its reader may already have values", async () => {
   using folder = temporaryFolder("once");
   const stream = tasks.dyingOnce.submit(join(folder.path, "a"));
   await expect(valuesOf(pool, stream as never)).rejects.toThrow(WorkerDiedError);
@@ -112,7 +112,7 @@ test("a task reports why its module could not be imported completely", async () 
   for (let i = 0; i < 2; i++) await expect(pool.get(settingOf.submit())).rejects.toThrow(/there are no settings/);
 });
 
-test("a task continues after the reader of its output has gone", async () => {
+test("a task continues after the reader of its output has exited", async () => {
   // Several times what a pipe holds.
   const lines = scaled(10_000, 100_000);
   const program = [
@@ -150,7 +150,7 @@ test("a cancelled task that ignores its signal does not delay the next one in a 
   expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 3, failed: 2 });
 }, 60_000);
 
-test("an actor finishes its calls before it ends", async () => {
+test("an actor finishes its calls before it stops", async () => {
   const results = await (async () => {
     await using counter = await tasks.Counter.create();
     return [counter.call.add(1), counter.call.slowly(2)];
@@ -158,7 +158,7 @@ test("an actor finishes its calls before it ends", async () => {
   expect(await pool.store.get(results)).toEqual([1, 3]);
 });
 
-test("a closing pool waits for the last calls of an actor that is already ending", async () => {
+test("a closing pool waits for the last calls of an actor that is already stopping", async () => {
   const pool = await open("ending");
   const counter = await tasks.Counter.create();
   const result = counter.slowly(3);

@@ -58,14 +58,14 @@ describe.each([1, 0])("a pool with %d workers", workers => {
   });
 
   test.each([tasks.describe, tasks.describeAsync, tasks.describeSoon, tasks.describeLater])(
-    "captures the results of tasks that run at the same time: $name",
+    "snapshots the results of tasks that run at the same time: $name",
     async each => {
       const refs = upTo(8).map(id => each.with({ cpus: 0 }).submit(id));
       expect(await Promise.all(refs.map(ref => pool.get(ref)))).toEqual(upTo(8).map(stateOf));
     },
   );
 
-  test.each([tasks.states, tasks.asyncStates])("captures each value of concurrent generators: $name", async each => {
+  test.each([tasks.states, tasks.asyncStates])("snapshots each value of concurrent generators: $name", async each => {
     const read = async (first: number) => {
       const values = [];
       for await (const ref of each.with({ cpus: 0 }).submit(first, 5)) values.push(await pool.get(ref));
@@ -85,14 +85,14 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(bytes).toEqual([1, 2]);
   });
 
-  test("map captures each result of a chunk", async () => {
+  test("map snapshots each result of a chunk", async () => {
     expect((await pool.map(tasks.render, upTo(4), { chunk: 2 })).map(tasks.bytesIn)).toEqual(upTo(4));
     expect((await pool.map(tasks.renderSmall, upTo(7), { chunk: 3 })).map(tasks.bytesIn)).toEqual(upTo(7));
     for (const each of [tasks.describe, tasks.describeAsync, tasks.describeSoon, tasks.describeLater])
       expect(await pool.map(each as typeof tasks.describe, upTo(7), { chunk: 3 })).toEqual(upTo(7).map(stateOf));
   });
 
-  test.each([1, 3])("map captures items as they are yielded, in chunks of %d", async chunk => {
+  test.each([1, 3])("map snapshots items as they are yielded, in chunks of %d", async chunk => {
     const item = { id: 0, bytes: new Uint8Array(40_000) };
     function* items(first: number) {
       for (const id of upTo(7, first)) yield Object.assign(item, { id, bytes: item.bytes.fill(id) });
@@ -110,7 +110,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await map(later())).toEqual(pairs(21));
   });
 
-  test.each([1, 3])("map captures a collection at the call, in chunks of %d", async chunk => {
+  test.each([1, 3])("map snapshots a collection at call time, in chunks of %d", async chunk => {
     const items = upTo(20).map(id => ({ id, bytes: new Uint8Array(40_000).fill(id) }));
     const expected = structuredClone(items);
     const [set, numbers] = [new Set(items), Buffer.from(upTo(20))];
@@ -121,7 +121,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await Promise.all(maps)).toEqual([expected, expected, upTo(20)]);
   });
 
-  test("captures the errors of calls that run at the same time", async () => {
+  test("snapshots the errors of calls that run at the same time", async () => {
     const stateIn = (error: Error) => (error.cause as { state: unknown }).state;
     const refs = upTo(8).map(id => tasks.fail.with({ cpus: 0 }).submit(id));
     expect(await Promise.all(refs.map(ref => pool.get(ref).catch(stateIn)))).toEqual(upTo(8).map(stateOf));
@@ -137,7 +137,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(new Set(results.map(result => result.table)).size).toBe(1);
   });
 
-  test.each([1, 3])("map captures the items beside a promise at the call, in chunks of %d", async chunk => {
+  test.each([1, 3])("map snapshots the items next to a promise at call time, in chunks of %d", async chunk => {
     const item = stateOf(2);
     const mapped = pool.map(tasks.echo, [Promise.resolve(1), item, null], { chunk });
     item.seen.push(3);
@@ -157,7 +157,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await pool.get(tasks.consume.submit({ id: 4, lines: ["alone"] }))).toEqual(["alone"]);
   });
 
-  test("submitAsync captures its parameters at the call, also while the queue is full", async () => {
+  test("submitAsync snapshots its arguments at call time, even while the queue is full", async () => {
     const query = { page: 0, bytes: new Uint8Array(40_000) };
     const calls = upTo(50).map(page =>
       tasks.echo.submitAsync(Object.assign(query, { page, bytes: query.bytes.fill(page) })),
@@ -166,7 +166,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(values.map(({ page, bytes }) => [page, tasks.bytesIn(bytes)])).toEqual(upTo(50).map(page => [page, page]));
   });
 
-  test("submitAsync captures its parameters while the store is full", async () => {
+  test("submitAsync snapshots its arguments while the store is full", async () => {
     const bytes = Buffer.alloc(3_000_000);
     const calls = upTo(10).map(id => tasks.firstByte.submitAsync(bytes.fill(id)));
     bytes.fill(0);

@@ -53,7 +53,7 @@ test.each<[string, () => Promise<unknown>]>([
     },
   ],
 ])(
-  "no process keeps the objects of %s",
+  "no process retains the objects of %s",
   async (_, use) => {
     await use();
     // A worker drops its refs at a garbage collection. It may keep some of them until the next one.

@@ -66,7 +66,7 @@ const expected = (onlyApp: string) => ({
 });
 const REFUSED = 'several definitions of "work" work';
 
-test("in a bundle, each namesake runs its own code, or is refused if the worker lacks it", async () => {
+test("in a bundle, tasks with the same name each run their own code, or are refused if the worker lacks it", async () => {
   expect((await app.run([await bundle("plain", false), "1"])).result).toEqual(expected(REFUSED));
 }, 60_000);
 
@@ -74,7 +74,7 @@ test("an inline pool runs every task of a minified bundle", async () => {
   expect((await app.run([await bundle("inline", true), "0"])).result).toEqual(expected("only-app work"));
 }, 60_000);
 
-test("a server's workers tell the namesakes of a bundle apart", async () => {
+test("a server's workers distinguish tasks with the same name in a bundle", async () => {
   const args = ["--capacity", "16MiB", "--workers", "1", "--modules", app.path];
   await using _server = await ServeProcess.start(app.stores.path, args);
   expect((await app.run([await bundle("served", true), "server"])).result).toEqual(expected(REFUSED));
@@ -117,7 +117,7 @@ test("a plain name is refused where it is ambiguous", () => {
   expect(definitions.find(import.meta.path, "f")).toBeUndefined();
 });
 
-test("a factory that is called without end retains its first and its latest definitions", () => {
+test("a factory that is called indefinitely retains its first and its latest definitions", () => {
   const definitions = new Definitions<() => number>();
   const identities = Array.from({ length: 1002 }, (_, i) => define(definitions, () => i));
   const found = [0, 1, 2, 3, 1001].map(i => definitions.find(import.meta.path, identities[i]!.key)?.());

@@ -19,7 +19,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.get(ref)).toBe(5);
   });
 
-  test("replaces refs among the parameters by their values, even if the results are pending", async () => {
+  test("replaces refs among the arguments with their values, even if the results are pending", async () => {
     const rows = tasks.fill.submit(100_000, 2);
     expect(await pool.get(tasks.sum.submit(rows))).toBe(200_000);
     expect(await pool.get(tasks.add.submit(pool.store.put(1), tasks.add.submit(2, 3)))).toBe(6);
@@ -98,7 +98,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 });
 
-test.each([1, 0])("parameters and results may hold functions if the pool of %d workers allows it", async workers => {
+test.each([1, 0])("arguments and results may hold functions if the pool of %d workers allows it", async workers => {
   const name = `functions-${workers}`;
   await using pool = await Pool.open(name, {
     workers,
@@ -129,7 +129,7 @@ describe("workers", () => {
     expect(pids).not.toContain(process.pid);
   });
 
-  test("fail their running task when they die, unless the task may run again", async () => {
+  test("fail their running task when they die, unless the task may be retried", async () => {
     await using pool = await Pool.open("deaths", { workers: 1, capacity: "16MiB", lifetime: "last-close", directory });
     using folder = temporaryFolder("tasks");
     const dead = tasks.die.submit();
@@ -166,7 +166,7 @@ describe("workers", () => {
     expect(await pool.store.get([...first, third])).toEqual([20, 1, 3]);
   });
 
-  test("keep the limit of their queue for calls that wait at once, also if one is invalid", async () => {
+  test("enforce the queue limit for concurrently waiting calls, even if one is invalid", async () => {
     const options = { workers: 0, queue: 1, capacity: "16MiB", lifetime: "last-close", directory } as const;
     await using pool = await Pool.open("one-by-one", options);
     const calls = [1, new WeakMap() as never, 2, 3].map(async ms => {

@@ -17,7 +17,7 @@ cleanUpAfterEach();
 
 const errorOf = (ref: ObjectRef<number>) => pool.get(ref, { timeoutMs: 10_000 }).catch(error => error);
 
-test("tasks and actor definitions can be parameters", async () => {
+test("tasks and actor definitions can be arguments", async () => {
   const found = tasks.useSent.submit(add, numbers as never, Counter as never);
   expect(await pool.get(found)).toEqual([3, 0, 1, 5]);
 });
@@ -33,7 +33,7 @@ test("a process without the module of a task can decode the task, and a call say
 });
 
 describe("refs", () => {
-  test("inside a parameter stay refs, even if their results are pending", async () => {
+  test("inside an argument stay refs, even if their results are pending", async () => {
     const soon = tasks.later.submit(50, 7);
     expect(await pool.get(tasks.isRef.submit([soon, 1]))).toEqual([true, false]);
     expect(await pool.get(tasks.readAll.submit({ deep: [soon, pool.store.put(1)] }))).toEqual([7, 1]);
@@ -57,7 +57,7 @@ describe("refs", () => {
     expect(await pool.get(result)).toBe(3);
   });
 
-  test("stay valid after the pool that made their objects has closed", async () => {
+  test("stay valid after the pool that created their objects has closed", async () => {
     const store = freshStore();
     const own = await Pool.open(store.name, { workers: 1, directory });
     const done = store.parse(String(own.store.put("kept")));

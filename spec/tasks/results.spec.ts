@@ -33,7 +33,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     for (const ref of tasks.wrongCount.submit()) await expect(pool.get(ref)).rejects.toThrow(/a list of 2 values/);
   });
 
-  test("takes the value out of the list if the task returns 1", async () => {
+  test("unwraps the returned list if the task has `returns: 1`", async () => {
     const sent = task(
       import.meta,
       "sent",
@@ -54,7 +54,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   // In a worker, the import of the module would count.
-  test.if(workers === 0)("does not count the wait for a parameter as the time of a task", async () => {
+  test.if(workers === 0)("does not count the wait for an argument toward a task's run time", async () => {
     const late = tasks.sleep.with({ cpus: 0 }).submit(100);
     expect(await pool.get(tasks.add.with({ timeoutMs: 50 }).submit(late, 1))).toBe(101);
   });
@@ -80,7 +80,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.get(stream.done)).toBe(200);
   });
 
-  test("lets a generator make at most two large values ahead of its reader", async () => {
+  test("lets a generator produce at most two large values ahead of its reader", async () => {
     using folder = temporaryFolder("stream");
     const file = join(folder.path, "made");
     let seen = 0;
@@ -193,7 +193,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.store.get(refs)).toEqual([10, 15]);
   });
 
-  test("retries a function that was sent by value after the errors that its task names", async () => {
+  test("retries a function that was sent by value on the errors that its task lists", async () => {
     let runs = 0;
     const count = () => {
       if (++runs < 3) throw new RangeError("early");
@@ -235,7 +235,7 @@ test("a trace contains the latest task", async () => {
   expect(Math.abs(event!.ts / 1000 - Date.now())).toBeLessThan(5000);
 });
 
-test("the parameters of a task leave the store after the task, although its result stays", async () => {
+test("the arguments of a task leave the store after the task, although its result stays", async () => {
   await using small = await Pool.open("small", { workers: 2, capacity: "32MiB", lifetime: "last-close", directory });
   // Each parameter takes a quarter of the store.
   const sums = Array.from({ length: scaled(10, 20) }, (_, i) => tasks.sum.submit(tasks.fill.submit(1_000_000, i)));

@@ -58,14 +58,14 @@ test("tasks share the amount of a named resource", async () => {
   expect(() => tasks.span.with({ resources: { tpu: 1 } }).submit(1)).toThrow(/the pool has 0/);
 });
 
-test("a resource is whole again after tasks have taken fractions of it", async () => {
+test("a resource is fully available again after tasks have used fractions of it", async () => {
   await using pool = await open("fractions", { workers: 1, resources: { gpu: 1 } });
   const sleep = (gpu: number, ms: number) => tasks.sleep.with({ cpus: 0, resources: { gpu } }).submit(ms);
   await pool.store.get([sleep(0.3, 1), sleep(0.1, 50)]);
   expect(await pool.get(sleep(1, 1), { timeoutMs: 4000 })).toBe(1);
 });
 
-test("a task takes its resources only when its parameters are there", async () => {
+test("a task acquires its resources only once its arguments are ready", async () => {
   await using pool = await open("chain", { workers: 1, resources: { gpu: 1 } });
   const add = (gpu: number) => tasks.add.with({ resources: { gpu } });
   const half = add(0.5).submit(add(1).submit(1, 1), 1);
@@ -119,7 +119,7 @@ test("a worker that uses too much memory is replaced", async () => {
   expect(await pool.get(tasks.busy.submit(1))).not.toBe(first);
 });
 
-test("a module that ends its workers fails only its own tasks", async () => {
+test("a module that kills its workers fails only its own tasks", async () => {
   await using pool = await open("imports", { workers: 1 });
   const failed = Array.from({ length: 20 }, () => unreachable.submit());
   const other = tasks.add.submit(1, 2);

@@ -94,7 +94,7 @@ test("progress() counts the tasks of one program", async () => {
   expect(own.progress()).toMatchObject({ waiting: 0, running: 0, done: 5 });
 }, 60_000);
 
-test("a server refuses modules outside of its folders, and functions that are sent by value", async () => {
+test("a server refuses modules outside of its directories, and functions that are sent by value", async () => {
   const elsewhere = task({ path: "/somewhere/else.ts" } as ImportMeta, "elsewhere", () => 1);
   await expect(pool.get(elsewhere.submit())).rejects.toThrow(/--modules/);
   const local = task(
@@ -110,7 +110,7 @@ test("a server refuses modules outside of its folders, and functions that are se
   await expect(pool.map(local as never, [1])).rejects.toThrow(/--allow-code/);
 });
 
-test("actors are shared by name and end with their program unless they are detached", async () => {
+test("actors are shared by name and stop with their client unless they are detached", async () => {
   const child = startClient("actors");
   expect(await child.stdout.text()).toBe("made\n");
   await child.exited;
@@ -143,7 +143,7 @@ test("invalid arguments fail their call, and the connection stays open", async (
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
 });
 
-test("options that would have no effect, or end the connection, are refused", async () => {
+test("options that would have no effect, or close the connection, are refused", async () => {
   for (const options of [5000, { resources: 1 }, { timeoutMs: null }, { pool: "main" }])
     expect(() => tasks.add.with(options as never).submit(1, 2)).toThrow(InvalidArgumentError);
   for (const options of [3, { retryOn: true }, { returns: 2 }])
@@ -165,7 +165,7 @@ test("a misspelt option causes a warning", () => {
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Did you mean "timeoutMs"?')]);
 });
 
-test("a result can take the space of a ref that its task has waited for", async () => {
+test("a result can reuse the space of a ref that its task has waited for", async () => {
   const submit = () => tasks.next.with({ resources: { gpu: 1 } }).submit(tasks.zeros.submit(35_000_000));
   expect(await pool.get(tasks.lengthOf.submit(submit()), { timeoutMs: 15_000 })).toBe(35_000_000);
 }, 60_000);
@@ -191,7 +191,7 @@ test("a result outlives its killed program while another one has a ref", async (
   expect((await pool.get(result)).at(-1)).toBe(7);
 }, 60_000);
 
-test("a program gets the lines of its own tasks, up to a limit", async () => {
+test("a client receives the output of its own tasks, up to a limit", async () => {
   await using _other = await Pool.connect("main", { directory: folder.path });
   using log = spyOn(console, "log").mockImplementation(() => undefined);
   using error = spyOn(console, "error").mockImplementation(() => undefined);
@@ -201,7 +201,7 @@ test("a program gets the lines of its own tasks, up to a limit", async () => {
   expect(error.mock.calls).toEqual([["%s", expect.stringContaining("prints too much")]]);
 });
 
-test("the server lets go of results without a garbage collection", async () => {
+test("the server releases results without a garbage collection", async () => {
   await using counter = await tasks.Counter.create({ name: "released" });
   const refs = [tasks.add.submit(1, 2), tasks.fail.submit("no"), counter.call.add(1)];
   await pool.store.wait(refs);
@@ -277,7 +277,7 @@ export const version = task(import.meta, "version", () => ${value});`;
   expect(await connected.get(version.submit())).toBe(2);
 }, 60_000);
 
-test("an invalid message ends only its own connection", async () => {
+test("an invalid message closes only its own connection", async () => {
   const socket = await Bun.connect({ unix: server.socket, socket: { data() {}, close: () => closed.resolve() } });
   const closed = Promise.withResolvers<void>();
   const head = "POST /v1/stores/main/tasks HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1000000\r\n\r\n";
@@ -331,7 +331,7 @@ test("a killed server also fails the requests that it has not read, and all late
   controller.abort();
 }, 60_000);
 
-test("an actor's block can end after its server was killed", async () => {
+test("an actor's `using` block can exit after its server was killed", async () => {
   using own = new TestFolder();
   await using killed = await ServeProcess.start(own.path, ONE_WORKER);
   await using connected = await Pool.connect("main", { directory: own.path });

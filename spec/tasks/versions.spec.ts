@@ -55,7 +55,7 @@ test.each([
   [{ ...own, layout: own.layout + 1 }, `uses task protocol ${own.version} and store layout ${own.layout + 1}`],
   [null, "has an unreadable src/tasks/protocol.json"],
   [{ version: "one" }, "has an unreadable src/tasks/protocol.json"],
-])("a copy that declares %j is incompatible", (protocol, found) => {
+])("a package copy that declares %j is incompatible", (protocol, found) => {
   using app = new App(protocol);
   expect(workerVersionError(findWorkerProgram([app.path]))).toMatchObject({
     code: "ERR_PLASMID_VERSION",
@@ -63,14 +63,14 @@ test.each([
   });
 });
 
-test("a copy without a worker program is incompatible", () => {
+test("a package copy without a worker program is incompatible", () => {
   using app = new App(own);
   rmSync(join(app.copy, "src"), { recursive: true });
   expect(() => findWorkerProgram([app.path])).toThrow(VersionError);
   expect(() => findWorkerProgram([app.path])).toThrow(`${app.copy} has no worker program`);
 });
 
-test("a server does not start with an incompatible copy, and leaves no store", async () => {
+test("a server does not start with an incompatible package copy, and leaves no store", async () => {
   using app = new App(LATER);
   using stores = new TestFolder();
   await using server = await ServeProcess.start(stores.path, [...app.serveArgs, "--workers", "1"]);
@@ -79,7 +79,7 @@ test("a server does not start with an incompatible copy, and leaves no store", a
   expect([app.starts, Store.list({ directory: stores.path })]).toEqual([0, []]);
 });
 
-test("while an install has replaced the copy, tasks and actors fail and no process starts", async () => {
+test("while the installed package is incompatible, tasks and actors fail and no process starts", async () => {
   using app = new App(own);
   using stores = new TestFolder();
   await using server = await ServeProcess.start(stores.path, [...app.serveArgs, "--workers", "2"]);

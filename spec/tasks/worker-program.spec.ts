@@ -12,7 +12,7 @@ cleanUpAfterEach();
 const PROGRAM = join(root, "src", "tasks", "worker", "main.ts");
 
 test.each(["", "packages", "packages/jobs"])(
-  "the workers of a monorepo use the package that is installed in folder %p",
+  "the workers of a monorepo use the package that is installed in directory %p",
   installed => {
     using folder = temporaryFolder("monorepo");
     mkdirSync(join(folder.path, "packages", "jobs", "src"), { recursive: true });
@@ -23,7 +23,7 @@ test.each(["", "packages", "packages/jobs"])(
   },
 );
 
-test("the package works in a folder with any name", async () => {
+test("the package works in a directory with any name", async () => {
   using folder = temporaryFolder("any");
   const app = join(folder.path, "my äpp %20 #1");
   mkdirSync(app);
@@ -64,7 +64,7 @@ test("a bundle that contains the package refuses actors with ERR_PLASMID_PLATFOR
   expect(await child.stdout.text()).toBe("ERR_PLASMID_PLATFORM\n".repeat(2));
 }, 60_000);
 
-test("each reload by bun --hot leaves the workers of one pool, and earlier pools still work", async () => {
+test("each reload by bun --hot keeps only one pool's workers running, and earlier pools still work", async () => {
   using folder = temporaryFolder("hot");
   using stores = new TestFolder();
   const program = join(folder.path, "program.ts");

@@ -114,27 +114,27 @@ describe("invalid arguments", () => {
   const tensor = counted(2, 3);
   const data = new Int8Array(6);
   const calls: Record<string, () => unknown> = {
-    "no typed array": () => new Tensor([1, 2] as never, [2]),
+    "not a typed array": () => new Tensor([1, 2] as never, [2]),
     "a DataView": () => new Tensor(new DataView(new ArrayBuffer(2)) as never, [2]),
     "too few elements": () => new Tensor(data, [2, 4]),
     "too many elements": () => new Tensor(data, [2, 2]),
     "a negative length": () => new Tensor(data, [-2, -3]),
     "no shape": () => new Tensor(data, undefined as never),
     "too many dimensions": () => new Tensor(data, [6, ...new Array<number>(64).fill(1)]),
-    "a size that no number holds": () => new Tensor(data, [2 ** 40, 2 ** 40], [0, 0]),
+    "a size that overflows": () => new Tensor(data, [2 ** 40, 2 ** 40], [0, 0]),
     "strides beyond the data": () => new Tensor(data, [2, 3], [4, 1]),
     "negative strides": () => new Tensor(data, [6], [-1]),
     "strides for another shape": () => new Tensor(data, [6], [1, 1]),
     "another dtype": () => new Tensor(data, [6], undefined, "float32"),
     "the dtype bool for another array": () => new Tensor(data, [6], undefined, "bool"),
     "an unknown dtype": () => new Tensor(data, [6], undefined, "complex64" as never),
-    "an index outside": () => tensor.get(2, 0),
+    "an index out of range": () => tensor.get(2, 0),
     "an index that is missing": () => tensor.get(1),
     "a fraction": () => tensor.get(0.5, 0),
-    "a slice outside": () => tensor.slice(2),
+    "a slice out of range": () => tensor.slice(2),
     "too many ranges": () => tensor.slice(0, 0, 0),
     "a step of 0": () => tensor.slice([0, 2, 0]),
-    "an axis twice": () => tensor.transpose(0, 0),
+    "a repeated axis": () => tensor.transpose(0, 0),
     "an axis that is missing": () => tensor.transpose(0),
     "another size": () => tensor.reshape(4),
     "two unknown lengths": () => tensor.reshape(-1, -1),
@@ -187,7 +187,7 @@ describe("in a store", () => {
     expect(stdout).toBe("3 true true\n");
   });
 
-  test("a message that names another export of the module or has wrong parts is refused", () => {
+  test("a message that names another export of the module or has invalid fields is refused", () => {
     const message = encode(counted(2, 2)).toHex();
     const name = (text: string) => Buffer.from(text).toString("hex");
     const other = message.replace(`a6${name("Tensor")}`, `a6${name("toNpy ")}`);

@@ -118,7 +118,7 @@ test("a damaged or truncated file is refused, and its damaged object never becom
   }
 });
 
-test("a file of a later format version is refused with both versions", async () => {
+test("a file of a later format version is refused with an error that names both versions", async () => {
   using folder = temporaryFolder("save");
   const file = join(folder.path, "store");
   writeFileSync(file, "plasmid save 2\nwhatever follows");

@@ -26,7 +26,7 @@ const outages: Record<
 
 describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => {
   for (const [outage, [begin, end]] of Object.entries(outages)) {
-    test(`${outage}: calls fail after 2 s, no node counts as dead, and all entries return`, async () => {
+    test(`${outage}: calls fail after 2 s, no node is declared dead, and all entries return`, async () => {
       await using server = await startDirectory();
       const left: unknown[] = [];
       await using a = await join(server.url, { onLeft: node => left.push(node) });
@@ -59,7 +59,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     });
   }
 
-  test("frozen until only some entries expire: the names of the other nodes are neither missed nor free", async () => {
+  test("frozen until only some entries expire: other nodes' names count as neither missing nor free", async () => {
     await using server = await startDirectory();
     await using early = await join(server.url);
     await early.publish("name", "ref");
@@ -170,7 +170,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     ["back", -5],
     ["forward", 5],
   ] as const) {
-    test(`its clock is set ${direction}: living nodes keep their names, and a dead node loses them`, async () => {
+    test(`its clock is set ${direction}: live nodes keep their names, and a dead node loses them`, async () => {
       using clock = new ShiftedClock();
       await using server = new DirectoryServer(clock.launcher);
       await server.start();

@@ -46,7 +46,7 @@ test("an error of the other node arrives with its code, and the channel stays op
   expect(home.inChannels).toBe(inChannels + 2);
 });
 
-test("a message gets its answer even if the channel ends, and a new channel follows", async () => {
+test("a message gets its reply even if the channel closes, and a new channel is opened", async () => {
   await using home = await LinkNode.start();
   using client = home.client();
   await openChannel(home, client);
@@ -72,7 +72,7 @@ test.skipIf(withoutOpenssl)("a channel works with TLS", async () => {
   expect(await client.send("/echo", 1)).toBe(1);
 });
 
-test("a frame can arrive in parts, and a changed, foreign or too long frame is refused", () => {
+test("a frame can arrive in pieces, and a tampered, foreign or oversized frame is refused", () => {
   const key = "ab".repeat(32);
   const frames = [0, 5, 3000].map((size, i) => ({
     kind: FrameKind.REQUEST,

@@ -21,7 +21,7 @@ test("a window of 1,024 counters accepts each counter exactly once", () => {
   );
 });
 
-test("the window refuses counters below its lower border and invalid numbers", () => {
+test("the window refuses counters below its lower bound and invalid numbers", () => {
   const window = new CounterWindow();
   expect([2000, 977, 976, 2000, 977].map(counter => window.accept(counter))).toEqual([true, true, false, false, false]);
   for (const wrong of [0, -1, 1.5, Number.NaN, 2 ** 53]) expect(window.accept(wrong)).toBe(false);

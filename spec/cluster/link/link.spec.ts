@@ -87,7 +87,7 @@ describe("login", () => {
     expect(home.accepted).toEqual([]);
   });
 
-  test("a server that cannot prove the secret is refused", async () => {
+  test("a server that cannot prove that it knows the secret is refused", async () => {
     await using home = await LinkNode.start();
     const { link } = home;
     // This server cannot check the proof, so it accepts every node.
@@ -153,7 +153,7 @@ describe("login", () => {
     expect(large.status).toBe(413);
   });
 
-  test("a session ends after an hour without requests, or 10 s after a login without any", () => {
+  test("a session expires after an hour idle, or 10 s after a login that no request follows", () => {
     let now = 0;
     const sessions = new Sessions(() => now);
     sessions.begin("a", GUEST, "key");
@@ -198,7 +198,7 @@ describe("signed requests", () => {
     expect(home.accepted.map(([, name]) => name)).toEqual(["c", "b", "a"]);
   });
 
-  test("a captured request cannot be repeated or changed, even after a restart", async () => {
+  test("a captured request cannot be replayed or modified, even after a restart", async () => {
     await using home = await LinkNode.start();
     const link = home.client();
     const headers = await link.headers("GET", "/bytes/a");
@@ -218,7 +218,7 @@ describe("signed requests", () => {
     expect(home.accepted).toEqual([[GUEST, "a"]]);
   });
 
-  test("a changed body or answer is detected", async () => {
+  test("a modified request body or response is detected", async () => {
     await using home = await LinkNode.start();
     const { link } = home;
     const verify = link.verify.bind(link);

@@ -18,7 +18,7 @@ test("a pinned object that has left the store is reported as freed", () => {
   expect(lostExport().update(1)).toEqual(new Map([["other", WORDS]]));
 });
 
-test("an object that its restore finds damaged is not reported as freed", async () => {
+test("an object found damaged during restore is not reported as freed", async () => {
   const exported = lostExport();
   const restore = Promise.withResolvers<void>();
   const restoring = exported.restoring(REF, () => restore.promise).catch(error => error);

@@ -6,7 +6,7 @@ import { TestFolder } from "../../server/serve.ts";
 
 const readerOf = (store: Store) => new ObjectReader(store, new ExportedObjects(store.internals.node));
 
-test("an answer has a limited number of refs, and further containers follow in later answers", async () => {
+test("a response holds a limited number of refs, and the remaining containers follow in later responses", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
   using messages = openMessages("main", { directory: folder.path });
@@ -34,7 +34,7 @@ test("a long encoded value is read in place, and its lease ends afterwards", asy
   expect(leases()).toBe(0);
 });
 
-test("a container with so many refs that it would block the server is refused", async () => {
+test("a container with enough refs to block the server is refused", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "128MiB", maxObjects: 300_000 });
   using messages = openMessages("main", { directory: folder.path });

@@ -117,7 +117,7 @@ describe("encoded and decoded values are released", () => {
     );
   });
 
-  test("each encoder keeps at most 16 MiB after a message of 64 MiB", async () => {
+  test("each encoder retains at most 16 MiB after a message of 64 MiB", async () => {
     const before = alive().heap;
     const text = "x".repeat(64 * MIB);
     for (const one of [encoder, null]) {

@@ -84,7 +84,7 @@ describe("bun perf", () => {
     expect(await perf("compare", "--only", "peek,")).toMatchObject({ code: 2, err: expect.stringContaining("empty") });
   }, 30_000);
 
-  test("an invalid argument gives a one-line error, even if every object has a property of that name", async () => {
+  test("an invalid argument gives a one-line error, even if it names an Object.prototype property", async () => {
     writeFileSync(join(saved.path, "broken.jsonl"), "{\n");
     const file = join(saved.path, "marks.json");
     for (const args of [
@@ -126,7 +126,7 @@ describe("bun perf", () => {
     ]);
   }, 30_000);
 
-  test("runs the selected benchmark, and prints a line of JSON for the setting and for each row", async () => {
+  test("runs the selected benchmark, and prints a line of JSON for the environment and for each row", async () => {
     const { out, code } = await perf("peek-held", "--quick", "--json");
     expect(code).toBe(0);
     const [environment, ...rows] = out
@@ -240,7 +240,7 @@ describe("bun perf compare", () => {
     }
   }, 240_000);
 
-  test("refuses a revision without a core, and leaves no folder for it", async () => {
+  test("refuses a revision without a core, and leaves no directory for it", async () => {
     const git = (...args: string[]) =>
       Bun.spawnSync(["git", ...args], { cwd: root })
         .stdout.toString()
@@ -281,7 +281,7 @@ describe("bun perf bisect and gate", () => {
     expect(same).toMatchObject({ code: 2, err: expect.stringContaining("no commit between") });
   });
 
-  test("gate opens if there are too few pairs to show a change", async () => {
+  test("gate passes if there are too few pairs to show a change", async () => {
     const { out, code } = await perf("gate", "HEAD", "--no-count", "--only", "peek-held", "--json", ...TINY);
     expect(JSON.parse(out)).toMatchObject({
       changes: [],
@@ -298,7 +298,7 @@ describe("bun perf bisect and gate", () => {
   }, 240_000);
 
   test.skipIf(Bun.which("valgrind") === null)(
-    "Ctrl-C ends gate while it counts instructions, and the gate does not pass",
+    "Ctrl-C stops gate while it counts instructions, and the gate does not pass",
     async () => {
       const child = start("gate", "HEAD", "--only", "peek", ...TINY);
       while (child.exitCode === null && !hasChild(child.pid, "--tool=callgrind")) await Bun.sleep(20);
@@ -312,7 +312,7 @@ describe("bun perf bisect and gate", () => {
     240_000,
   );
 
-  test("Ctrl-C ends bisect, which reports the interruption and names no revision", async () => {
+  test("Ctrl-C stops bisect, which reports the interruption and names no revision", async () => {
     const child = start("bisect", "peek", "--good", "HEAD~1", "--json", "--pairs", "1000");
     while (child.exitCode === null && !hasChild(child.pid, "worker.ts")) await Bun.sleep(20);
     child.kill("SIGINT");

@@ -45,7 +45,7 @@ describe("a bench", () => {
     });
   });
 
-  test("leaves its disk folder to the harness, which removes it", async () => {
+  test("leaves its disk directory to the harness, which removes it", async () => {
     await ended(`require("node:fs").mkdirSync(process.env.PLASMID_PERF_DISK_FOLDER);
       process.kill(process.pid, "SIGKILL");`);
     expect(existsSync(directories.disk)).toBe(true);

@@ -36,7 +36,7 @@ const summary = (rows: RecordedRow[], before?: RecordedRow[], more: Partial<Reco
   });
 
 describe("the summary of a run", () => {
-  test("has the headline figures, the missed goals, the changes and the dashboard", () => {
+  test("contains the headline results, the missed goals, the changes and the dashboard", () => {
     const rows = [
       row("peek", "peek of 10 bytes: an object of 2 fields", 0.1, { goal: "under 1 µs", reached: false }),
       row("put-warm", "put of 800 MB, warm pages", 1, { goal: "at least 1.2", reached: false }),

@@ -29,7 +29,7 @@ function runner(probes: readonly string[], draw: (probe: string, at: number) => 
 }
 
 describe("interim analyses", () => {
-  test("find a large change of one probe among 47, and run more pairs only for unsure probes", async () => {
+  test("find a large change of one probe among 47, and run more pairs only for inconclusive probes", async () => {
     const random = randomFrom(1);
     const { run, asked } = runner(NAMES, probe => pairOf(probe === "probe 7" ? 0.5 : 0, 0.01, random));
     const found = await runInterimAnalyses({ probes: NAMES, pairs: 10, maxPairs: 30, ...QUIET }, run);
@@ -44,7 +44,7 @@ describe("interim analyses", () => {
     ]);
   });
 
-  test("are at most three, the first after `pairs` pairs and the last after `most`", () => {
+  test("run at most three times, first after `pairs` pairs and last after `maxPairs`", () => {
     expect(analysisPoints(10, 30, 47)).toEqual([10, 20, 30]);
     // Among 47 probes, fewer than 13 pairs cannot show a change of one probe.
     expect(analysisPoints(10, 14, 47)).toEqual([10, 13, 14]);

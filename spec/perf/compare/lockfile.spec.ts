@@ -27,15 +27,15 @@ function startMaker(directory: string, stays = false) {
 
 const logOf = (directory: string) => readFileSync(`${directory}.log`, "utf8").trim();
 
-describe.skipIf(Bun.which("flock") === null)("a folder with a lockfile", () => {
-  test("is made by one process while the others wait, and all of them end", async () => {
+describe.skipIf(Bun.which("flock") === null)("a directory with a lockfile", () => {
+  test("is built by one process while the others wait, and all of them finish", async () => {
     const directory = join(temporary.path, "one");
     const makers = [startMaker(directory), startMaker(directory), startMaker(directory)];
     expect(await Promise.all(makers.map(child => child.exited))).toEqual([0, 0, 0]);
     expect(logOf(directory)).toBe("begun made");
   }, 30_000);
 
-  test("is made again after its maker was killed or has failed", async () => {
+  test("is rebuilt after its builder was killed or failed", async () => {
     const directory = join(temporary.path, "two");
     const child = startMaker(directory);
     while (!existsSync(`${directory}.log`)) await Bun.sleep(5);
@@ -47,7 +47,7 @@ describe.skipIf(Bun.which("flock") === null)("a folder with a lockfile", () => {
     expect(logOf(directory)).toBe("begun begun made");
   }, 30_000);
 
-  test("is made again after its removal", async () => {
+  test("is rebuilt after it is removed", async () => {
     const directory = join(temporary.path, "removed");
     expect(await startMaker(directory).exited).toBe(0);
     rmSync(directory, { recursive: true });
@@ -55,7 +55,7 @@ describe.skipIf(Bun.which("flock") === null)("a folder with a lockfile", () => {
     expect(logOf(directory)).toBe("begun made begun made");
   }, 30_000);
 
-  test("is removed only after the process that holds its lock has ended", async () => {
+  test("is removed only after the process that holds its lock has exited", async () => {
     const directory = join(temporary.path, "three");
     mkdirSync(directory);
     const remove = async () => rmSync(directory, { recursive: true });

@@ -27,7 +27,7 @@ test("the ratio compares the second side with the first, in whichever order they
   }
 }, 60_000);
 
-test("a side that cannot run is reported, and the process of the other side ends", async () => {
+test("a side that cannot run is reported, and the process of the other side exits", async () => {
   const broken = { ...thisTree(), library: "/nowhere/libplasmid.so" };
   const pair = runPair("peek", [thisTree(), broken], pinToOneCore(), BUDGET, directories.memory, randomFrom(1));
   await expect(pair).rejects.toThrow("worker.ts");

@@ -28,7 +28,7 @@ function verdictOf(pairs: Pair[], noise = 0, beside: Pair[][] = []) {
 }
 
 describe("verdicts", () => {
-  test("a tenth slower is `regressed`, a tenth faster is `improved`, and no change is `same`", () => {
+  test("10% slower is `regressed`, 10% faster is `improved`, and no change is `same`", () => {
     expect(verdictOf(pairsOf(0.1, 0.02, 10)).verdict).toBe("regressed");
     expect(verdictOf(pairsOf(-0.1, 0.02, 10)).verdict).toBe("improved");
     expect(verdictOf(pairsOf(0, 0.02, 10)).verdict).toBe("same");
@@ -117,7 +117,7 @@ describe("verdicts", () => {
     expect(judge(new Map([["it", []]]), { alpha: 0.05, noiseOf: () => 0 })).toEqual([]);
   });
 
-  test("one false alarm is allowed for every twenty runs", () => {
+  test("one false alarm is allowed forevery twenty runs", () => {
     expect([1, 19, 20, 40].map(maxFalseAlarms)).toEqual([0, 0, 1, 2]);
   });
 });

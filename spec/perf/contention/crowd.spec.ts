@@ -25,7 +25,7 @@ function start(timeoutMs = 20_000, workers = 0): Promise<ContenderPool> {
 /** Returns the processes that still exist. A killed process exists until its parent has waited for it. */
 const alive = (pids: readonly number[]) => pids.filter(pid => existsSync(`/proc/${pid}`));
 
-describe("a crowd", () => {
+describe("a group of contending workers", () => {
   test("runs work in processes and in Workers, and leaves no process behind", async () => {
     let pids: number[];
     {
@@ -58,7 +58,7 @@ describe("a crowd", () => {
     30_000,
   );
 
-  test("ends a stopped process after the timeout", async () => {
+  test("kills a stopped process after the timeout", async () => {
     const crowd = await start(2_000);
     const { pids } = crowd;
     process.kill(pids[0]!, "SIGSTOP");

@@ -80,7 +80,7 @@ describe("the rows of a task on two cores", () => {
   });
 });
 
-test("a sample leaves out the rounds whose value is unknown", () => {
+test("a sample omits the rounds whose value is unknown", () => {
   // The value of a round is NaN if other programs had the cores.
   expect(sampleOfKnown([Number.NaN, 2, 4])).toMatchObject({ median: 3, count: 2 });
   expect(sampleOfKnown([Number.NaN]).median).toBeNaN();

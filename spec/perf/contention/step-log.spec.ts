@@ -15,7 +15,7 @@ function logOf(steps: number): StepLog {
   return log;
 }
 
-test("a step counts only if it ends within the window, and all threads had a core during it", () => {
+test("a step counts only if it ends within the window and no thread was preempted during it", () => {
   expect(logOf(10).count([], 200)).toMatchObject({ steps: 10, ns: 100 });
   expect(logOf(10).count([], 195)).toMatchObject({ steps: 9, ns: 90 });
   // The first absence is within a step, and the others overlap each other.
@@ -29,7 +29,7 @@ test("a step counts only if it ends within the window, and all threads had a cor
   expect(logOf(10).count([{ from: 0, to: 500 }], 200)).toMatchObject({ steps: 0, ns: 0 });
 });
 
-test("a thread sees the absences of the other threads until they are cleared", () => {
+test("a thread sees the preemptions of the other threads until they are cleared", () => {
   const path = join(directory.path, "preemptions");
   const [mine, theirs] = [Preemptions.create(path, 3), new Preemptions(path)];
   theirs.add(2, { from: 5, to: 6 });

@@ -83,7 +83,7 @@ describe("changes of instruction counts", () => {
     expect(await counting(inTurn(1050, 1001, 1040).both)).toMatchObject({ verdict: "more", count: { total: 1040 } });
   });
 
-  test("the gate closes for regressed probes, and for probes with more instructions that are not faster", () => {
+  test("the gate fails for regressed probes, and for probes with more instructions that are not faster", () => {
     const more = changeOf(countOf(1000, 200), countOf(1100, 200));
     const judged = (probe: string, verdict: string) => ({ probe, verdict }) as Judgement;
     expect(gate([], [judged("peek", "same"), judged("put", "unsure")])).toEqual([]);

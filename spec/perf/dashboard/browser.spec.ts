@@ -171,7 +171,7 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     expect(await textOf(opened.page)).toContain("Not measured: Redis: not installed.");
   }, 30_000);
 
-  test("figures of an earlier run are shown with the date and machine of that run", async () => {
+  test("results of an earlier run are shown with the date and machine of that run", async () => {
     await using opened = await open({ hash: "#suite" });
     const suite = await textOf(opened.page);
     expect(suite).toContain("2026-11-22 10:30 UTC");

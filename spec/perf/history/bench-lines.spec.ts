@@ -15,8 +15,8 @@ const row = (bench: string, unit: string, value: number, limit: number): Recorde
   limit: { what: "the peer", measured: exactly(limit) },
 });
 
-describe("history lines of benches", () => {
-  test("have the ratio of the time to the limit's time in the same run, also for rates", () => {
+describe("history records of benchmarks", () => {
+  test("hold the ratio of the time to the limit's time in the same run, also for rates", () => {
     const runs = [2, 3, 10].map(slow => [
       row("wake", "µs", 20 * slow, 10 * slow),
       row("two-processes", "/s", 1e6 * slow, 2e6 * slow),

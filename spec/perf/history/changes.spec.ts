@@ -10,7 +10,7 @@ const runOf = (rows: Partial<RecordedRow>[]) =>
 const changes = (before: Partial<RecordedRow>, after: Partial<RecordedRow>) =>
   changesOf(runOf([{ what: "x", ...before }]), runOf([{ what: "x", ...after }])).map(({ times }) => times);
 
-test("a change counts if it is at least a fifth and exceeds the spread of both runs", () => {
+test("a change counts if it is at least 20% and exceeds the spread of both runs", () => {
   expect(changes({ ratio: often(1) }, { ratio: often(2) })).toEqual([2]);
   expect(changes({ ratio: often(1) }, { ratio: often(0.5) })).toEqual([0.5]);
   expect(changes({ ratio: often(1) }, { ratio: often(1.1) })).toEqual([]);

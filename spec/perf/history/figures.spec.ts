@@ -33,8 +33,8 @@ const recording: Recording = {
   ],
 };
 
-describe("the documented figures", () => {
-  test("show the setting, the rows with a goal and the ratios of the codec, and nothing else", () => {
+describe("the documented results", () => {
+  test("show the environment, the rows with a goal and the ratios of the codec, and nothing else", () => {
     const text = figuresOf({ ...recording, versions: { msgpackr: "2.1.3" } });
     expect(text).toContain("2026-11-22, 1234567890: a machine; Bun 1.4.5, cc 12;");
     expect(text).toContain("msgpackr 2.1.3");
@@ -44,7 +44,7 @@ describe("the documented figures", () => {
     expect(text).not.toContain("not installed");
   });
 
-  test("are not taken from several runs, whose rows keep their own date and setting", () => {
+  test("are not taken from several runs, whose rows keep their own date and environment", () => {
     const again = {
       ...recording,
       at: "2026-11-24T10:30:00.000Z",
@@ -87,14 +87,14 @@ describe("the documented figures", () => {
     expect(mergeRuns(mended, { ...late, rows: [row("codec:a", "a: an object, encode")] }).partial).toBeUndefined();
   });
 
-  test("replace the old figures, and leave the other text unchanged", () => {
+  test("replace the old results, and leave the other text unchanged", () => {
     const readme = `# x\n\n${BEGIN}\nold\n${END}\n\nmore\n`;
     expect(withFigures(readme, "new")).toBe(`# x\n\n${BEGIN}\n\nnew\n\n${END}\n\nmore\n`);
     expect(withFigures(withFigures(readme, "new"), "new")).toBe(withFigures(readme, "new"));
     expect(() => withFigures("# x", "new")).toThrow("no");
   });
 
-  test("every row without a unit declares whether more or less is better", () => {
+  test("every row without a unit declares whether higher or lower is better", () => {
     const directory = join(root, "perf/benches");
     const unitless = [...new Bun.Glob("*.ts").scanSync(directory)].flatMap(file =>
       readFileSync(join(directory, file), "utf8")

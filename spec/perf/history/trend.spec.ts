@@ -23,7 +23,7 @@ async function perf(...args: string[]) {
 }
 
 describe("trends", () => {
-  test("a shift is found at its line, and a constant level has no shift", () => {
+  test("a shift is found at the right history line, and a constant level has no shift", () => {
     const [peek, put] = trendsOf(fixtureHistory(), []) as [
       ReturnType<typeof trendsOf>[0],
       ReturnType<typeof trendsOf>[0],
@@ -167,7 +167,7 @@ describe("bun perf record and trend", () => {
     expect(await perf("trend", "--mark", "peek", ...where)).toMatchObject({ code: 2 });
   });
 
-  test("a judgement is converted to a history line", () => {
+  test("a probe's verdict is converted to a history line", () => {
     const found = {
       probe: "x",
       verdict: "same",

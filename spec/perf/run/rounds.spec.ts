@@ -43,7 +43,7 @@ test("a function is measured only after compilation no longer makes it faster", 
   expect(steppedAt.slice(-5)).toEqual([5, 5, 5, 5, 5]);
 }, 30_000);
 
-test("a quick run of 2 rounds measures 8, so that it has a spread", async () => {
+test("a quick run that asks for 2 rounds measures 8, so that it has a spread", async () => {
   const text = `
     import { inRounds } from ${JSON.stringify(join(root, "perf/run/rounds.ts"))};
     const { one } = await inRounds({ one: count => { for (let i = 0; i < count; i++) Bun.nanoseconds(); } }, 2);

@@ -38,7 +38,7 @@ describe("change points", () => {
     );
   });
 
-  test("shifts of a tenth are found at their positions", () => {
+  test("shifts of 10% are found at their positions", () => {
     const found = changePoints(
       levels(
         [

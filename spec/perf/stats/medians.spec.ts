@@ -46,7 +46,7 @@ describe("medians and quantiles", () => {
 });
 
 describe("the normal distribution", () => {
-  test("has the known shares and quantiles", () => {
+  test("has the known probabilities and quantiles", () => {
     expect(normalCdf(1.959963984540054)).toBeCloseTo(0.975, 14);
     expect(normalCdf(-3)).toBeCloseTo(0.0013498980316301035, 15);
     expect(normalQuantile(0.975)).toBeCloseTo(1.959963984540054, 10);
