@@ -44,7 +44,7 @@ const isObjectAnswer = is.union<ObjectAnswer>(
   is.object({ state: is.oneOf("failed"), reason: is.string }),
 );
 
-/** Replies for many refs. Small objects without buffers or refs are packed: a record each would outweigh their bytes. */
+/** Replies for many refs. Small objects without buffers or refs are packed: records would outweigh their bytes. */
 export type PackedAnswers = is.Shape<typeof isPackedAnswers>;
 const isPackedAnswers = is.object({
   /** For each ref, the length of its encoded value in `payload`, or -1 if its reply is the next entry of `objects`. */
@@ -74,7 +74,7 @@ export const checkReferencesRequest = validator("an update of references", isRef
 /** `POST /v1/cluster/objects`: the sender holds references to these objects from now on. `at` is a sequence number. */
 export const checkObjectsRequest = validator("a request for objects", is.object({ refs, at: is.count }));
 
-/** `POST /v1/cluster/freed` and `/v1/cluster/ready`: the sender's objects that were freed or sealed, five words each. */
+/** `POST /v1/cluster/freed` and `.../ready`: the sender's objects that were freed or sealed, five words each. */
 export const checkRefsMessage = validator("a list of refs", is.object({ refs }));
 
 /** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */

@@ -25,8 +25,8 @@ export function isConditional({ headers }: IncomingMessage): boolean {
 }
 
 /**
- * Evaluates the preconditions of a request (RFC 9110, section 13.2.2). `current` is undefined if the resource does not exist. Returns true
- * if the response to a GET or HEAD is 304.
+ * Evaluates the preconditions of a request (RFC 9110, section 13.2.2). `current` is undefined if the resource does
+ * not exist. Returns true if the response to a GET or HEAD is 304.
  *
  * @throws HttpError 412
  */
