@@ -3,7 +3,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { isOfClass, isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Store } from "./store.ts";
 
-/** @throws InvalidArgumentError if it is no store. */
+/** @throws InvalidArgumentError if the argument is not a Store. @throws InvalidArgumentError if it is no store. */
 export function checkStore(store: Store): Store {
   if (isOfClass(store, Store.prototype)) return store;
   const [what, advice] = isOfOtherCopy(store, Store.prototype)

@@ -2,21 +2,17 @@ import { BadNameError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
 
-/** Longest name of a store, in bytes of UTF-8. */
+/** Maximum length of a store name, in UTF-8 bytes. */
 export const STORE_NAME_BYTES = 200;
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Returns the name whose bytes the core has. A name may begin with U+FEFF, which a decoder leaves out by default. */
+/** Decodes a name read from the core. Preserves a leading U+FEFF, which TextDecoder strips by default. */
 export function nameOfBytes(bytes: Uint8Array): string {
   return utf8.decode(bytes);
 }
 
-/**
- * The name of an object: any text of 1 to 512 bytes of UTF-8, except the text of a ref, which always means that ref.
- *
- * @throws BadNameError otherwise.
- */
+/** Requires 1 to 512 bytes of UTF-8 and rejects ref strings, which always denote the ref. @throws BadNameError */
 export function checkObjectName(name: string): string {
   check(name, "an object", NAME_BYTES);
   if (isRefText(name))
@@ -24,11 +20,7 @@ export function checkObjectName(name: string): string {
   return name;
 }
 
-/**
- * The name of a store: 1 to 200 bytes of UTF-8, no `/` at either end, no `..` segment, no NUL.
- *
- * @throws BadNameError otherwise.
- */
+/** Requires 1 to 200 bytes of UTF-8, no `/` at either end, no `..` segment and no NUL. @throws BadNameError */
 export function checkStoreName(name: string): string {
   check(name, "a store", STORE_NAME_BYTES);
   if (name.startsWith("/") || name.endsWith("/")) throw bad(name, "a store", 'has a "/" at one end');
@@ -41,7 +33,7 @@ function check(name: unknown, whose: string, maxBytes: number): asserts name is 
   if (typeof name !== "string") throw bad(name, whose, "is not a string");
   if (name.length === 0) throw bad(name, whose, "is empty");
   if (!name.isWellFormed()) throw bad(name, whose, "has a lone surrogate");
-  // Nearly all names are so short that they need not be counted.
+  // A UTF-16 code unit is at most 3 bytes of UTF-8, so short names need no byte count.
   if (name.length > maxBytes / 3 && Buffer.byteLength(name) > maxBytes)
     throw bad(name, whose, `is longer than ${maxBytes} bytes`);
 }

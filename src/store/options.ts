@@ -7,101 +7,109 @@ import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
 import { parseSize, type Size } from "./size.ts";
 
-/** PM_SPILL_DIRECTORIES. */
+/** Must match PM_SPILL_DIRECTORIES in the core. */
 const MOST_DIRECTORIES = 8;
 
 const MOST_PRIVATE_BY_DEFAULT = 2 ** 30;
 
 /**
- * Where a full store puts objects.
+ * Where a full store spills objects to disk.
  *
  * @example `const spill: SpillOptions = { directories: ["/var/tmp/spill"], limit: "10GiB" };`
  */
 export interface SpillOptions {
-  /** One to eight absolute paths of at most 255 bytes; no default. In each the store makes a directory of its own, for this user alone. */
+  /** One to eight absolute paths of at most 255 bytes; required. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
-  /** @deprecated The old name of `directories`. It stays. */
+  /** @deprecated Use `directories`. This alias remains supported. */
   folders?: string | readonly string[];
-  /** The most that all files may take together, in bytes or as text like `"10GiB"`. A sixteenth of it is reserved for compaction. No limit by default. */
+  /** Maximum total size of the spill files, such as `"10GiB"`. 1/16 is reserved for compaction. Default: no limit. */
   limit?: Size;
   /**
-   * The size of a file that holds several objects, in bytes or as text: 64 MiB by default, at least 64 KiB, at most the capacity and a sixteenth
-   * of `limit`. A larger object has a file of its own.
+   * Size of each spill file: at least 64 KiB, at most the capacity and 1/16 of `limit`. A larger object gets its own
+   * file. Default: 64 MiB.
    */
   fileBytes?: Size;
 }
 
 /**
- * How a store is opened. Options that are fixed when it is made are ignored for an existing store; only `capacity` and `spill` are compared.
+ * Options for `Store.open`. Creation-time options are ignored for an existing store, except that `capacity` and `spill`
+ * must match it.
  *
  * @example `const options: OpenOptions = { capacity: "2GiB", lifetime: "last-close", quota: "256MiB" };`
  */
 export interface OpenOptions {
   /**
-   * The space for objects, in bytes or as text like `"2GiB"`: 1 MiB to 128 GiB. Default: the capacity of the existing store. A new one
-   * gets the least of 1 GiB, half of the directory's file system, and half of the memory that this process may use.
+   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 128 GiB. Defaults to the existing capacity, or
+   * for a new store to the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
-  /** The most objects, from 16 to 2^30. By default capacity / 256, but 4,096 to 67,108,864. Fixed when the store is made. */
+  /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
   maxObjects?: number;
-  /** The most processes: 64 by default, at most 1,024. Fixed when the store is made. */
+  /** Maximum number of processes with the store open, up to 1,024. Default: 64. Fixed at creation. */
   maxClients?: number;
   /**
-   * An absolute path: `PLASMID_DIRECTORY` or `/dev/shm/plasmid-<uid>` by default. It is made if it is missing. Any tmpfs is as good. A directory
-   * on a disk works, with a warning. If others can write to it (a volume of a container), the stores are in a directory of this user below it.
+   * Absolute path of the store directory, created if missing. Default: `PLASMID_DIRECTORY` or `/dev/shm/plasmid-<uid>`.
+   * Any tmpfs works equally well; a directory on disk works with a warning. If other users can write to it (as with a
+   * container volume), stores go into a per-user subdirectory.
    */
   directory?: string;
-  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process ends. Fixed when it is made. */
+  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. Fixed at creation. */
   lifetime?: "explicit" | "last-close";
   /**
-   * Which unreferenced object a full store evicts first. `"sieve"` (default): one that was not used for long; a read only sets a mark, without
-   * the store's lock. `"lru"`: exactly the least recently used one; each read of an unreferenced object takes the lock, which costs most of the
-   * speed of several processes. Fixed when the store is made.
+   * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
+   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes. Fixed
+   * at creation.
    */
   eviction?: "sieve" | "lru";
-  /** How long a call waits for the store's lock if a stopped process has it, in milliseconds. Default: 5,000. The first Store that a process opens on a store decides. */
+  /**
+   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds. Default: 5,000. Set
+   * by the first Store that a process opens on the store.
+   */
   lockTimeoutMs?: number;
   /** How long a synchronous put may block for space, in milliseconds. Default: 100. */
   fullTimeoutMs?: number;
   /**
-   * The most that the objects of this process may take together, in bytes or as text like `"256MiB"`. Over it, a put first evicts unreferenced
-   * objects of this process, and then throws StoreFullError. No quota by default. The first Store that a process opens on a store decides.
+   * Maximum total size of this process's objects, such as `"256MiB"`. A put that exceeds it first evicts this process's
+   * unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that a process opens on the
+   * store.
    */
   quota?: Size;
   /**
-   * A directory, or several, to which a full store moves objects that are referenced and not in use. A read restores them. The
-   * process that makes the store fixes the setting. Another one for an existing store is a SpillOptionsError. Default: none.
+   * Directories to which a full store spills objects that are referenced but not in use. Reads restore them. Fixed at
+   * creation: a different setting for an existing store throws SpillOptionsError. Default: none.
    */
   spill?: string | readonly string[] | SpillOptions;
   /**
-   * Whether functions and classes may be put and got by value, as text. A get evaluates them, so every process that puts can run any code
-   * here. False by default. Each process decides for itself.
+   * Allows functions and classes to be stored as source code. Reads evaluate that code, so any process that can write
+   * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
   code?: boolean;
   /**
-   * Remembers the line of the program that made each object (the last 65,536 of this Store), for `objects()` and `usage()`. A put then takes
-   * some microseconds longer. False by default.
+   * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
+   * a few microseconds to each put. Default: false.
    */
   callSites?: boolean;
   /**
-   * The effect of a write through a view. `"copy"` (default): the process gets private pages, so that only it sees the write, and a warning.
-   * `"trap"`: the process ends with a message that names the object. From then on this applies to every Store that this process has on the store.
+   * What happens on a write through a view. `"copy"` (default): the process gets a warning and private pages, so only
+   * it sees the write. `"trap"`: the process is terminated with a message naming the object. Once set, `"trap"` applies
+   * to every Store that this process has open on the store.
    */
   readonly?: "copy" | "trap";
   /**
-   * The most private memory for views, in bytes or as text like `"256MiB"`; 0: none. When the store is full, objects that only views of this
-   * process keep leave it, and the views then show private copies. By default an eighth of the memory that the process may use, at most 1 GiB.
-   * Each Store has its own limit.
+   * Maximum private memory for this Store's views, such as `"256MiB"`; 0 disables it. When the store is full, objects
+   * held only by this process's views are moved to private memory. Default: 1/8 of the process's memory limit, at most
+   * 1 GiB.
    */
   privateViews?: Size;
   /**
-   * Computes a checksum of each object in memory, so that `check({ payloads: true })`, `plasmid fsck` and a spill find changed bytes. Once a
-   * process has asked for it, every process does it, for as long as the store exists. Objects from before have none. False by default.
+   * Checksums each object in memory, so that `check({ payloads: true })`, `plasmid fsck` and spilling detect
+   * corruption. Once enabled, it applies to all processes for the life of the store, but not to objects created
+   * earlier. Default: false.
    */
   checksum?: boolean;
-  /** Don't make the store: StoreNotFoundError if it is not there. Default: false. */
+  /** Throws StoreNotFoundError instead of creating the store. Default: false. */
   mustExist?: boolean;
-  /** Whether a store of an older version is converted if no process has it open. True by default; otherwise it is a VersionError. */
+  /** Converts a store in an older format if no process has it open. If false, throws VersionError. Default: true. */
   convert?: boolean;
 }
 
@@ -129,7 +137,7 @@ const OPEN_OPTIONS = new OptionNames<OpenOptions>(
   Infinity,
 );
 
-/** The options of `put`, and of the calls that wait or make a draft. */
+/** Options accepted by `put`, `putAsync` and the `allocate` methods. */
 export const PUT_OPTION_NAMES = new OptionNames<PutOptions & { timeoutMs?: number; signal?: AbortSignal }>("put", {
   name: 1,
   replace: 1,
@@ -146,11 +154,7 @@ export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & 
   anywhere: 1,
 });
 
-/**
- * The settings for the core.
- *
- * @throws InvalidArgumentError if an option is out of range.
- */
+/** Converts options to the core's settings. @throws InvalidArgumentError if an option is out of range. */
 export function openSettings(options: OpenOptions): OpenSettings {
   OPEN_OPTIONS.check(options);
   const { lifetime = "explicit", eviction = "sieve", mustExist = false, readonly = "copy" } = options;
@@ -209,7 +213,7 @@ function directoriesOf({ directories, folders }: SpillOptions): readonly string[
   throw new InvalidArgumentError(what, {}, "give one to eight absolute paths of at most 255 bytes each");
 }
 
-// The directories take turns. One that is listed twice is a mistake, and would get a double share.
+// Directories are used round-robin, so a duplicate would get a double share.
 function checkDifferent(directories: readonly string[]): void {
   const paths = directories.map(directory => resolve(directory));
   const twice = paths.find((path, i) => paths.indexOf(path) !== i);
@@ -229,7 +233,7 @@ function quotaOf({ quota }: OpenOptions): number {
   return quota === undefined ? 0 : someBytes("quota", quota, "no quota");
 }
 
-// 0 would ask the core for its default.
+// Rejects 0, which the core would interpret as "use the default".
 function someBytes(what: string, size: Size, otherwise: string): number {
   const bytes = parseSize(size);
   if (bytes > 0) return bytes;
@@ -240,12 +244,12 @@ function someBytes(what: string, size: Size, otherwise: string): number {
   );
 }
 
-/** The `fullTimeoutMs` of options. @throws InvalidArgumentError if it is out of range. */
+/** @throws InvalidArgumentError if `fullTimeoutMs` is out of range. */
 export function fullTimeoutOf(options: OpenOptions): number {
   return options.fullTimeoutMs === undefined ? 100 : whole(options, "fullTimeoutMs", 0, 2 ** 31 - 1);
 }
 
-/** The `privateViews` of options, in bytes. @throws InvalidArgumentError if it is no size. */
+/** Returns the `privateViews` limit in bytes. @throws InvalidArgumentError if it is not a size. */
 export function privateViewsOf(options: OpenOptions): number {
   return options.privateViews === undefined ? defaultPrivateViews() : parseSize(options.privateViews);
 }
@@ -263,23 +267,23 @@ function whole(options: OpenOptions, name: Whole, least: number, most: number): 
 }
 
 /**
- * How an object is put.
+ * Options for storing an object.
  *
  * @example `store.put(rows, { name: "rows", replace: true, pin: "name" });`
  */
 export interface PutOptions {
-  /** Binds the object to this name: any text of 1 to 512 bytes of UTF-8, except that of a ref. Default: no name. */
+  /** Binds the object to this name: any string of 1 to 512 UTF-8 bytes except a ref string. Default: no name. */
   name?: string;
-  /** Rebinds the name if it is taken, in one step. Default: false, so that this is a NameTakenError. */
+  /** Atomically rebinds the name if it is taken. Default: false, which throws NameTakenError. */
   replace?: boolean;
   /**
-   * `true`: the object is sealed with one pin and stays until `unpin` or `free`, even if all processes end. `"name"`: the name holds the pin;
-   * the object stays for as long as the name is bound to it. An object that replaces it takes its place, and is pinned only if it says so. Default: false.
+   * `true` pins the object until `unpin` or `free`, even after all processes exit. `"name"` pins it for as long as the
+   * name is bound to it; a replacement does not inherit the pin. Default: false.
    */
   pin?: boolean | "name";
   /**
-   * Publishes the name in the whole cluster: `get(name, { anywhere: true })` finds it on every node. Only for the store of `connect` in
-   * `plasmid-store/cluster`. Default: false.
+   * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
+   * from `connect` in `plasmid-store/cluster`. Default: false.
    */
   anywhere?: boolean;
 }

@@ -9,10 +9,10 @@ import { checkObjectName } from "./name.ts";
 import { RemoteRows } from "./remote/rows.ts";
 import { type Target, targetFailure, targetOf, targetText } from "./target.ts";
 
-/** A function of the core that takes the five words of a ref. */
+/** A core function that takes a ref as five words: the slot and the id. */
 type RefCall = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) => number;
 
-/** Makes the refs of one store, binds foreign refs to it, and finds the objects of targets. */
+/** Creates the refs of one store, binds foreign refs to it, and resolves targets to objects. */
 export class Refs {
   readonly #segment: Segment;
   readonly #home: RefHome;
@@ -26,7 +26,7 @@ export class Refs {
     this.#bare = new BareRef(home);
   }
 
-  /** The ref for the handle `token`. Its words are in the exchange, or at index `at` of `words`. */
+  /** Wraps the handle `token` in a ref. The slot and id are read from `words` (default: the exchange buffer). */
   adopt(token: number, words: Int32Array = this.#segment.words, at = 0): ObjectRef {
     const handle = this.#segment.handle(token);
     return new ObjectRef(
@@ -40,39 +40,39 @@ export class Refs {
     );
   }
 
-  /** The object in the exchange, which only `token` keeps. */
+  /** Returns a reused `BareRef` for the object in the exchange buffer, which is held only by `token`. */
   bare(token: number): BareRef {
     return this.#bare.set(token, this.#segment.words);
   }
 
   /**
-   * Puts a name into the exchange, unless the last call put it there. Returns its length in bytes.
+   * Writes a name to the exchange buffer, unless it is already there. Returns its length in bytes.
    *
    * @throws BadNameError
    */
   writeName(name: string): number {
     if (name === this.#name) return this.#nameBytes;
     this.#name = undefined;
-    // Every short text of ASCII is a name, because the text of a ref is longer.
+    // Short ASCII strings need no validation, because ref strings are longer.
     const short = typeof name === "string" ? this.#segment.writeShortName(name) : 0;
     this.#nameBytes = short || this.#segment.writeName(checkObjectName(name));
     this.#name = name;
     return this.#nameBytes;
   }
 
-  /** Puts the bytes of a name into the exchange that no text has. Returns their number. */
+  /** Writes a binary (non-UTF-8) name to the exchange buffer. Returns its length. */
   writeBytes(name: Uint8Array): number {
     this.#name = undefined;
     return this.#segment.writeNameBytes(name);
   }
 
-  /** Puts a text into the exchange that need not be a name. Returns its length in bytes. */
+  /** Writes a string to the exchange buffer without validating it as a name. Returns its length in bytes. */
   writeKey(key: string): number {
     this.#name = undefined;
     return this.#segment.writeName(key);
   }
 
-  /** A new ref, with a handle of its own, to the object with these words. @throws FreedError, ObjectLostError. */
+  /** Returns a new ref with its own handle, given the object's slot and id. @throws FreedError, ObjectLostError. */
   hold(words: Int32Array): ObjectRef {
     const { core, at } = this.#segment;
     return this.adopt(
@@ -80,7 +80,7 @@ export class Refs {
     );
   }
 
-  /** As `hold`, but undefined if the object is gone. */
+  /** Like `hold`, but returns undefined if the object was freed or lost. */
   holdIfThere(words: Int32Array): ObjectRef | undefined {
     const { core, at } = this.#segment;
     const code = core.plasmid_retain(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
@@ -88,9 +88,9 @@ export class Refs {
   }
 
   /**
-   * Makes a foreign ref keep its object: a parsed ref, or one whose store was closed, gets a handle here.
+   * Gives a foreign ref (parsed, or from a closed Store) a handle in this store, so that it retains its object.
    *
-   * @throws InvalidArgumentError if it is no ref; FreedError, ObjectLostError.
+   * @throws InvalidArgumentError if it is not a ref; FreedError, ObjectLostError.
    */
   bind(ref: ObjectRef): ObjectRef {
     this.#check(ref);
@@ -100,7 +100,7 @@ export class Refs {
     const code = core.plasmid_retain(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
     const origin = code === Code.LOST ? parsedOriginOf(ref) : undefined;
     const token = origin === undefined ? code : this.#promise(ref, origin);
-    // The text of a ref takes longer than the rest of this function.
+    // Stringify the ref only on failure: that costs more than the rest of this function.
     if (token < 0) throw this.#segment.failure(token, String(ref));
     ref.slot = this.#segment.words[0]!;
     ref.handle = this.#segment.handle(token);
@@ -108,7 +108,7 @@ export class Refs {
     return ref;
   }
 
-  // Another node may have the object. The store then gets an entry for it, and the first read fetches it. Returns a token, or an error.
+  // Creates a placeholder for an object on another node; the first read fetches it. Returns a token or an error code.
   #promise(ref: ObjectRef, origin: Origin): number {
     const { core, at, words } = this.#segment;
     const rows = RemoteRows.of(ref, origin);
@@ -119,8 +119,8 @@ export class Refs {
   }
 
   /**
-   * A ref to an object that somebody is still to make: see `Writer.fulfil`. If this process ends first, the object is lost. `words`: the ref of
-   * such an object, for which another process was responsible. Default: a new one.
+   * Returns a ref to an object that `Writer.fulfil` will create later. The object is lost if this process exits first.
+   * Pass `words` to take over an existing promised object from another process.
    *
    * @throws TableFullError, FreedError, ObjectLostError
    */
@@ -133,7 +133,7 @@ export class Refs {
     return this.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
   }
 
-  /** As `bind`, but leaves the ref of a freed or lost object as it is. @throws InvalidArgumentError if it is no ref. */
+  /** Like `bind`, but skips freed and lost objects. @throws InvalidArgumentError if the argument is not a ref. */
   bindIfThere(ref: ObjectRef): ObjectRef {
     try {
       return this.bind(ref);
@@ -143,24 +143,24 @@ export class Refs {
     }
   }
 
-  /** As `bindIfThere`, for many refs. Nearly all belong to this store already. */
+  /** Calls `bindIfThere` on each ref that doesn't already belong to this store. */
   bindAll(refs: readonly ObjectRef[]): void {
     for (let i = 0; i < refs.length; i++) if (refs[i]?.home !== this.#home) this.bindIfThere(refs[i]!);
   }
 
-  /** A ref of this store without a handle, for reading an object that somebody else keeps meanwhile. */
+  /** Returns a ref without a handle, for reading an object that something else retains. */
   borrow([slot, a, b, c, d]: readonly [number, number, number, number, number]): ObjectRef {
     return new ObjectRef(slot, a, b, c, d, null, this.#home);
   }
 
-  /** The ref of a text, without a handle. @throws InvalidArgumentError if it is no ref. */
+  /** Parses a ref string without taking a handle. @throws InvalidArgumentError if it is malformed. */
   parse(text: string): ObjectRef {
     const ref = ObjectRef.parse(text);
     ref.home = this.#home;
     return ref;
   }
 
-  /** The ref that a name is bound to, without a handle; undefined if there is none. */
+  /** Looks up a name without taking a handle. Returns undefined if the name is unbound. */
   lookUp(name: string): ObjectRef | undefined {
     const { core, at, words } = this.#segment;
     const code = core.plasmid_find(at, this.writeName(name));
@@ -169,7 +169,6 @@ export class Refs {
     return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, this.#home);
   }
 
-  /** See `Store.find`. */
   find(name: string): ObjectRef | undefined {
     const target = targetOf(name);
     if (typeof target !== "string") return this.bindIfThere(target).handle === null ? undefined : target;
@@ -183,7 +182,6 @@ export class Refs {
     return this.adopt(code);
   }
 
-  /** See `Store.contains`. */
   contains(given: Target): boolean {
     const target = targetOf(given, this.#home);
     if (typeof target === "string") return this.lookUp(target) !== undefined;
@@ -194,11 +192,10 @@ export class Refs {
     return true;
   }
 
-  /** See `Store.free`. */
   free(target: Target): boolean {
     const { core, at } = this.#segment;
     const code = this.tryCall(target, core.plasmid_free);
-    // The name of a draft is not bound yet, but its owner counts on it.
+    // A draft reserves its name but has not bound it yet, so there is nothing to free.
     if (
       code === Code.NOT_FOUND &&
       typeof target === "string" &&
@@ -214,8 +211,8 @@ export class Refs {
   }
 
   /**
-   * Calls the core with the target's current object. Returns the code; NOT_FOUND for a name that is bound to nothing. `bind`: a foreign ref
-   * keeps its object from now on.
+   * Calls a core function on the target's current object and returns its code, or NOT_FOUND for an unbound name. If
+   * `bind` is true, a foreign ref is bound to this store first.
    */
   tryCall(given: Target, call: RefCall, bind = true): number {
     const target = targetOf(given, this.#home);
@@ -229,7 +226,7 @@ export class Refs {
     }
   }
 
-  /** As `tryCall`. @throws the error of a negative code. */
+  /** Like `tryCall`, but throws if the code is negative. */
   call(target: Target, call: RefCall, bind = true): number {
     const code = this.tryCall(target, call, bind);
     if (code < 0) throw targetFailure(this.#segment, code, target);
@@ -250,7 +247,7 @@ export class Refs {
   }
 }
 
-/** A frozen ref cannot get a handle. Its twin gets it, and lives as long. */
+/** A handle cannot be set on a frozen ref, so it goes on a twin with the same lifetime. */
 const twins = new WeakMap<ObjectRef, ObjectRef>();
 
 function twinOf(ref: ObjectRef): ObjectRef {

@@ -15,17 +15,13 @@ const UNITS: Record<string, number> = {
 };
 
 /**
- * A number of bytes, or text: `"64MiB"`, `"1.5GB"`, `"4096"`.
+ * A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`.
  *
  * @example `const size: Size = "1.5GiB"; // as 1610612736`
  */
 export type Size = number | string;
 
-/**
- * Whole bytes of a size.
- *
- * @throws InvalidArgumentError if it is not a size, or negative.
- */
+/** Converts a size to whole bytes. @throws InvalidArgumentError if it is malformed or negative. */
 export function parseSize(size: Size): number {
   if (typeof size === "string") {
     const match = /^([0-9]+(?:\.[0-9]+)?)\s*([a-z]*)$/i.exec(size.trim());

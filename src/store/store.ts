@@ -53,7 +53,7 @@ const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wai
 });
 const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: 1 });
 
-/** The followed names of each store. JavaScriptCore stores only a few fields inline, so another field would slow down every read. */
+/** Not a field of Store: JavaScriptCore stores only a few fields inline, and one more would slow down every read. */
 const followed = new WeakMap<Store, Following>();
 
 let openInMode: (name: string, options: OpenOptions, mode: CodecMode) => Store;
@@ -64,10 +64,11 @@ export function openMessages(name: string, options: OpenOptions): Store {
 }
 
 /**
- * A store of immutable objects in shared memory. Any process of this user may open it by name, and reads in place what another one put.
+ * A store of immutable objects in shared memory. Any process of the same user can open it by name and read its objects
+ * without copying.
  *
- * A Store belongs to the thread that opened it; other Workers open it themselves. Every method throws StoreClosedError after
- * `close`, StoreDestroyedError once somebody destroyed the store, and LockTimeoutError if a stopped process holds its lock.
+ * A Store belongs to the thread that opened it; each Worker opens its own. Every method throws StoreClosedError after
+ * `close`, StoreDestroyedError after `destroy`, and LockTimeoutError if a stopped process holds the lock.
  *
  * @example
  * ```ts
@@ -77,7 +78,7 @@ export function openMessages(name: string, options: OpenOptions): Store {
  * ```
  */
 export class Store implements Disposable {
-  /** As given to `open`. */
+  /** The name passed to `open`. */
   readonly name: string;
   // The hot paths use these parts of `internals` directly.
   readonly #segment: Segment;
@@ -105,10 +106,11 @@ export class Store implements Disposable {
   }
 
   /**
-   * Opens the store of this name, or makes it. Two processes that make it at the same instant get one store.
+   * Opens the named store, creating it if necessary. Processes that create it concurrently get the same store.
    *
-   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with others), SpillError, BadSegmentError, VersionError,
-   * ClientsFullError, NoSpaceError, StoreNotFoundError (only with `mustExist`), PlatformError, SystemError.
+   * @throws BadNameError, InvalidArgumentError, CapacityError and SpillOptionsError (it exists with different
+   * settings), SpillError, BadSegmentError, VersionError, ClientsFullError, NoSpaceError, StoreNotFoundError (only with
+   * `mustExist`), PlatformError, SystemError.
    * @example `using models = Store.open("models", { capacity: "128MiB", lifetime: "last-close" });`
    */
   static open(name: string, options?: OpenOptions): Store {
@@ -134,10 +136,11 @@ export class Store implements Disposable {
   }
 
   /**
-   * Ends the store for every process and removes its file. Processes that have it open get StoreDestroyedError; their views stay good.
+   * Destroys the store and removes its file. Processes that have it open get StoreDestroyedError, but their views
+   * remain valid.
    *
    * @param options.directory An absolute path. Default: as for `open`.
-   * @throws StoreNotFoundError if there is none; BadNameError.
+   * @throws StoreNotFoundError, BadNameError.
    * @example `Store.destroy("features");`
    */
   static destroy(name: string, options?: { directory?: string }): void {
@@ -146,7 +149,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * Names of the stores in the folder, sorted.
+   * Returns the sorted names of the stores in a directory.
    *
    * @param options.directory An absolute path. Default: as for `open`.
    * @example `for (const name of Store.list()) console.log(name);`
@@ -157,8 +160,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Whether other processes can open the store. False where stores live in the memory of one process: on other systems than Linux, and with
-   * `PLASMID_BACKEND=memory`.
+   * Whether other processes can open the store. False on systems other than Linux and with `PLASMID_BACKEND=memory`,
+   * where stores are local to one process.
    *
    * @example `if (!store.shared) console.log("only this process has", store.name);`
    */
@@ -172,8 +175,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Puts a value and returns its ref. Typed arrays and ArrayBuffers of at least 32 KiB are copied once, and later read in place. Blocks at
-   * most `fullTimeoutMs` when there is no space.
+   * Stores a value and returns its ref. Typed arrays and ArrayBuffers of 32 KiB or more are copied once and then read
+   * in place. Blocks for up to `fullTimeoutMs` if the store is full.
    *
    * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded; FreedError,
    * ObjectLostError, NotSealedError for a contained ref.
@@ -189,7 +192,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * Puts all values or none, with one call of the core. `names[i]` is the name of `values[i]`; the other options are for every value.
+   * Stores all values or none, in one native call. `names[i]` names `values[i]`; other options apply to every value.
    *
    * @throws as `put`.
    * @example `const [x, y] = store.putMany([rows, rows.slice(0, 10)], { names: ["x", "y"] });`
@@ -216,8 +219,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * Puts a value, and waits for space (10 seconds by default) without blocking. The value is encoded now, but its large buffers are
-   * copied when there is space: do not change them until then. Blobs and Files in it are read first.
+   * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
+   * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
+   * are read first.
    *
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeoutMs: 1000 });`
@@ -237,8 +241,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Makes a draft: a typed array of `length` zeros in the store, to be filled in place. A layout makes several arrays, which are the
-   * properties of one object. They share one buffer of at most 4 GiB.
+   * Creates a draft: a zero-filled typed array in the store, to be filled in place. With a layout, creates an object of
+   * several arrays that share one buffer of at most 4 GiB.
    *
    * @throws StoreFullError, TableFullError, InvalidArgumentError, BadNameError.
    * @example
@@ -257,7 +261,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * As `allocate`, but the arrays hold leftover bytes instead of zeros: write every element.
+   * Like `allocate`, but the arrays are not zeroed, so write every element.
    *
    * @example `const draft = store.allocateUnsafe(Float64Array, rows.length); draft.view.set(rows);`
    */
@@ -274,7 +278,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * As `allocate`, and waits for space (10 seconds by default) without blocking.
+   * Like `allocate`, but waits asynchronously for space (10 seconds by default).
    *
    * @throws (rejects) as `allocate`; AbortedError.
    * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeoutMs: 1000 });`
@@ -310,8 +314,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * The value, decoded for this call: at once if it is there, otherwise when the object is sealed or the name is bound. Large arrays are
-   * views on shared memory: do not write to them. They keep the object as long as they live. A list of targets gives a list of values.
+   * Returns a freshly decoded value, waiting if necessary until the object is sealed or the name is bound. Large arrays
+   * are views on shared memory: don't write to them. They retain the object until they are collected. Given an array of
+   * targets, returns an array of values.
    *
    * @throws (rejects) TimedOutError, AbortedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -341,9 +346,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * As `get`, but blocks this thread. For Workers and scripts: meanwhile no timer, signal handler or other promise runs.
+   * Like `get`, but blocks this thread, including its timers, signal handlers and promises. For Workers and scripts.
    *
-   * @param options.timeoutMs The longest wait, in milliseconds. Default: 60,000.
+   * @param options.timeoutMs Timeout in milliseconds. Default: 60,000.
    * @throws TimedOutError, FreedError, ObjectLostError, DecodeError.
    * @example `const { rows } = store.getSync(ref, { timeoutMs: 1000 });`
    */
@@ -358,7 +363,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * The value if it is there now; undefined if the object is not sealed, or the name not bound.
+   * Returns the value without waiting, or undefined if the object is not sealed or the name is not bound.
    *
    * @throws FreedError, ObjectLostError, DecodeError.
    * @example `console.log(store.peek(ref)?.rows.length, store.peek("nothing")); // 1000 undefined`
@@ -368,8 +373,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * The value with views of its own. They are detached when the lease ends: with `using` at the end of the block. `lease.use(work)`
-   * frees the space as soon as the work is done.
+   * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
+   * block). `lease.use(work)` frees the space as soon as the work is done.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -385,8 +390,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * The value that the name is bound to now, then the newest one after each replacement, for `for await`. It skips versions that came and went,
-   * and returns none twice. The writer does nothing for it but wake it.
+   * Iterates asynchronously over the values of a name: the current one, then the latest after each replacement. A slow
+   * reader skips intermediate versions and never sees one twice. The only cost to the writer is a wake-up.
    *
    * @throws BadNameError, InvalidArgumentError.
    * @example
@@ -399,8 +404,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * The newest value of a name, for code that reads it often, such as a handler of requests: a read looks into shared memory, and each version is
-   * decoded once. Calls with one name return the same object as long as the program has it.
+   * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
+   * and each version is decoded once. Calls with the same name return the same object until it is collected.
    *
    * @throws BadNameError.
    * @example
@@ -423,8 +428,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * Waits until `count` (by default all) of the targets are ready: a get of them would not wait, because they are sealed, bound, or gone
-   * for good. At the timeout it returns the targets as they are. Both lists keep the order; `ready` may be longer than `count`.
+   * Waits until `count` targets (default: all) are ready, meaning that `get` would not wait because they are sealed,
+   * bound or permanently gone. On timeout it resolves with the current state. Both lists preserve the input order, and
+   * `ready` may be longer than `count`.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError if `count` is not between 0 and the number of targets.
    * @example `const { ready, pending } = await store.wait([ref, "later"], { count: 1, timeoutMs: 1000 });`
@@ -443,7 +449,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * True if the object is sealed and there, or the name is bound.
+   * Whether the object is sealed and present, or the name is bound.
    *
    * @example `if (!store.contains("rows")) store.put(rows, { name: "rows" });`
    */
@@ -452,7 +458,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * A ref to the object that the name is bound to now; undefined if there is none.
+   * Returns a ref to the object currently bound to the name, or undefined if the name is unbound.
    *
    * @example `const features = store.find("features"); // keeps this object, also when the name is bound to another`
    */
@@ -461,10 +467,11 @@ export class Store implements Disposable {
   }
 
   /**
-   * The ref of an exported text, bound to this store, so that it keeps its object.
+   * Parses an exported ref string and binds the ref to this store, so that it retains its object.
    *
-   * @param options.adopt The ref replaces the pin of the text in one step: of several readers that try this, one gets the object. Default: false.
-   * @throws InvalidArgumentError; FreedError, ObjectLostError; with `adopt` NotPinnedError: the pin has ended, or another reader has it.
+   * @param options.adopt Atomically exchanges the export's pin for the ref; only one reader succeeds. Default: false.
+   * @throws InvalidArgumentError, FreedError, ObjectLostError; with `adopt`, NotPinnedError if the pin has expired or
+   * another reader adopted it.
    * @example
    * ```ts
    * const text = ref.export({ ttlMs: 60_000 }); // for another process
@@ -478,8 +485,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * Adds a pin: the object stays until `unpin` was called as often, or until `free`. Pins are counted in the object and outlive every
-   * process.
+   * Pins the object until a matching `unpin`, or until `free`. Pins are counted and outlive all processes.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError.
    * @example `store.pin(ref); // the object stays after all processes have ended`
@@ -489,7 +495,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * Removes a pin. The text of an `export` with options removes the pin of that export.
+   * Removes a pin. Given a string from `export` with options, removes that export's pin.
    *
    * @throws NotPinnedError if there is none; ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -503,8 +509,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Makes the object the most recently used without reading it, so that it is evicted last. An object that somebody holds becomes that
-   * when nobody holds it any more.
+   * Marks the object as most recently used without reading it, so that it is evicted last. For an object that is still
+   * held, this takes effect when it is released.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError.
    * @example `store.touch("features");`
@@ -513,14 +519,15 @@ export class Store implements Disposable {
     this.#refs.call(target, this.#segment.core.plasmid_touch, false);
   }
 
-  /** @deprecated The old name of `touch`. It stays. */
+  /** @deprecated Use `touch`. This alias remains supported. */
   refresh(target: Target): void {
     this.touch(target);
   }
 
   /**
-   * Frees the object, even if processes or pins keep it. Its name is unbound, and gets fail with FreedError at once. Views stay good; the space is free when
-   * the last view dies. Returns false if there was nothing to free.
+   * Frees the object even if it is referenced or pinned. Its name is unbound and reads immediately fail with
+   * FreedError. Existing views remain valid, and the space is reclaimed when the last one is collected. Returns false
+   * if there was nothing to free.
    *
    * @throws NotSealedError for the ref of a draft: abort it.
    * @example `console.log(store.free(ref), store.contains("features")); // true false`
@@ -530,9 +537,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * Every object, read a page at a time. Changes during the iteration may or may not show.
+   * Iterates over all objects, reading a page at a time. Concurrent changes may or may not be reflected.
    *
-   * @param options.after The `ref` of an object: the iteration continues behind it. Default: from the first object.
+   * @param options.after The `ref` of an object after which to resume. Default: start at the first object.
    * @example `for (const { name, bytes } of store.objects()) console.log(name, bytes);`
    */
   objects(options?: { after?: string }): Generator<ObjectInfo, void> {
@@ -541,7 +548,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * The store's numbers now.
+   * Returns the store's current statistics.
    *
    * @example
    * ```ts
@@ -554,8 +561,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * The holders of the store's objects: first pins and containment, which belong to no process (pid 0), then a row per process. With a target:
-   * the holders of that object, in any state.
+   * Reports what holds the store's objects: one row (pid 0) for pins and containing objects, then one per process.
+   * Given a target, reports the holders of that object, whatever its state.
    *
    * @throws ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -573,7 +580,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * Objects, bytes and age by process and by what keeps them; with `callSites` also by the line that made them.
+   * Reports object count, bytes and age per process and kind of hold; with `callSites`, also per source line.
    *
    * @example `console.table(store.usage());`
    */
@@ -584,19 +591,19 @@ export class Store implements Disposable {
     return [...usageOf(others), ...usageBySite(this.#segment, this.#callSites)];
   }
 
-  /** The segment with its present state: the leases and refs of killed processes end first. */
+  /** The segment, after reaping dead processes so that their leases and refs aren't reported. */
   get #inspected(): Segment {
     this.#segment.core.plasmid_reap(this.#segment.at);
     return this.#segment;
   }
 
   /**
-   * Reports the events of every process in order: seals, evictions, spills, frees, deaths of clients. It begins at once. A subscriber that
-   * is too slow never delays a writer: it gets a `gap` event with the number of events that it missed. While anyone subscribes, each small
-   * put takes the lock, which costs a few hundred nanoseconds.
+   * Subscribes immediately to the events of all processes, in order: seals, evictions, spills, frees and client deaths.
+   * A slow subscriber never delays writers; it gets a `gap` event with the number of missed events. While there are
+   * subscribers, each small put takes the lock, which costs a few hundred nanoseconds.
    *
-   * @throws InvalidArgumentError; LockTimeoutError also if a stopped process is in the middle of a put; SubscriptionsFullError (1,024 of a
-   * Store are open), NoSpaceError, SystemError.
+   * @throws InvalidArgumentError; LockTimeoutError, also if a process is stopped in the middle of a put;
+   * SubscriptionsFullError (the limit is 1,024 per Store), NoSpaceError, SystemError.
    * @example
    * ```ts
    * await using events = store.subscribe({ kinds: ["seal", "free"] });
@@ -610,7 +617,7 @@ export class Store implements Disposable {
   }
 
   /**
-   * Walks the whole segment and verifies every count. No other process can use the store meanwhile.
+   * Scans the whole segment and verifies every count. Other processes cannot use the store during the scan.
    *
    * @throws CorruptError with the first fault, or with all `damaged` objects; InvalidArgumentError if the store has no checksums.
    * @example `store.check(); // returns if the store is intact`
@@ -622,24 +629,24 @@ export class Store implements Disposable {
   }
 
   /**
-   * Gives the free pages at the end of the heap back to the system. Returns how many bytes that were.
+   * Returns the free pages at the end of the heap to the operating system, and reports the number of bytes released.
    *
    * @example `const bytes = store.trim({ unit: "bytes" });`
    */
   trim(options: TrimOptions): number;
-  /** @deprecated Returns whole MiB: `trim({ unit: "bytes" })` is exact. It stays. */
+  /** @deprecated Returns whole MiB; use `trim({ unit: "bytes" })`. This form remains supported. */
   trim(): number;
   trim(options?: TrimOptions): number {
     return trimHeap(this.#segment, options);
   }
 
   /**
-   * Raises the capacity of the store, while all processes go on using it. Programs that open it with the first capacity still can. The store may then
-   * also have more objects, up to 4 times the first `maxObjects`.
+   * Grows the store while it is in use. Opening it with the original capacity still works. The object limit may grow
+   * too, up to 4 times the original `maxObjects`.
    *
-   * @param capacity In bytes or as text: at most 16 times the first capacity, or 8 GiB if that is more. A store cannot shrink.
-   * @throws CapacityError if it is smaller than now or too large, or if a process with a limited address space (`ulimit -v`) has the store open;
-   * InvalidArgumentError, NoSpaceError.
+   * @param capacity At most 16 times the original capacity, or 8 GiB if that is more. A store cannot shrink.
+   * @throws CapacityError if it is below the current capacity or too large, or if a process with a limited address
+   * space (`ulimit -v`) has the store open; InvalidArgumentError, NoSpaceError.
    * @example `store.resize("256MiB");`
    */
   resize(capacity: Size): void {
@@ -647,8 +654,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Closes this Store; a second call does nothing. Its refs no longer keep objects, its drafts are aborted, and pending promises reject.
-   * Views stay good.
+   * Closes this Store: its refs stop retaining objects, its drafts are aborted and its pending promises reject. Views
+   * remain valid. Closing twice is a no-op.
    *
    * @example `store.close();`
    */

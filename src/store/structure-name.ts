@@ -1,7 +1,7 @@
 import { BadNameError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
 
-/** The kinds of shared structures, each with the letter that begins its names in the store. */
+/** The kinds of shared structures, each with the letter that prefixes its names in the store. */
 export const StructureKind = {
   lock: "L",
   semaphore: "S",
@@ -14,20 +14,20 @@ export const StructureKind = {
 export type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];
 
 /**
- * A lock, counter, channel or the like, which is an object of the store, too.
+ * Identifies a shared structure, such as a lock, counter or channel. Structures are listed among the store's objects.
  *
  * @example `for (const { structure } of store.objects()) if (structure?.kind === "lock") console.log(structure.name);`
  */
 export interface StructureName {
   kind: keyof typeof StructureKind;
-  /** As the program gave it. */
+  /** The name that the application chose. */
   name: string;
 }
 
-/** No name of an object begins with this byte, because it is not UTF-8. */
+/** First byte of every structure name. It is invalid in UTF-8, so object names cannot collide with these. */
 const MARK = 0xff;
 
-/** Separates the name that the program gave from settings, for structures that differ by them. */
+/** Separates the name from the settings, for structures whose settings are part of their identity. */
 const SETTINGS = "\0";
 
 const KINDS = new Map(Object.entries(StructureKind).map(([kind, letter]) => [letter.charCodeAt(0), kind]));
@@ -38,7 +38,7 @@ export function kindName(kind: StructureKind): StructureName["kind"] {
 
 const encoder = new TextEncoder();
 
-/** The bytes that name a structure in the store. @throws BadNameError */
+/** Encodes the name under which a structure is stored. @throws BadNameError */
 export function bytesOfStructure(kind: StructureKind, name: string, settings?: string): Uint8Array {
   const text = typeof name === "string" && name.isWellFormed() ? encoder.encode(name) : new Uint8Array();
   const end = encoder.encode(settings === undefined ? "" : `${SETTINGS}${settings}`);
@@ -48,13 +48,13 @@ export function bytesOfStructure(kind: StructureKind, name: string, settings?: s
   throw new BadNameError(`the name ${shown} is not possible`, {}, `give a text of 1 to ${most} bytes of UTF-8`);
 }
 
-/** The name of an object, or the structure that it is. */
+/** An object's name or, for a shared structure, its kind and name. */
 export interface Names {
   name: string | undefined;
   structure: StructureName | undefined;
 }
 
-/** Reads the `length` bytes of a name at `at` of the core's rows. A view for each name would lengthen the collector's pauses. */
+/** Decodes the name at offset `at` of `rows`. Avoids creating a view per name, which would lengthen GC pauses. */
 export function namesOf(rows: Buffer, at: number, length: number): Names {
   if (length === 0) return { name: undefined, structure: undefined };
   if (rows[at] !== MARK) return { name: rows.toString("utf8", at, at + length), structure: undefined };

@@ -5,14 +5,14 @@ import type { Segment } from "../native/segment.ts";
 import { idText, isRefText, ObjectRef, parsedOriginOf, type RefHome } from "../object/ref.ts";
 
 /**
- * The object of a call: a ref, its exported text, or the name that is bound to it.
+ * Identifies an object: a ref, an exported ref string, or a name.
  *
  * @example `const targets: Target[] = [ref, "features"];`
  */
 export type Target<T = unknown> = ObjectRef<T> | string;
 
 /**
- * The value of a target, or those of a list in its order.
+ * The value type of a target, or the value types of a list of targets.
  *
  * @example `type Values = ValueOf<[ObjectRef<number>, ObjectRef<Date>]>; // [number, Date]`
  */
@@ -20,8 +20,8 @@ export type ValueOf<R> =
   R extends ObjectRef<infer T> ? T : R extends string ? unknown : { -readonly [K in keyof R]: ValueOf<R[K]> };
 
 /**
- * The target itself, or the ref whose text it is. The ref keeps its object from its first use on. With `home` it keeps nothing, unless the
- * object may be on another node.
+ * Parses a ref string; returns other targets unchanged. The parsed ref retains its object from its first use. With
+ * `home` it retains nothing, unless the object may be on another node.
  */
 export function targetOf(target: Target, home: RefHome | null = null): Target {
   if (typeof target !== "string" || !isRefText(target)) return target;
@@ -30,23 +30,22 @@ export function targetOf(target: Target, home: RefHome | null = null): Target {
   return ref;
 }
 
-/** Whether no target is a text. */
 export function areRefs(targets: readonly Target[]): targets is readonly ObjectRef[] {
   for (let i = 0; i < targets.length; i++) if (typeof targets[i] === "string") return false;
   return true;
 }
 
-/** Returns the object that a person names: by its name, or by the text of a ref. */
+/** Interprets user input as a ref string or a name. */
 export function parseTarget(store: { parse(text: string): ObjectRef }, text: string): Target {
   return isRefText(text) ? store.parse(text) : text;
 }
 
-/** The target as error messages show it. */
+/** Formats a target for error messages. */
 export function targetText(target: Target): string {
   return typeof target === "string" ? JSON.stringify(target) : String(target);
 }
 
-/** The error for a negative code of a call with this target. `detailed`: the core has left a detail. */
+/** Builds the error for a failed call on a target. `detailed` appends the core's detail message. */
 export function targetFailure(segment: Segment, code: number, target: Target, detailed?: boolean): StoreError {
   const object = targetText(target);
   const home = typeof target === "string" ? null : target.home;
@@ -62,13 +61,13 @@ export function targetFailure(segment: Segment, code: number, target: Target, de
   return new ObjectLostError(what, { store: segment.name, object }, "Use it with that store.");
 }
 
-/** Whether a process of this store was to make a lost object, and ended before. */
+/** Whether a lost object was promised by a local process that exited before creating it. */
 function wasPromised({ core, at }: Segment, { slot, a, b, c, d }: ObjectRef): boolean {
   const home = new Uint32Array(Home.size / 4);
   return core.plasmid_home_of(at, slot, a, b, c, d, home) === 0 && home.every(word => word === 0);
 }
 
-/** The error for a lost object of another node. */
+/** Returns the error for a lost object if it came from another node. */
 function lostElsewhere(segment: Segment, ref: ObjectRef): ObjectLostError | undefined {
   const known = ref.home?.originOf(ref);
   const origin = known?.isHere ? parsedOriginOf(ref) : known;

@@ -5,7 +5,7 @@ import { ObjectRef } from "../../object/ref.ts";
 const AT_ONCE = 256;
 const MOST = 1000;
 
-/** The objects that contain another one, at most 1000. It reads the refs of all objects in small steps, and yields after each. */
+/** Finds up to 1,000 objects that contain the given one. Scans all objects, yielding after each small batch. */
 export function* containersOf(segment: Segment, { a, b, c, d }: ObjectRef): Generator<void, ObjectRef[]> {
   const cursor = new Uint32Array(2);
   const words = new Int32Array((AT_ONCE * Ref.size) / 4);

@@ -24,14 +24,14 @@ const SUFFIX = ".plasmid";
 const LARGEST_DEFAULT = 2 ** 30;
 const SMALLEST = 2 ** 20;
 
-/** The default directory of stores: `PLASMID_DIRECTORY`, or a directory of this user in shared memory. */
+/** Returns `PLASMID_DIRECTORY`, or a per-user directory in shared memory. */
 export function defaultDirectory(): string {
   return process.env.PLASMID_DIRECTORY || `/dev/shm/plasmid-${userId()}`;
 }
 
 /**
- * The directory of stores for these options. Other users can write to a shared mount point (a volume of a container) or to a directory like
- * /tmp. There the stores are in a directory of this user, as in /dev/shm.
+ * Resolves the store directory. If other users can write to it (a container volume, or a directory like /tmp), returns
+ * a per-user subdirectory.
  *
  * @throws InvalidArgumentError if it is not an absolute path.
  */
@@ -51,7 +51,7 @@ export function directoryOf(options: { directory?: string } | undefined): string
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
 
-// The core refuses any other directory that others can write to, because its mode is probably a mistake.
+// The core rejects any other directory that is writable by others, because its mode is probably a mistake.
 function isShared(directory: string): boolean {
   try {
     const info = lstatSync(directory);
@@ -64,7 +64,7 @@ function isShared(directory: string): boolean {
 
 function isMountPoint(directory: string, device: number): boolean {
   if (lstatSync(join(directory, "..")).dev !== device) return true;
-  // A bind mount has the device of its parent.
+  // A bind mount can be on the same device as its parent.
   const path = realpathSync(directory);
   const mounts = readFileSync("/proc/self/mountinfo", "utf8").split("\n");
   return mounts.some(line => unescapeMount(line.split(" ")[4] ?? "") === path);
@@ -78,7 +78,7 @@ function userId(): number {
   return process.geteuid?.() ?? 0;
 }
 
-/** Makes the missing directories above one, for this user alone. The core makes the directory itself. */
+/** Creates a directory's missing parents with mode 0700. The core creates the directory itself. */
 export function makeParents(directory: string): void {
   const parent = dirname(directory);
   if (existsSync(parent)) return;
@@ -87,7 +87,7 @@ export function makeParents(directory: string): void {
     mkdirSync(parent);
     chmodSync(parent, 0o700); // whatever the umask is
   } catch {
-    // Another process was faster, or the core reports why the directory can't be used.
+    // Either another process created it first, or the core will report why the directory can't be used.
   }
 }
 
@@ -105,7 +105,7 @@ export function warnIfOnDisk(directory: string): void {
   );
 }
 
-// Undefined if a sandbox refuses the call. The store then grows as far as it can.
+// Returns undefined if a sandbox denies statfs. The store then grows as far as it can.
 function fileSystemOf(path: string): StatsFs | undefined {
   try {
     return statfsSync(path);
@@ -114,10 +114,7 @@ function fileSystemOf(path: string): StatsFs | undefined {
   }
 }
 
-/**
- * The default capacity of a new store: the least of 1 GiB, half of the directory's file system, and half of the memory that this process
- * may use.
- */
+/** Returns the smallest of 1 GiB, half the directory's file system, and half this process's memory limit. */
 export function defaultCapacity(directory: string, memory = memoryLimit()): number {
   let existing = directory;
   while (!existsSync(existing)) existing = dirname(existing);
@@ -141,7 +138,7 @@ export function warnIfBeyondMemory(name: string, capacity: number, memory = memo
   );
 }
 
-/** Warns that a store can have wrong values, because its file was copied at the wrong time. */
+/** Warns that a store may be inconsistent, because its file was copied while in use. */
 export function warnOfCopy(name: string): void {
   process.emitWarning(
     `the store "${name}" is a copy, made while a process had the store open or after one was killed. If other processes changed it at that ` +
@@ -150,7 +147,7 @@ export function warnOfCopy(name: string): void {
   );
 }
 
-/** The sorted names of the stores in a directory; none if it does not exist. */
+/** Returns the sorted store names in a directory, or none if it does not exist. */
 export function listStores(directory: string): string[] {
   const names: string[] = [];
   for (const file of isInProcess() ? inProcessFiles(directory) : filesIn(directory)) {

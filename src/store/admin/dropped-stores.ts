@@ -6,12 +6,12 @@ import { holderRows } from "./holders.ts";
 import { objectNamesOf } from "./object-info.ts";
 import { statsOf } from "./stats.ts";
 
-/** More are closed at once, so that a program that never closes its stores does not fill the memory. */
+/** Maximum segments kept open, so that an application that never closes its stores doesn't exhaust memory. */
 const MOST = 8;
 
 /**
- * The segments of dropped Stores that stay open. A program often puts something for other processes, and then only waits for them. The engine
- * collects its Store, and a "last-close" store would end before the others open it.
+ * Segments kept open after their Store was collected. An application often puts objects for other processes and then
+ * only waits for them, so a "last-close" store could otherwise vanish before they open it.
  */
 const kept = new Set<Segment>();
 let isLooking = false;
@@ -27,28 +27,28 @@ const dropped = new FinalizationRegistry<Segment>(segment => {
   lookLater();
 });
 
-/** Leaves a "last-close" store open when its Store is dropped, as long as it is needed. If there are too many, those with names or pins come first. */
+/** Keeps a "last-close" store open after its Store is collected, while needed. Prefers stores with names or pins. */
 export function keepIfDropped(store: object, segment: Segment): void {
   dropped.register(store, segment, segment);
 }
 
-/** The Store was closed, so that nobody can drop it. */
+/** Cancels `keepIfDropped` for a closed Store. */
 export function forgetStore(segment: Segment): void {
   dropped.unregister(segment);
 }
 
-/** A program may also open a store only to keep it for other processes, which have it open or have yet to use it. */
+/** A store without content is still needed if other processes have it open, or if it has not been used yet. */
 function isNeeded(segment: Segment): boolean {
   const others = isInProcess() ? -1 : segment.core.plasmid_others(segment.at);
   return hasContent(segment) || others > 0 || (others === 0 && statsOf(segment).sealedTotal === 0);
 }
 
-/** Whether another process may look for an object of the store. */
+/** Whether the store has named or pinned objects, which another process could look up. */
 function hasContent(segment: Segment): boolean {
   try {
     return !objectNamesOf(segment).next().done || holderRows(segment)[0]!.leased.count > 0;
   } catch {
-    // Somebody destroyed the store.
+    // The store was destroyed.
     return false;
   }
 }

@@ -2,19 +2,19 @@ import { HeapPart, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { statsOf } from "./stats.ts";
 
-/** Where the objects are: the heap is divided into equal parts, in the order of addresses. */
+/** Heap occupancy, with the heap divided into equal parts in address order. */
 export interface HeapMap {
   /** Size of a part. The last one may be smaller. */
   partBytes: number;
-  /** For each part the bytes of objects that somebody keeps. */
+  /** Bytes of referenced objects in each part. */
   kept: number[];
-  /** For each part the bytes of objects that can be evicted. */
+  /** Bytes of evictable objects in each part. */
   cache: number[];
 }
 
 const GRANULE = 64;
 
-/** Reads the objects in small steps, so that other work can run in between. Returns the map. */
+/** Builds the map in small steps, so that other work can run in between. */
 export function* heapMapOf(segment: Segment, parts: number): Generator<void, HeapMap> {
   const { capacity } = statsOf(segment);
   const words = new Uint32Array((parts * HeapPart.size) / 4);

@@ -8,12 +8,12 @@ import type { Target } from "../target.ts";
 const MOST_ROWS = 1025;
 const MOST_HOLDS = 2 * 1024 + 3;
 
-/** The sum over some objects. */
+/** Totals for a set of objects. */
 export interface HoldSummary {
   count: number;
-  /** Their space in the heap. */
+  /** Heap space used. */
   bytes: number;
-  /** When the oldest of them was made: Unix time in whole seconds. */
+  /** Creation time of the oldest object, in Unix seconds. */
   oldestS: number;
 }
 
@@ -26,7 +26,7 @@ export interface HolderRowSummary {
   draft: HoldSummary;
 }
 
-/** Sums up the holders in steps of far less than a millisecond, so that other work can run in between. */
+/** Like `holderRows`, in steps of well under a millisecond, so that other work can run in between. */
 export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary[]> {
   const words = new Uint32Array((MOST_ROWS * HolderRow.size) / 4);
   const next = new Uint32Array([1]);
@@ -34,7 +34,7 @@ export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary
     segment.check(segment.core.plasmid_holders_part(segment.at, next[0]!, words, next));
     yield;
   } while (next[0] !== 0);
-  // Other rows without a process belong to no client.
+  // After the first row, pid 0 marks an unused client slot.
   return rowsOf(segment, words, MOST_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
 }
 
@@ -45,7 +45,7 @@ export function holderRows(segment: Segment): HolderRowSummary[] {
   return rowsOf(segment, words, segment.check(core.plasmid_holders(at, words, MOST_ROWS)));
 }
 
-/** `elsewhere` for a process that is in another pid namespace, and nothing for the others. */
+/** Returns `{ elsewhere: true }` for a process in another pid namespace. */
 function elsewhereOf({ core, at }: Segment, pid: number): { elsewhere?: true } {
   return pid !== 0 && core.plasmid_is_elsewhere(at, pid) === 1 ? { elsewhere: true } : {};
 }
@@ -72,7 +72,7 @@ function summary(words: Uint32Array, at: number): HoldSummary {
   };
 }
 
-/** The holders of a store: first pins and containment, which belong to no process (pid 0), then a row per process. */
+/** Converts rows to the result of `Store.holders`. */
 export function holdersOf(rows: readonly HolderRowSummary[]): HolderSummary[] {
   return rows.map(({ pid, elsewhere, leased, handled, draft }) => ({
     pid,
@@ -92,16 +92,13 @@ export function holdersOf(rows: readonly HolderRowSummary[]): HolderSummary[] {
  * @example `for (const { pid, kind, count } of store.holders(ref)) console.log(pid, kind, count);`
  */
 export interface Holder {
-  /** The process; 0 for pins and containment, which belong to none. */
+  /** The holding process, or 0 for pins and containing objects. */
   pid: number;
-  /** The process is in another pid namespace, such as that of a container: here, its pid means another process. */
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
   elsewhere?: true;
-  /**
-   * `lease`: it has views of the bytes; `handle`: it has refs; `draft`: it is building the object; `pin`; `containment`: sealed
-   * objects contain it.
-   */
+  /** `lease` (views), `handle` (refs), `draft` (still being built), `pin`, or `containment` (in sealed objects). */
   kind: (typeof HoldKind)[number];
-  /** The number of views and refs of this process, of pins, or of containers. For another process 1, because only it knows the number. */
+  /** Number of views, refs, pins or containers. Always 1 for another process, whose count is not shared. */
   count: number;
 }
 

@@ -4,20 +4,20 @@ import { InvalidArgumentError, NoSpaceError, PlatformError, SystemError } from "
 import type { OpenSettings } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
 
-/** The default capacity. All stores of the process share 4 GiB of addresses, which the tables of a store take as well. */
+/** Default capacity. All in-process stores, including their tables, share a 4 GiB address space. */
 export const IN_PROCESS_CAPACITY = 2 ** 28;
 
-/** The greatest capacity. Programs may ask for more, so that they run as they are. */
+/** Larger capacities are clamped to this rather than rejected, so that applications run unchanged. */
 export const MOST_IN_PROCESS = 2 ** 30;
 
-/** Returns the result of `open`. @throws NoSpaceError, which then names the limit of this process instead of a file system */
+/** Calls `open`, and retries after a GC if out of space. @throws NoSpaceError naming the in-process limit. */
 export function inProcessSpace<T>(name: string, open: () => T): T {
   try {
     return open();
   } catch (error) {
     if (!(error instanceof NoSpaceError || error instanceof SystemError)) throw error;
   }
-  // Closed stores take their memory until the views on them are collected, and tests open many stores.
+  // Closed stores hold their memory until their views are collected, and tests open many stores.
   symbols().host?.collect();
   try {
     return open();
@@ -31,7 +31,10 @@ export function inProcessSpace<T>(name: string, open: () => T): T {
   }
 }
 
-/** @throws PlatformError for options that a store of this process cannot have. */
+/**
+ * @throws PlatformError for options that an in-process store does not support. @throws PlatformError for options that a
+ * store of this process cannot have.
+ */
 export function checkInProcess(name: string, settings: OpenSettings): void {
   if (settings.spill === undefined) return;
   throw new PlatformError(
@@ -41,7 +44,7 @@ export function checkInProcess(name: string, settings: OpenSettings): void {
   );
 }
 
-/** The name of a directory, which need not exist: it only tells stores apart. */
+/** Validates the directory. It need not exist, because it only serves as a namespace. */
 export function inProcessDirectory(directory: unknown): string {
   if (typeof directory === "string" && isAbsolute(directory) && !directory.includes("\0")) return directory;
   throw new InvalidArgumentError(
@@ -51,7 +54,7 @@ export function inProcessDirectory(directory: unknown): string {
   );
 }
 
-/** The files of the stores of this process in a directory. */
+/** Lists the virtual files of the in-process stores in a directory. */
 export function inProcessFiles(directory: string): string[] {
   const start = `${directory}/`;
   const paths = symbols().host?.paths() ?? [];
@@ -60,7 +63,7 @@ export function inProcessFiles(directory: string): string[] {
 
 let warned = false;
 
-/** Warns once that others do not see the stores. A program that has asked for such stores only needs that in its Workers. */
+/** Warns once that stores are not shared. If the application chose this backend, only warns in Workers. */
 export function warnInProcess(): void {
   if (warned || (process.env.PLASMID_BACKEND === "memory" && Bun.isMainThread)) return;
   warned = true;

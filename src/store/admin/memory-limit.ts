@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 
-/** The files with memory limits of control groups, and the lines of /proc/self/cgroup that name the group. */
+/** The memory limit files of cgroup v2 and v1, and the line of /proc/self/cgroup that names the group. */
 const LIMIT_FILES = [
   { line: /^0::(\/.*)$/m, mounts: ["sys/fs/cgroup", "sys/fs/cgroup/unified"], file: "memory.max" },
   {
@@ -12,8 +12,8 @@ const LIMIT_FILES = [
 ];
 
 /**
- * The bytes of memory that this process and the others of its control groups may use. That is the least of the machine's memory and the
- * limits of the group and its parents (version 1 and 2). Infinity if the system does not tell. `system` is the root of its files.
+ * Returns the smallest of the machine's memory and the limits of this process's cgroup and its ancestors, in bytes, or
+ * Infinity if unknown. `system` is the file system root.
  */
 export function memoryLimit(system = "/"): number {
   const groups = read(join(system, "proc/self/cgroup"));
@@ -26,7 +26,7 @@ export function memoryLimit(system = "/"): number {
   return Math.min(...limits);
 }
 
-// In a container the group may be the root of the mount, while /proc names the path outside. So missing files are skipped.
+// In a container the group may be the mount's root while /proc shows the host path, so missing files are skipped.
 function limitsAround(mount: string, group: string, file: string): number[] {
   const limits: number[] = [];
   for (let at = normalize(group); ; at = dirname(at)) {
@@ -35,7 +35,7 @@ function limitsAround(mount: string, group: string, file: string): number[] {
   }
 }
 
-// "max" and an empty file mean no limit. Version 1 writes a number beyond any memory instead.
+// "max" and an empty file mean no limit. cgroup v1 writes a huge number instead.
 function bytesOf(text: string): number {
   return /^\d+\s*$/.test(text) ? Number(text) : Number.POSITIVE_INFINITY;
 }

@@ -10,49 +10,49 @@ const ROWS = 64;
 const SHOWN_OBJECTS = 100;
 
 /**
- * One object of a store.
+ * Describes one object in a store.
  *
  * @example `const pinned = [...store.objects()].filter(({ pins }) => pins > 0);`
  */
 export interface ObjectInfo {
-  /** Text for `ObjectRef.parse`; nothing is pinned. */
+  /** A string for `ObjectRef.parse`. It does not retain the object. */
   ref: string;
-  /** The name that is bound to it now. */
+  /** The name currently bound to the object. */
   name: string | undefined;
-  /** The lock, counter, channel or the like that this object is: programs change it in place, and it has no `name`. */
+  /** Set if the object is a mutable shared structure, such as a lock, counter or channel. It then has no `name`. */
   structure: StructureName | undefined;
   /**
-   * `freed` and `gone` objects are listed while somebody holds them. `spilled` ones are on disk. The bytes of `promised` ones are not here yet:
-   * another node has them, or they are still to be made.
+   * `freed` and `gone` objects are listed while they are still held. `spilled` objects are on disk. `promised` objects
+   * are on another node or have not been created yet.
    */
   state: "created" | "sealed" | "freed" | "gone" | "spilled" | "promised";
-  /** Bytes of payload. */
+  /** Payload size in bytes. */
   bytes: number;
-  /** Its bytes in the heap. */
+  /** Heap space used, in bytes. */
   extent: number;
-  /** When it was made; whole seconds. */
+  /** Creation time, to the second. */
   made: Date;
-  /** Pins on it. */
+  /** Number of pins. */
   pins: number;
-  /** Whether one of the pins lasts until `unpin` or `free`, and whether one lasts as long as the name. The others end by themselves. */
+  /** `forGood`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
   pinned: { forGood: boolean; byName: boolean };
-  /** Sealed objects that contain it. */
+  /** Number of sealed objects that contain this one. */
   contained: number;
-  /** Refs that it contains. */
+  /** Number of refs in the object. */
   references: number;
-  /** Processes with views on it. */
+  /** Number of processes with views on the object. */
   leases: number;
-  /** Processes with refs to it. */
+  /** Number of processes with refs to the object. */
   handles: number;
-  /** Process that made it. */
+  /** Pid of the process that created the object. */
   creator: number;
-  /** Whether this process has views of it, has refs to it, and made it. */
+  /** Whether this process has views on the object, has refs to it, and created it. */
   mine: { leased: boolean; handled: boolean; made: boolean };
-  /** The line of the program that made it, if this Store did, has `callSites`, and still remembers. */
+  /** The source line that created the object, if this Store recorded it with `callSites`. */
   site: string | undefined;
 }
 
-/** Memory for rows of `plasmid_object_row`, which the core fills. */
+/** A buffer of `plasmid_object_row`s for the core to fill. */
 export class ObjectRows {
   /** The number of rows that `pagesOf` has filled. */
   count = 0;
@@ -99,18 +99,18 @@ export class ObjectRows {
     };
   }
 
-  /** A field of `ObjectRow` with 32 bits. The first word of `ref` is the slot. */
+  /** Reads a 32-bit field of `ObjectRow`. The first word of `ref` is the slot. */
   word(row: number, field: number): number {
     return this.words[(row * ObjectRow.size + field) >> 2]!;
   }
 
-  /** A field with 64 bits. */
+  /** Reads a 64-bit field. */
   wide(row: number, field: number): number {
     return u64(this.words, row * ObjectRow.size + field);
   }
 }
 
-/** The rows of all objects, or of those behind the one of the text `after`. A page is only valid until the next one. */
+/** Yields pages of object rows, starting after the ref string `after`. Each page overwrites the previous one. */
 export function* pagesOf(segment: Segment, after?: string): Generator<ObjectRows, void> {
   const rows = new ObjectRows(ROWS);
   const next = Uint32Array.of(after === undefined ? 1 : ObjectRef.parse(after).slot + 1);
@@ -120,18 +120,18 @@ export function* pagesOf(segment: Segment, after?: string): Generator<ObjectRows
   } while (next[0] !== 0);
 }
 
-/** Every object of the store, or those behind the one of the text `after`. They are read a page at a time. */
+/** Yields every object, starting after the ref string `after`. */
 export function* objectsOf(segment: Segment, sites?: CallSites, after?: string): Generator<ObjectInfo, void> {
   for (const rows of pagesOf(segment, after)) for (let row = 0; row < rows.count; row++) yield rows.info(row, sites);
 }
 
-/** As `objectsOf`. Printing the generator shows the first objects, and does not advance it. */
+/** Like `objectsOf`, but printing the generator shows the first objects without advancing it. */
 export function printableObjectsOf(...given: Parameters<typeof objectsOf>): Generator<ObjectInfo, void> {
   const shown = () => Array.from(objectsOf(...given).take(SHOWN_OBJECTS));
   return Object.defineProperty(objectsOf(...given), INSPECT, { value: shown });
 }
 
-/** The object of a ref; undefined if it is not there. */
+/** Returns undefined if the object is not in the store. */
 export function objectInfoOf(segment: Segment, ref: ObjectRef): ObjectInfo | undefined {
   if (ref.slot === 0) return undefined;
   const rows = new ObjectRows(1);
@@ -140,7 +140,7 @@ export function objectInfoOf(segment: Segment, ref: ObjectRef): ObjectInfo | und
   return info?.ref === localText(ref) ? info : undefined;
 }
 
-/** The names of all objects, as far as programs have named them. It takes a fraction of the time of `objectsOf`. */
+/** Yields the names of all named objects, excluding structures. Much faster than `objectsOf`. */
 export function* objectNamesOf(segment: Segment): Generator<string, void> {
   for (const rows of pagesOf(segment)) {
     for (let row = 0; row < rows.count; row++) {

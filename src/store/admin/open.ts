@@ -15,7 +15,7 @@ import {
 } from "./directory.ts";
 import { checkInProcess, IN_PROCESS_CAPACITY, inProcessSpace, MOST_IN_PROCESS, warnInProcess } from "./in-process.ts";
 
-/** Opens, or makes, the segment of a store. @throws as `Store.open`. */
+/** Opens or creates a store's segment. @throws as `Store.open`. */
 export function openSegment(name: string, options: OpenOptions): Segment {
   checkStoreName(name);
   const directory = directoryOf(options);
@@ -50,7 +50,7 @@ function openWith(
     : Segment.open(directory, name, settings);
 }
 
-// The first release took a capacity of 0 for that of the existing store.
+// For compatibility with the first release, a capacity of 0 opens the existing store.
 function openExisting(directory: string, name: string, settings: OpenSettings): Segment {
   const advice = "Give bytes, more than 0; or leave it out, for that of the existing store.";
   try {
@@ -62,7 +62,7 @@ function openExisting(directory: string, name: string, settings: OpenSettings): 
   }
 }
 
-// Opens an existing store, whatever its capacity, or makes one with the default. Loops if another process makes or destroys it meanwhile.
+// Opens the store with any capacity, or creates it with the default. Retries on a concurrent create or destroy.
 function openAnyCapacity(directory: string, name: string, settings: OpenSettings, otherwise?: number): Segment {
   const existing = { ...settings, flags: settings.flags | OpenFlag.EXISTING };
   for (;;) {

@@ -12,8 +12,8 @@ import { ObjectRows } from "./object-info.ts";
  */
 export interface CheckOptions {
   /**
-   * Also reads all objects in memory, and compares their checksums, while other processes go on using the store. Objects with changed bytes are
-   * quarantined. Only for a store that a process has opened with `checksum: true`. False by default.
+   * Also verifies the checksums of all objects in memory, without blocking other processes. Corrupt objects are
+   * quarantined. Requires a store that has been opened with `checksum: true`. Default: false.
    */
   payloads?: boolean;
 }
@@ -23,17 +23,16 @@ export const CHECK_OPTION_NAMES = new OptionNames<CheckOptions>("check", { paylo
 const ROWS = 64;
 const SHOWN = 5;
 
-/** The result of a check of all payloads in memory. */
 export interface CheckedPayloads {
   damaged: DamagedObject[];
-  /** The number of objects whose bytes have their checksum, and the total of these bytes. */
+  /** The number and total size of the objects whose checksums match. */
   verified: number;
   bytes: number;
-  /** The number of objects without a checksum: from before the store had any, or structures such as locks. */
+  /** Number of objects without a checksum: structures, and objects created before checksums were enabled. */
   unchecked: number;
 }
 
-/** Compares the payloads in memory with their checksums. `repairs`: quarantines the damaged objects. @throws InvalidArgumentError without checksums */
+/** Verifies in-memory payloads; `repairs` quarantines bad ones. @throws InvalidArgumentError without checksums. */
 export function checkPayloads(segment: Segment, repairs: boolean): CheckedPayloads {
   const check = new Uint32Array(PayloadCheck.size / 4);
   const rows = new ObjectRows(ROWS);
@@ -68,7 +67,7 @@ export function requirePayloads(segment: Segment): void {
   throw new CorruptError(`${what} changed in memory: ${listOf(damaged)}`, { store: segment.name }, damaged);
 }
 
-/** The first damaged objects, by name or ref. */
+/** Formats the first few damaged objects, by name or ref. */
 export function listOf(damaged: readonly DamagedObject[]): string {
   const shown = damaged
     .slice(0, SHOWN)

@@ -14,7 +14,7 @@ export function resizeStore(segment: Segment, capacity: Size): void {
     const what = "a store within one process keeps its first capacity";
     throw new CapacityError(what, { store: name }, "Open it with the capacity that it needs.");
   }
-  // The usual advice of this error is for a program that opens a store.
+  // Omit the error's default advice, which is about opening a store.
   if (code === Code.CAPACITY) throw new CapacityError(String(core.plasmid_detail()), { store: name }, "");
   segment.check(code);
   warnIfBeyondMemory(name, bytes);

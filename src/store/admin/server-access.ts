@@ -11,7 +11,7 @@ import { type HolderRowSummary, holderSteps } from "./holders.ts";
 import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "./object-info.ts";
 import { type Wait, waitsOf } from "./waits.ts";
 
-/** The calls of a Store that only a server makes. Long ones are read in short steps, between which it does other work. */
+/** Store operations used only by the server. Long scans are generators, so that other work can run between steps. */
 export class ServerAccess {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -29,7 +29,7 @@ export class ServerAccess {
     return this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
   }
 
-  /** Another process, or this one, may become the store's server. */
+  /** Gives up the server role. */
   resign(): void {
     this.#segment.core.plasmid_server(this.#segment.at, ServerChange.RESIGN);
   }
@@ -39,27 +39,23 @@ export class ServerAccess {
     return holderSteps(this.#segment);
   }
 
-  /** The objects that contain the one of `ref`. */
   containerSteps(ref: ObjectRef): Generator<void, ObjectRef[]> {
     return containersOf(this.#segment, ref);
   }
 
-  /** Where the objects are in the heap, in so many equal parts. */
   heapSteps(parts: number): Generator<void, HeapMap> {
     return heapMapOf(this.#segment, parts);
   }
 
-  /** The object of a ref, if it is there. */
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
     return objectInfoOf(this.#segment, ref);
   }
 
-  /** See `pagesOf`. */
   objectPages(after?: string): Generator<ObjectRows, void> {
     return pagesOf(this.#segment, after);
   }
 
-  /** The same ref with its slot in this store. It keeps nothing. Undefined if the object is not here. */
+  /** Returns a handle-less ref with the object's slot in this store, or undefined if the object is not here. */
   localRef({ a, b, c, d }: ObjectRef): ObjectRef | undefined {
     const { core, at, words } = this.#segment;
     const token = core.plasmid_retain(at, 0, a, b, c, d);
@@ -69,22 +65,21 @@ export class ServerAccess {
     return new ObjectRef(slot, a, b, c, d, null, null);
   }
 
-  /** What processes wait for, by pid. */
   waits(): Map<number, Wait[]> {
     return waitsOf(this.#segment);
   }
 
-  /** As `Store.find`, but the ref keeps nothing. */
+  /** Like `Store.find`, without taking a handle. */
   lookUp(name: string): ObjectRef | undefined {
     return this.#refs.lookUp(name);
   }
 
-  /** As `Store.parse`, but the ref keeps nothing. */
+  /** Like `Store.parse`, without taking a handle. */
   parse(text: string): ObjectRef {
     return this.#refs.parse(text);
   }
 
-  /** Calls `lease`, whose value is a `LongText` instead of a long string. */
+  /** Calls `lease` with long strings decoded as `LongText`. */
   keepingTexts<R>(lease: () => R): R {
     this.#codec.keepsTexts = true;
     try {
@@ -94,17 +89,17 @@ export class ServerAccess {
     }
   }
 
-  /** Ends what these refs keep, which would otherwise last until a garbage collection. */
+  /** Releases the refs' handles now instead of at the next garbage collection. */
   release(refs: readonly ObjectRef[]): void {
     endLeases(this.#segment, [], refs);
   }
 
-  /** Ends what processes keep that have ended. */
+  /** Releases everything held by dead processes. */
   reap(): void {
     this.#segment.core.plasmid_reap(this.#segment.at);
   }
 
-  /** Moves an object out of memory: to disk, or out of the store if nobody keeps it. */
+  /** Spills an object to disk, or evicts it if it is unreferenced. */
   evict(target: Target): void {
     this.#refs.call(target, this.#segment.core.plasmid_evict, false);
   }

@@ -1,16 +1,16 @@
 /**
- * A process publishes its call sites in a memfd, which ends with the process and takes no space from a store or its file system. The server
- * opens it through /proc, so the program need not answer.
+ * A process publishes its call sites in a memfd, which disappears on exit and uses no space in the store or its file
+ * system. The server reads it through /proc, without the process's cooperation.
  *
- * All Stores and threads of a process share one file, because a terminated worker could not close its own. The file is a table of records:
- * a checksum (8 bytes), the length of the text (1 byte), and the text in UTF-8. The checksum also covers the ref, so a reader rejects both
- * a half-written record and that of another object.
+ * All Stores and threads of a process share one file, because a terminated Worker could not close its own. Each record
+ * holds a checksum (8 bytes), a length (1 byte) and the call site in UTF-8. The checksum also covers the ref, so
+ * readers reject both half-written records and records of other objects.
  */
 import { dlopen } from "bun:ffi";
 import { closeSync, constants, fstatSync, openSync, readdirSync, readlinkSync, readSync, writeSync } from "node:fs";
 import { isInProcess } from "../../native/backend.ts";
 
-/** Another layout needs another name. */
+/** Change the name whenever the file layout changes. */
 const NAME = "plasmid-call-sites-1";
 const LINK = `/memfd:${NAME} (deleted)`;
 const MFD_CLOEXEC = 1;
@@ -20,10 +20,10 @@ const LENGTH_AT = 8;
 const TEXT_AT = 9;
 const TEXT_BYTES = RECORD_BYTES - TEXT_AT;
 
-/** The file of this process. Undefined: no Store has asked for it yet. Null: the system refuses one. */
+/** This process's descriptor: undefined until first use, null if the file could not be created. */
 let own: number | null | undefined;
 
-/** Makes the site of an object readable to other processes, if the system permits it. It never throws. */
+/** Publishes an object's call site to other processes. Best effort: never throws. */
 export function publishSite(store: string, ref: string, site: string): void {
   if (own === undefined) own = openOwn();
   if (own === null) return;
@@ -34,14 +34,14 @@ export function publishSite(store: string, ref: string, site: string): void {
   try {
     writeSync(own, record, 0, record.length, offsetOf(store, ref));
   } catch {
-    // The put has succeeded, and only the server misses the site.
+    // The put has succeeded; only the server's view of the call site is lost.
   }
 }
 
-/** Reads the site that a process has published for an object, in short steps. Undefined: there is none, or this process may not read it. */
+/** Reads an object's call site from another process, in short steps. Returns undefined if missing or unreadable. */
 export function* siteSteps(pid: number, store: string, ref: string): Generator<void, string | undefined> {
   for (const descriptor of descriptorsOf(pid)) {
-    // Two threads that start at the same instant can make a file each.
+    // There may be several files, if two threads created theirs concurrently.
     const site = isSiteFile(pid, descriptor) ? readSite(`/proc/${pid}/fd/${descriptor}`, store, ref) : undefined;
     if (site !== undefined) return site;
     yield;
@@ -54,7 +54,7 @@ function openOwn(): number | null {
   const existing = descriptorsOf("self").find(descriptor => isSiteFile("self", descriptor));
   if (existing !== undefined) return Number(existing);
   try {
-    // The loader of musl answers to this name, too.
+    // musl's loader accepts this name too.
     const { symbols } = dlopen("libc.so.6", { memfd_create: { args: ["ptr", "u32"], returns: "i32" } });
     const file = symbols.memfd_create(Buffer.from(`${NAME}\0`), MFD_CLOEXEC);
     return file < 0 ? null : file;
@@ -83,7 +83,7 @@ function readSite(path: string, store: string, ref: string): string | undefined 
   const record = Buffer.alloc(RECORD_BYTES);
   let file: number | undefined;
   try {
-    // The pid may belong to another process by now, and the path to a pipe or a terminal.
+    // The pid may have been reused, so the path could now be a pipe or a terminal.
     file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
     if (!fstatSync(file).isFile()) return undefined;
     readSync(file, record, 0, RECORD_BYTES, offsetOf(store, ref));
@@ -96,7 +96,7 @@ function readSite(path: string, store: string, ref: string): string | undefined 
   return record.readBigUInt64LE() === checksumOf(ref, text) ? text.toString() : undefined;
 }
 
-/** The slot chooses the record, so short-lived objects do not displace an old one. Each store begins at another record. */
+/** Indexed by slot, so that short-lived objects don't displace old ones. Each store starts at a different record. */
 function offsetOf(store: string, ref: string): number {
   const slot = Number(ref.slice(ref.lastIndexOf("@") + 1));
   return ((Bun.hash.crc32(store) + slot) % RECORDS) * RECORD_BYTES;
@@ -106,7 +106,7 @@ function checksumOf(ref: string, text: Uint8Array): bigint {
   return Bun.hash.xxHash64(text, Bun.hash.xxHash64(ref));
 }
 
-/** Keeps the end of a long site, because the file's name and the line are there. */
+/** Truncates a long call site at the front, because the file name and line are at the end. */
 function shortened(site: string): string {
   if (Buffer.byteLength(site) <= TEXT_BYTES) return site;
   const end = Buffer.from(site).subarray(Buffer.byteLength("…") - TEXT_BYTES);

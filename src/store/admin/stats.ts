@@ -2,7 +2,7 @@ import { Stats, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 
 /**
- * The numbers of a store at one moment. The first ones, up to `metadata` and `file`, are bytes.
+ * A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes.
  *
  * @example `const { used, capacity, objects } = store.stats(); // bytes, bytes, and a number of objects`
  */
@@ -11,7 +11,7 @@ export interface StoreStats {
   capacity: number;
   /** The part of the heap that is reserved in the file. */
   committed: number;
-  /** The part of the heap that objects take, padding included. */
+  /** Heap space used by objects, including padding. */
   used: number;
   /** The largest object that fits now, without eviction. */
   largest: number;
@@ -19,59 +19,58 @@ export interface StoreStats {
   metadata: number;
   /** Length of the file; most of it may be a hole. */
   file: number;
-  /** Objects sealed since the store was made. */
+  /** Objects sealed since the store was created. */
   sealedTotal: number;
   /** Objects evicted. */
   evictedTotal: number;
   /** Objects freed. */
   freedTotal: number;
-  /** Rebuilds after a death under the lock. */
+  /** Recoveries after a process died while holding the lock. */
   recoveredTotal: number;
   /** Clients that died without closing. */
   reapedTotal: number;
-  /** Objects that were quarantined because of a wrong checksum. */
+  /** Objects quarantined because of a checksum mismatch. */
   quarantinedTotal: number;
-  /** The most bytes that the objects of this process may take; 0: no quota. */
+  /** Maximum bytes for this process's objects; 0 if there is no quota. */
   quota: number;
-  /** With a quota: the bytes that they take. */
+  /** Bytes counted against the quota, if there is one. */
   charged: number;
-  /** How often an object was spilled since the store was made. */
+  /** Spills since the store was created. */
   spilledTotal: number;
-  /** How often a spilled object was restored. */
+  /** Restores of spilled objects. */
   restoredTotal: number;
   /** Bytes of the objects that are only on disk now. */
   spilledBytes: number;
   /** Bytes of all spill files. Restored objects keep their copies there. */
   diskBytes: number;
-  /** Slots in use, freed objects that are still held included. */
+  /** Slots in use, including freed objects that are still held. */
   objects: number;
-  /** The number of objects that the store may evict for space. `store.usage()` has their bytes, in the row of kind `cache`. */
+  /** Number of evictable objects. `store.usage()` reports their size in the row of kind `cache`. */
   evictable: number;
   /** The number of slots. */
   maxObjects: number;
-  /** The most processes that may have the store open. */
+  /** Maximum number of processes that can have the store open. */
   maxClients: number;
-  /** The processes that have it open. */
+  /** Number of processes that have the store open. */
   clients: number;
-  /** Objects of which this process has an open lease or a view. Views that `using` or `seal` has detached do not count. */
+  /** Objects on which this process has a lease or a view, excluding views detached by `using` or `seal`. */
   leases: number;
   /** Objects that this process has handles on. */
   handles: number;
-  /** Leases, handles, drafts and subscriptions of this process that have not ended. */
+  /** This process's live leases, handles, drafts and subscriptions. */
   tokens: number;
-  /** Subscriptions to events, of all processes; those of a dead one until it is reaped. */
+  /** Event subscriptions of all processes, including dead ones that have not been reaped. */
   subscribers: number;
   /** Objects that are only on disk now. */
   spilled: number;
   /** Spill files. */
   spillFiles: number;
-  /** Directories to which the store spills; 0: it does not spill. */
+  /** Number of spill directories; 0 if spilling is off. */
   spillFolders: number;
   /** 1 if the store computes checksums of objects in memory (`checksum: true`); otherwise 0. */
   checksums: number;
 }
 
-/** The store's numbers now. */
 export function statsOf(segment: Segment): StoreStats {
   const words = new Uint32Array(Stats.size / 4);
   segment.check(segment.core.plasmid_stats_of(segment.at, words));

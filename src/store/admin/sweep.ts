@@ -1,19 +1,18 @@
 import { symbols } from "../../native/symbols.ts";
 import { directoryOf, listStores } from "./directory.ts";
 
-/** The result of `sweepStores`. */
 export interface Swept {
-  /** Names of stores. */
+  /** Names of the removed stores. */
   stores: string[];
-  /** The number of removed directories with spilled objects of ended stores. */
+  /** Number of orphaned spill directories removed. */
   spillFolders: number;
 }
 
 /**
- * Removes the stores with `lifetime: "last-close"` that killed programs of this user left, and the spilled objects of such stores. It looks for
- * these in `spill`, and where the remaining stores spill.
+ * Removes the "last-close" stores left behind by this user's killed processes, and their spill files. Searches `spill`
+ * and the spill directories of the remaining stores.
  *
- * @throws InvalidArgumentError, SystemError if the folder cannot be listed.
+ * @throws InvalidArgumentError; SystemError if the directory cannot be listed.
  */
 export function sweepStores(options: { directory?: string; spill?: readonly string[] } = {}): Swept {
   const core = symbols();

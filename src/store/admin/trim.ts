@@ -2,13 +2,13 @@ import { checkOptions, shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Segment } from "../../native/segment.ts";
 
-/** What `Store.trim` returns. */
+/** Options for `Store.trim`. */
 export interface TrimOptions {
-  /** `"bytes"`: how many bytes went back to the system. */
+  /** The unit of the return value. */
   unit: "bytes";
 }
 
-/** Gives the free pages at the end of the heap back to the system. Returns bytes, or whole MiB without options. */
+/** Implements `Store.trim`. Returns bytes, or whole MiB without options. */
 export function trimHeap(segment: Segment, options: TrimOptions | undefined): number {
   const { core, at } = segment;
   checkOptions(options, '{ unit: "bytes" }');

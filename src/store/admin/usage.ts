@@ -4,27 +4,24 @@ import type { HolderRowSummary, HoldSummary } from "./holders.ts";
 import { type ObjectInfo, objectsOf } from "./object-info.ts";
 
 /**
- * The objects that one process keeps in one way, or that no process keeps.
+ * Totals for the objects with one holder and kind of hold.
  *
  * @example `const cached = store.usage().find(({ kind }) => kind === "cache")?.bytes ?? 0;`
  */
 export interface Usage {
-  /** The process; 0 for pins, containment and cache, which belong to none. */
+  /** The holding process, or 0 for the kinds `pin`, `containment` and `cache`. */
   pid: number;
-  /** The process is in another pid namespace, such as that of a container: here, its pid means another process. */
+  /** Set if the process is in another pid namespace, such as a container's, so its pid is not valid here. */
   elsewhere?: true;
-  /**
-   * A process has leases (views), handles (refs) and drafts. The others belong to no process: `pin`, `containment`, and `cache`, which is
-   * evicted for space.
-   */
+  /** Processes hold leases (views), handles (refs) and drafts. `cache` counts unreferenced, evictable objects. */
   kind: "lease" | "handle" | "draft" | "pin" | "containment" | "cache";
   /** The number of objects. An object may be in several rows. */
   count: number;
-  /** Their bytes in the heap. */
+  /** Heap space used, in bytes. */
   bytes: number;
-  /** Milliseconds since the oldest of them was made, to the second. */
+  /** Age of the oldest object in milliseconds, accurate to the second. */
   oldestMs: number;
-  /** Only with `callSites`, in rows of this process: the line that made them. */
+  /** The source line that created the objects. Only set with `callSites`, in this process's rows. */
   site?: string;
 }
 
@@ -47,7 +44,7 @@ function rowOf(pid: number, kind: Usage["kind"], sum: HoldSummary, now: number):
   return { pid, kind, count: sum.count, bytes: sum.bytes, oldestMs: Math.max(0, now - sum.oldestS * 1000) };
 }
 
-/** The usage of this process by kind and by the line that made the objects. */
+/** This process's usage by kind and call site. */
 export function usageBySite(segment: Segment, sites: CallSites): Usage[] {
   const now = Date.now();
   const rows = new Map<string, Usage>();

@@ -7,7 +7,7 @@ const MOST_ROWS = 1024;
 /** What a process waits for: an object or a name, space, or events. */
 export type Wait = (typeof Waits)[number];
 
-/** What the processes of a store wait for at the moment, by pid. Those that do not wait are left out. */
+/** Returns what each process is currently waiting for, by pid. Omits processes that are not waiting. */
 export function waitsOf(segment: Segment): Map<number, Wait[]> {
   const words = new Uint32Array((MOST_ROWS * WaitRow.size) / 4);
   const count = segment.check(segment.core.plasmid_waits(segment.at, words, MOST_ROWS));

@@ -17,15 +17,15 @@ export class WriteWarnings {
     this.#privatized = segment.privatized;
   }
 
-  /** Gives the pending warnings, one per object. Without any, it costs one comparison. */
+  /** Emits the pending warnings, one per object. Costs one comparison if there are none. */
   tell(say = warn): void {
     if (this.#privatized[0] !== this.#seen) this.tellAll(say);
   }
 
-  /** As `tell`, after an event said that there are warnings. Another thread may record its write after this one has seen the count grow. */
+  /** Like `flush`, but unconditional: another thread may record its write after this one saw the count change. */
   tellAll(say = warn): void {
     const { core, at } = this.#segment;
-    // Read the count first: the next call gives a warning that comes meanwhile.
+    // Read the count first, so that the next call picks up any warning that arrives in between.
     this.#seen = this.#privatized[0]!;
     const row = new Uint32Array(StrayRow.size / 4);
     while (core.plasmid_next_write_fault(at, row) === 1) say(this.#sentence(row));

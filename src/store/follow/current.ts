@@ -10,13 +10,13 @@ const NONE = new ObjectRef(0, 0, 0, 0, 0, null, null);
 
 const nothing = () => undefined;
 
-/** Ends the watches of objects that the program has dropped. */
+/** Stops watching a name when its `Current` is collected. */
 const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
 /**
- * The newest value of a name, for code that reads it often, such as a handler of requests. Each version is decoded once, also if many
- * parts of the program read it. So do not change the value. Older versions are released as soon as the program has no views of them. It follows
- * the name until the program drops it or the store closes, and lets the process end.
+ * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
+ * all readers, so don't modify it. Older versions are released once no views of them remain. It tracks the name until
+ * it is collected or the store closes, and does not keep the process alive.
  *
  * @example
  * ```ts
@@ -33,16 +33,16 @@ export class Current<T = unknown> implements Listener {
   readonly #waits: WaitQueue;
   readonly #versions: NameVersions;
   readonly #reader: { peek(ref: ObjectRef): unknown };
-  /** Keeps the object of `#value`. `NONE`: there is no value. */
+  /** Retains the object behind `#value`; `NONE` if there is no value. */
   #kept: ObjectRef = NONE;
   #value: T | undefined;
-  /** Why the newest version has no value. */
+  /** The error from reading the latest version, if any. */
   #error: unknown;
   readonly #forget: () => void;
-  /** The program's ref. It can dispose it, which must not affect this object. */
+  /** A separate ref for the application, so that disposing it does not affect this object. */
   #given: ObjectRef<T> | undefined;
 
-  /** @internal Made by `store.current`. `onDropped` is called after the program has dropped it. */
+  /** @internal `onDropped` is called after this object is collected. */
   constructor(
     segment: Segment,
     refs: Refs,
@@ -69,7 +69,7 @@ export class Current<T = unknown> implements Listener {
   }
 
   /**
-   * The newest value. Undefined as long as the name was never bound. After the name was unbound, the last value stays.
+   * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
    *
    * @throws DecodeError if the newest version cannot be decoded; StoreClosedError, StoreDestroyedError; StoreFullError if it is on disk.
    */
@@ -79,10 +79,7 @@ export class Current<T = unknown> implements Listener {
     return this.#value;
   }
 
-  /**
-   * The ref of exactly the value that `value` returned last, if there was no `await` since. It keeps that object, also after there is a
-   * newer one.
-   */
+  /** A ref to the value that `value` last returned, barring an `await` in between. It retains that version. */
   get ref(): ObjectRef<T> | undefined {
     const { slot, a, b, c, d } = this.#kept;
     if (slot === 0) return undefined;
@@ -94,7 +91,7 @@ export class Current<T = unknown> implements Listener {
   }
 
   /**
-   * Waits for the first value, and gives this object, whose value is then never undefined.
+   * Waits for the first value and resolves to this object, whose `value` is then never undefined.
    *
    * @throws (rejects) as `value`.
    */
@@ -106,7 +103,7 @@ export class Current<T = unknown> implements Listener {
     return this.#waits.until(look, undefined, nothing).then(() => this as ReadyCurrent<T>);
   }
 
-  /** @internal This thread's loop was woken. */
+  /** @internal */
   woken(): void {
     try {
       this.#renew();
@@ -115,14 +112,14 @@ export class Current<T = unknown> implements Listener {
     }
   }
 
-  /** @internal The store was closed or destroyed, or this thread can no longer be woken. */
+  /** @internal */
   over(): void {
     this.#forget();
     this.#keep(NONE, undefined);
     this.#versions.repeat();
   }
 
-  // Reads the newest version, unless it is known, and asks for a wake-up when there is another one.
+  // Reads the latest version if it is new, and requests a wake-up for the next one.
   #renew(): void {
     for (let ref = this.#versions.next(); ref !== undefined; ref = this.#versions.next()) {
       try {
@@ -131,9 +128,9 @@ export class Current<T = unknown> implements Listener {
         return;
       } catch (error) {
         ref[Symbol.dispose]();
-        // It was freed while it was read.
+        // The version was freed during the read.
         if (error instanceof FreedError || error instanceof ObjectLostError) continue;
-        // The next attempt may succeed.
+        // Other errors may be transient, so retry this version on the next read.
         if (!(error instanceof DecodeError)) this.#versions.repeat();
         else this.#keep(NONE, undefined);
         this.#error = error;

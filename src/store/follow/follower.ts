@@ -15,14 +15,14 @@ import type { WaitQueue } from "../wait/wait-queue.ts";
 import type { NameVersions } from "./name-versions.ts";
 
 /**
- * How a name is followed.
+ * Options for `store.follow`.
  *
  * @example `const options: FollowOptions = { whenUnbound: "end", signal: AbortSignal.timeout(1000) };`
  */
 export interface FollowOptions {
   /** Ends the loop when aborted. Default: none. */
   signal?: AbortSignal;
-  /** `"end"`: the loop ends when the name is bound to nothing. Default: `"wait"`, until it is bound again. */
+  /** What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound again. */
   whenUnbound?: "wait" | "end";
 }
 
@@ -34,8 +34,8 @@ const GONE = [FreedError, ObjectLostError];
 const nothing = () => undefined;
 
 /**
- * The newest values of a name, for `for await`. It ends with `return()` (at the end of the loop), with its signal, or with the store. It keeps
- * no value, and lets the process end while nobody waits for the next one.
+ * An async iterator over the latest values of a name. It ends on `return()` (leaving the loop), when its signal aborts,
+ * or when the store closes. It retains no value, and only keeps the process alive while `next` is pending.
  *
  * @example
  * ```ts
@@ -54,10 +54,10 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   readonly #endsUnbound: boolean;
   #found: ObjectRef | undefined;
   #ended = false;
-  /** Settles after all calls of `next` so far. It must not keep their values. */
+  /** Serializes calls to `next`. It must not retain their values. */
   #turn: Promise<void> = Promise.resolve();
 
-  /** @internal Made by `store.follow`. */
+  /** @internal */
   constructor(
     store: string,
     versions: NameVersions,
@@ -78,9 +78,9 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   }
 
   /**
-   * The newest value, when there is one that was not returned before.
+   * Waits for a version that has not been returned yet, and returns the latest one.
    *
-   * @throws (rejects) DecodeError, StoreFullError, LockTimeoutError: the next call continues.
+   * @throws (rejects) DecodeError, StoreFullError, LockTimeoutError; `next` can be called again afterwards.
    * @example
    * ```ts
    * store.put("first", { name: "greeting" });
@@ -94,7 +94,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   }
 
   /**
-   * Ends the loop. A second call does nothing.
+   * Ends the iteration. A second call is a no-op.
    *
    * @example
    * ```ts
@@ -123,7 +123,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
         if (this.#found !== undefined) return { done: false, value: (await this.#take(this.#found)) as T };
       } catch (error) {
         if (ENDS.some(type => error instanceof type)) this.#ended = true;
-        // It was replaced or freed while it was read.
+        // Keep going if the version was replaced or freed during the read.
         else if (!GONE.some(type => error instanceof type)) throw error;
       }
     }
@@ -142,7 +142,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     try {
       return await this.#read(ref, this.#waiting);
     } catch (error) {
-      // The next call may succeed.
+      // The error may be transient, so retry this version on the next call.
       if (!(error instanceof DecodeError)) this.#versions.repeat();
       throw error;
     } finally {

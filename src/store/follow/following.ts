@@ -10,20 +10,19 @@ import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions } from "./name-versions.ts";
 import { OldVersions } from "./old-versions.ts";
 
-/** The reads of a store that follow names. */
 export interface VersionReader {
   peek(ref: ObjectRef): unknown;
   get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
 }
 
-/** Follows the names of one store. */
+/** Implements `Store.follow` and `Store.current`. */
 export class Following {
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
   readonly #reader: VersionReader;
   readonly #old: OldVersions;
-  /** All parts of the program that read a name share its value. */
+  /** All readers of a name share one `Current`. */
   readonly #currents = new Map<string, WeakRef<Current>>();
 
   constructor(segment: Segment, refs: Refs, waits: WaitQueue, gc: GcTrigger, reader: VersionReader) {
@@ -34,7 +33,6 @@ export class Following {
     this.#reader = reader;
   }
 
-  /** See `Store.follow`. */
   follow(name: string, options: FollowOptions | undefined): Follower {
     this.#check();
     const versions = this.#versionsOf(name);
@@ -42,7 +40,6 @@ export class Following {
     return new Follower(this.#segment.name, versions, this.#waits, read, options);
   }
 
-  /** See `Store.current`. */
   current(name: string): Current {
     this.#check();
     const known = this.#currents.get(name)?.deref();

@@ -5,10 +5,10 @@ import type { OldVersions } from "./old-versions.ts";
 
 /** `plasmid_watch_rebound`: the name is bound to another object. */
 const REBOUND = 0;
-/** `plasmid_watch_rebound`: the name is bound to nothing. */
+/** `plasmid_watch_rebound`: the name is unbound. */
 const UNBOUND = 2;
 
-/** The versions of a name: the objects to which it is bound, one after another. It keeps none of them. */
+/** Tracks the successive objects bound to a name, without retaining them. */
 export class NameVersions {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -31,8 +31,7 @@ export class NameVersions {
   }
 
   /**
-   * A ref that keeps the newest version, if that was not returned before. Otherwise undefined: the store's loop is woken once when the name is
-   * bound to another object or to none.
+   * Returns a ref to the latest version if it is new. Otherwise requests a wake-up for when the binding changes.
    *
    * @throws if the store cannot be used.
    */
@@ -51,7 +50,7 @@ export class NameVersions {
     }
   }
 
-  /** Lets `next` return the last version again. */
+  /** Makes `next` return the last version again. */
   repeat(): void {
     this.#last = [0, 0, 0, 0];
   }

@@ -8,17 +8,17 @@ import type { GcTrigger } from "../wait/gc-trigger.ts";
 
 /** Smaller objects have no views. */
 const LARGE_BYTES = 32768;
-/** Old versions may take one of so many parts of the store before this thread collects them. */
+/** Old versions may occupy up to 1/N of the store before this thread collects garbage. */
 const PARTS = 8;
 
 /**
- * Releases the views of old versions. The garbage collector sees small objects, so they could fill the store, and the next put would have to wait
- * until all readers have collected.
+ * Triggers collections to release the views of old versions. They look small to the GC, so they could otherwise fill
+ * the store and make the next put wait for every reader to collect.
  */
 export class OldVersions {
   readonly #segment: Segment;
   readonly #gc: GcTrigger;
-  /** The versions since the last collection. */
+  /** Number of versions since the last collection. */
   #count = 0;
   #newest: ObjectRef | undefined;
 
@@ -27,7 +27,7 @@ export class OldVersions {
     this.#gc = gc;
   }
 
-  /** The program gets this version next, and does not need the one before it. */
+  /** Records that the application is about to receive `version`, which makes the previous one garbage. */
   replacedBy(version: ObjectRef): void {
     if (this.#newest === undefined) startTimeout(() => this.#collect(), OLD_VERSION_DELAY_MS).unref();
     this.#newest = version;
@@ -43,7 +43,7 @@ export class OldVersions {
       if (bytes >= LARGE_BYTES) this.#gc.collectBriefly();
       this.#count = 0;
     } catch {
-      // The store was closed or destroyed, or a stopped process has its lock. The next version comes here again.
+      // The store is closed, destroyed or locked by a stopped process. The next version triggers another try.
     }
   }
 }

@@ -5,7 +5,7 @@ import type { Segment } from "../../native/segment.ts";
 import { Items } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 
-/** An object as another node describes it. */
+/** The layout of an object, as sent by another node. */
 export interface ArrivingLayout {
   /** Bytes of the encoded value. */
   readonly inband: number;
@@ -17,7 +17,7 @@ export interface ArrivingLayout {
 
 const NOTHING = new Uint8Array(0);
 
-/** The draft of an object that another node made: its bytes are received in place. Each draft must be sealed or aborted. */
+/** A draft that receives another node's object in place. It must be sealed or aborted. */
 export class ArrivingObject {
   readonly #segment: Segment;
   readonly #items: Items;
@@ -26,7 +26,7 @@ export class ArrivingObject {
   /** Keeps the draft's memory mapped. */
   #memory: ArrayBuffer | undefined;
 
-  /** `words`: the ref of the promised object in this store. */
+  /** `words` is the slot and id of the promised object in this store. */
   constructor(segment: Segment, words: Uint32Array, layout: ArrivingLayout) {
     this.#segment = segment;
     this.#layout = layout;
@@ -38,7 +38,7 @@ export class ArrivingObject {
     items.words.set(words, Item.ref >> 2);
   }
 
-  /** Takes space for the object. Returns a code of the core. */
+  /** Allocates space for the object. Returns the core's result code. */
   create(): number {
     const segment = this.#segment;
     const code = segment.core.plasmid_create(segment.at, this.#items.words);
@@ -49,13 +49,13 @@ export class ArrivingObject {
     return code;
   }
 
-  /** Where the encoded value and the buffers belong, in this order. Those without bytes are left out. */
+  /** Returns the memory ranges for the encoded value and then each buffer, skipping empty ones. */
   destinations(): Destination[] {
     const { inband, buffers } = this.#layout;
     const { address } = this.#items.reserved;
     const found = [{ address, bytes: inband }];
     if (buffers.length > 0) {
-      // The core has written the table of the buffers behind the encoded value.
+      // The core has written the buffer table after the encoded value.
       const table = new Uint32Array(
         this.#segment.borrow(address + Math.ceil(inband / 8) * 8, buffers.length * Span.size),
       );
@@ -73,7 +73,7 @@ export class ArrivingObject {
     }
   }
 
-  /** Makes the object readable, and keeps nothing of it. After an error, the draft must be aborted. @throws the errors of `plasmid_seal` */
+  /** Seals the object without retaining it. If this throws, the draft must be aborted. */
   seal(): void {
     const { core, at } = this.#segment;
     const token = core.plasmid_seal(at, this.#token);
@@ -82,7 +82,7 @@ export class ArrivingObject {
     this.#release();
   }
 
-  /** Gives up. The object is still promised. */
+  /** Discards the draft. The object remains promised. */
   abort(): void {
     const { core, at } = this.#segment;
     core.plasmid_abort(at, this.#token);

@@ -3,12 +3,7 @@ import { Receive, type Transfer } from "../../native/receive.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 
-/**
- * Receives a payload on a thread of the core. Returns how many of its bytes are there and right; they are fewer than all if the other node
- * failed.
- *
- * @throws AbortedError
- */
+/** Receives a payload on a core thread. Returns the verified byte count, which is short if the peer failed. */
 export async function download(
   segment: Segment,
   waits: WaitQueue,
@@ -19,7 +14,7 @@ export async function download(
   let isBegun = false;
   let code: number | undefined;
   const look = () => {
-    // If too many transfers are under way, the core wakes this store when one has ended.
+    // If too many transfers are running, `begin` fails and the core wakes this store when one finishes.
     isBegun ||= receive.begin(transfer);
     if (isBegun) code = receive.poll();
     return code !== undefined;

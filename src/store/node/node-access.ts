@@ -16,24 +16,24 @@ import { SmallArrival } from "./small-arrival.ts";
 import { SpilledFile } from "./spilled-file.ts";
 import { upload } from "./upload.ts";
 
-/** Rows that one call of the core reads or writes. */
+/** Rows read or written per native call. */
 const ROWS = 1024;
 
 const ENDED_STATES = [ObjectState.indexOf("freed"), ObjectState.indexOf("gone")];
 
 const copyRange = Buffer.prototype.copy as (this: Uint8Array, ...range: [Uint8Array, number, number, number]) => number;
 
-/** An object that this store lacks, and that somebody wants. */
+/** A request for an object that this store does not have. */
 export interface FetchRequest {
   /** The ref in this store: slot and id. */
   readonly words: Uint32Array;
-  /** The home's slot, the id, and the home's number, as nodes exchange them. */
+  /** The ref in wire form: the slot on its home node, the id, and the home node's number. */
   readonly remote: Uint32Array;
-  /** 2: somebody waits for it. 1: it may be needed later. */
+  /** 2 if a reader is waiting for the object, 1 for a prefetch. */
   readonly priority: number;
 }
 
-/** The calls of a Store that only the server of a cluster's node makes. */
+/** Store operations used only by the server of a cluster node. */
 export class NodeAccess {
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
@@ -62,18 +62,18 @@ export class NodeAccess {
     this.#change(ServerChange.JOIN);
   }
 
-  /** Nobody fetches objects for the store any more. */
+  /** Leaves the cluster, so that objects are no longer fetched for this store. */
   leave(): void {
     this.#change(ServerChange.LEAVE);
   }
 
-  /** A ref that keeps nothing. `words`: slot and id, signed or not. */
+  /** Returns a ref without a handle. `words` holds the slot and id, signed or unsigned. */
   refOf(words: ArrayLike<number>, at = 0): ObjectRef {
     const [slot, a, b, c, d] = [words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!];
     return new ObjectRef(slot | 0, a | 0, b | 0, c | 0, d | 0, null, this.#home);
   }
 
-  /** Waits for requests, and takes them. */
+  /** Waits for fetch requests and dequeues them. */
   async requests(signal: AbortSignal): Promise<FetchRequest[]> {
     const { core, at } = this.#segment;
     const rows = this.#requested;
@@ -92,16 +92,15 @@ export class NodeAccess {
     });
   }
 
-  /** Asks for an object before anybody reads it. */
   prefetch({ slot, a, b, c, d }: ObjectRef): void {
     const { core, at } = this.#segment;
     this.#segment.check(core.plasmid_request(at, slot, a, b, c, d, 1));
   }
 
   /**
-   * Takes a handle on each object of `remotes` (seven words each), which becomes a promised one if it is not here. `use` gets their refs in
-   * this store, and the handles end when it is done. Objects that have ended are replaced by others that end then, because a new container
-   * cannot have them.
+   * Holds a handle on each object in `remotes` (seven words each) while `use` runs with their local refs. Missing
+   * objects become promised. A new container cannot reference freed or lost objects, so those are replaced by
+   * placeholders that fail in the same way afterwards.
    */
   async holding<R>(remotes: Uint32Array, use: (refs: ObjectRef[]) => Promise<R>): Promise<R> {
     const { core, at } = this.#segment;
@@ -134,21 +133,20 @@ export class NodeAccess {
     }
   }
 
-  /** Copies a small object of this store that has neither buffers nor refs to `to`, from `offset` on. Returns its length; -1 for any other. */
+  /** Copies a small object without buffers or refs into `to`. Returns its length, or -1 for any other object. */
   copy(refs: ArrayLike<number>, at: number, to: Uint8Array, offset: number): number {
     const { core, at: store, counts, data } = this.#segment;
     const bytes = core.plasmid_peek(store, refs[at]!, refs[at + 1]!, refs[at + 2]!, refs[at + 3]!, refs[at + 4]!);
     if (bytes < 0 || counts[Exchange.buffers >> 2] !== 0 || bytes > to.length - offset) return -1;
-    // A view on the bytes would take as long as the copy.
+    // Avoids `subarray`, which would cost as much as the copy.
     return copyRange.call(data, to, offset, 0, bytes);
   }
 
-  /** See `SpilledFile.open`. */
   openSpilled(ref: ObjectRef): Promise<SpilledFile | undefined> {
     return SpilledFile.open(this.#segment, ref);
   }
 
-  /** The refs of an object of this store, as other nodes know them: seven words each. */
+  /** Converts local refs to wire form, seven words each. */
   remoteWords(references: readonly ObjectRef[]): Uint32Array {
     const { core, at } = this.#segment;
     const words = new Uint32Array(references.length * 7);
@@ -169,12 +167,12 @@ export class NodeAccess {
     return words;
   }
 
-  /** Makes promised objects without buffers and refs: see `SmallArrival.make`. */
+  /** See `SmallArrival.fulfil`. */
   fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
     return this.#small.make(refs, lengths, payload);
   }
 
-  /** Makes the draft of a promised object. It waits for space. @throws StoreFullError, FreedError, ObjectLostError */
+  /** Creates the draft of a promised object, waiting for space. @throws StoreFullError, FreedError, ObjectLostError */
   async receive(words: Uint32Array, layout: ArrivingLayout, options: WaitOptions): Promise<ArrivingObject> {
     const object = new ArrivingObject(this.#segment, words, layout);
     const attempt = () => object.create();
@@ -187,42 +185,42 @@ export class NodeAccess {
     return object;
   }
 
-  /** Receives a payload in place. Returns how many of its bytes are there and right. @throws AbortedError */
+  /** Receives a payload in place. Returns the number of bytes received and verified. @throws AbortedError */
   download(transfer: Transfer & { readonly offset: number }, signal: AbortSignal): Promise<number> {
     return download(this.#segment, this.#waits, transfer, signal);
   }
 
   /**
-   * Sends a payload on a connection of this process, except for the last checksum. False: the caller must send all of it. `progress` gets the
-   * bytes since its last call.
+   * Sends a payload, except for its last checksum, on one of this process's connections. Returns false if the caller
+   * must send all of it instead. `progress` receives the bytes sent since its last call.
    *
-   * @throws AbortedError; NodeUnavailableError, if the other node takes nothing more
+   * @throws AbortedError; NodeUnavailableError if the peer stops reading.
    */
   upload(transfer: Upload, signal: AbortSignal, progress: (bytes: number) => void): Promise<boolean> {
     return upload(this.#segment, this.#waits, transfer, signal, progress);
   }
 
-  /** A view on the memory of a draft, which the caller keeps. */
+  /** Returns a view on a draft's memory. The caller must keep the draft alive. */
   memory({ address, bytes }: Destination): Uint8Array {
     return new Uint8Array(this.#segment.borrow(address, bytes));
   }
 
-  /** The checksum of a chunk that goes to another node. */
+  /** Computes the checksum of a chunk for transfer to another node. */
   checksum(chunk: Uint8Array): Uint8Array {
     const sum = new Uint8Array(8);
     this.#segment.check(this.#segment.core.plasmid_checksum(chunk, chunk.length, sum));
     return sum;
   }
 
-  /** Ends a request without its object. FREED and LOST are final; other codes are for the present waiters. */
+  /** Fails a fetch request. FREED and LOST are permanent; other codes only reach the current waiters. */
   fail(words: ArrayLike<number>, code: number): void {
     const { core, at } = this.#segment;
     core.plasmid_fail(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, code);
   }
 
   /**
-   * Gives a promised object that is not there yet another home, and its waiters fetch it from there. Without a home, this process is to make
-   * it. Returns false if nobody needs it any more, or it is here.
+   * Changes the node from which a promised object is fetched. Without `home`, this process must create the object.
+   * Returns false if it is no longer needed or already here.
    */
   redirect(words: ArrayLike<number>, home?: Origin): boolean {
     const { core, at } = this.#segment;
@@ -231,18 +229,18 @@ export class NodeAccess {
     return core.plasmid_redirect(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, row) === 0;
   }
 
-  /** A number that changes when an object of another node gets an entry here, or loses it. */
+  /** A counter that changes whenever an entry for a remote object is added or removed. */
   get remoteChanges(): number {
     return this.#segment.core.plasmid_remote_changes(this.#segment.at);
   }
 
-  /** The living entries for objects of other nodes, read in steps: seven words each, and whether something here keeps it. */
+  /** Yields batches of live remote objects: their refs (seven words each), and whether each is retained locally. */
   *remotes(): Generator<{ refs: Uint32Array; kept: readonly boolean[] }, void> {
     for (const { rows, count } of this.#remoteRows()) {
       const refs = new Uint32Array(count * 7);
       const kept: boolean[] = [];
       for (let i = 0; i < count; i++) {
-        // An ended object has an entry as long as somebody has a ref.
+        // A freed or lost object keeps its entry while refs to it exist.
         if (ENDED_STATES.includes(rows.field(i, "state"))) continue;
         rows.get(i, refs, kept.length * 7);
         kept.push(rows.field(i, "kept") !== 0);
@@ -251,7 +249,7 @@ export class NodeAccess {
     }
   }
 
-  /** The objects of other nodes whose bytes are here. */
+  /** Yields the remote objects that have a local copy. */
   *copies(): Generator<{ words: Uint32Array; bytes: number }, void> {
     for (const { rows, count } of this.#remoteRows()) {
       for (let i = 0; i < count; i++) {
@@ -262,7 +260,7 @@ export class NodeAccess {
     }
   }
 
-  /** The states of objects by five words each: 0, or a code such as FREED. */
+  /** Returns the state of each ref (five words each): 0, or a code such as FREED. */
   states(refs: Int32Array): Int32Array {
     const { core, at } = this.#segment;
     const count = refs.length / 5;
@@ -271,7 +269,7 @@ export class NodeAccess {
     return states;
   }
 
-  /** Whether an object is not there yet. `words`: slot and id. A destroyed store has none. */
+  /** Whether the object with this slot and id is still pending. Always false in a destroyed store. */
   isPromised(words: ArrayLike<number>): boolean {
     const { core, at } = this.#segment;
     const state = new Int32Array(1);
@@ -298,39 +296,38 @@ export class NodeAccess {
     this.#reclaimer.collectAll();
   }
 
-  /** Takes a handle that no ref has. Returns its token, or a negative code. */
+  /** Takes a handle without attaching it to a ref. Returns its token, or a negative code. */
   retain({ slot, a, b, c, d }: ObjectRef): number {
     const { core, at } = this.#segment;
     return core.plasmid_retain(at, slot, a, b, c, d);
   }
 
-  /** Ends a handle of `retain`. */
+  /** Releases a handle from `retain`. */
   release(token: number): void {
     const { core, at } = this.#segment;
     core.plasmid_forget(at, token);
   }
 
-  /** The ref of a handle of `retain`. `words`: slot and id. */
+  /** Wraps a handle from `retain` in a ref. `words` holds the slot and id. */
   adopt(token: number, words: ArrayLike<number>, at: number): ObjectRef {
     const ref = this.refOf(words, at);
     ref.handle = this.#segment.handle(token);
     return ref;
   }
 
-  /** Ends a pin. */
   unpin(words: ArrayLike<number>, [pin, first, second]: readonly [number, number, number]): void {
     const { core, at } = this.#segment;
     const token = core.plasmid_adopt(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, pin, first, second);
     if (token > 0) core.plasmid_forget(at, token);
   }
 
-  /** Frees an object here. */
+  /** Frees the local copy of an object. */
   free(words: ArrayLike<number>): void {
     const { core, at } = this.#segment;
     core.plasmid_free(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
   }
 
-  // The core's rows of objects with a home elsewhere. The next step writes over them.
+  // Yields the core's rows for remote objects. Each batch overwrites the previous one.
   *#remoteRows(): Generator<{ rows: RemoteRows; count: number }, void> {
     const { core, at } = this.#segment;
     const rows = new RemoteRows(ROWS);
@@ -341,7 +338,7 @@ export class NodeAccess {
     } while (next[0] !== 0);
   }
 
-  // Promises an object that nobody has made.
+  // Promises a placeholder object with a random id.
   #promiseOther(): RemoteRows {
     const { core, at } = this.#segment;
     const rows = new RemoteRows(1);

@@ -3,7 +3,7 @@ import { Code, ItemFlag } from "../../native/code.ts";
 import { Item, setU64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 
-/** Makes promised objects that are nothing but an encoded value. The core copies it, so that no view on the store is needed. */
+/** Fulfils promised objects that have no buffers or refs. The core copies the bytes, so no view is needed. */
 export class SmallArrival {
   readonly #segment: Segment;
   readonly #item = new Uint32Array(Item.size / 4);
@@ -13,8 +13,8 @@ export class SmallArrival {
   }
 
   /**
-   * `refs`: five words for each promised object. Their bytes follow each other in `payload`; a negative length skips its object. Returns a code
-   * for each: 0, or why it is still promised or has ended.
+   * `refs` has five words per object, and `payload` their concatenated bytes; a negative length skips an object.
+   * Returns a code for each: 0, or the reason why it was not stored.
    */
   make(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
     const { core, at } = this.#segment;
@@ -28,7 +28,7 @@ export class SmallArrival {
     return codes;
   }
 
-  // The core copies larger objects without its lock.
+  // Larger objects go through a draft, so that the core copies them without holding its lock.
   #makeByDraft(words: Uint32Array, payload: Uint8Array): number {
     const { core, at } = this.#segment;
     const item = this.#item;

@@ -3,28 +3,28 @@ import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
 
-/** The core copies the refs under its lock. An object with more must be restored. */
+/** The core copies the refs under its lock, so an object with more than this is restored instead. */
 const MOST_REFS = 4096;
 
-/** An object with more buffers must be restored, because each one takes a call of the system. */
+/** Each buffer costs a system call, so an object with more than this is restored instead. */
 const MOST_BUFFERS = 4096;
 
 const refWords = new Int32Array((MOST_REFS * Ref.size) / 4);
 
-/** Bytes of the payload in the file. */
+/** A byte range of the payload. */
 interface Part {
   readonly at: number;
   readonly bytes: number;
 }
 
-/** A spilled object that is read from its file, so that it takes no space in the store. It stays readable until `close`, even if it moves. */
+/** Reads a spilled object from its file, using no store memory. Stays readable until `close`, even if it moves. */
 export class SpilledFile {
   readonly #segment: Segment;
   readonly #place: Uint32Array;
   readonly #file: FileHandle;
   /** The encoded value, and then the buffers. */
   readonly #parts: Part[];
-  /** The refs that the value contains. They keep nothing. */
+  /** The refs in the value, without handles. */
   readonly references: readonly ObjectRef[];
 
   private constructor(segment: Segment, place: Uint32Array, file: FileHandle, references: readonly ObjectRef[]) {
@@ -35,7 +35,7 @@ export class SpilledFile {
     this.references = references;
   }
 
-  /** Undefined if the object is not on disk, or cannot be read like this. A restore then says why, if there is a fault. */
+  /** Returns undefined if the object is not on disk or cannot be read directly. A restore then reports any error. */
   static async open(segment: Segment, { slot, a, b, c, d }: ObjectRef): Promise<SpilledFile | undefined> {
     const place = new Uint32Array(DiskPlace.size / 4);
     const isThere = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MOST_REFS) === 1;
@@ -56,17 +56,17 @@ export class SpilledFile {
     }
   }
 
-  /** The offset and the path. A compaction changes them. */
+  /** The object's file offset and path, which change on compaction. */
   get place(): string {
     return `${u64(this.#place, DiskPlace.offset)} ${pathOf(this.#place)}`;
   }
 
-  /** The bytes of the encoded value, and then of each buffer. */
+  /** The length of the encoded value, then of each buffer. */
   get lengths(): number[] {
     return this.#parts.map(({ bytes }) => bytes);
   }
 
-  /** Reads the whole payload. Nothing else of this object may be believed before this is true. */
+  /** Verifies the payload's checksum. Don't trust any other data of this object until this returns true. */
   async isIntact(): Promise<boolean> {
     const place = this.#place.slice();
     const total = u64(place, DiskPlace.bytes);
@@ -84,7 +84,7 @@ export class SpilledFile {
     return isWhole;
   }
 
-  /** The encoded value and the buffers as one sequence of bytes, from `from` on, in chunks. @throws if the file cannot be read */
+  /** Streams the encoded value and the buffers, starting at byte `from`. @throws if the file cannot be read */
   async *chunks(from: number): AsyncGenerator<Uint8Array, void> {
     let left = this.#parts.reduce((sum, { bytes }) => sum + bytes, -from);
     let part = 0;
@@ -107,7 +107,7 @@ export class SpilledFile {
     return this.#file.close();
   }
 
-  // The table of the buffers follows the encoded value.
+  // The buffer table follows the encoded value.
   async #readTable(): Promise<void> {
     const table = new Uint32Array((this.#place[DiskPlace.buffers >> 2]! * Span.size) / 4);
     await this.#read(new Uint8Array(table.buffer), Math.ceil(this.#parts[0]!.bytes / 8) * 8);

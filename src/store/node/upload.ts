@@ -4,7 +4,7 @@ import { Send, type Upload } from "../../native/send.ts";
 import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 
-/** Sends a payload on a thread of the core: see `NodeAccess.upload`. */
+/** Sends a payload on a core thread; see `NodeAccess.upload`. */
 export async function upload(
   segment: Segment,
   waits: WaitQueue,

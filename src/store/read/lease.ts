@@ -6,11 +6,11 @@ import type { ValueWithBuffers } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 
 /**
- * An object's value with views that end with the lease: at the end of the block (`using`), or with `release`. They are then detached, so that
- * stale use fails instead of reading other bytes. No other get shares the views of a lease.
+ * An object's value, with views that are detached on `release` or at the end of a `using` block. Use after release
+ * therefore fails instead of reading unrelated bytes. A lease never shares its views with other reads.
  *
- * Native code (sharp, a function called through bun:ffi) may still read a view that is detached. So the bytes stay in place until the
- * garbage collector finds that nobody has the view any more. `use` gives them back at once.
+ * Native code (sharp, bun:ffi) may still be reading a detached view, so its memory is only reused after the view is
+ * garbage collected. `use` frees the memory immediately.
  *
  * @example
  * ```ts
@@ -24,14 +24,14 @@ export class Lease<T = unknown> implements Disposable {
   #buffers: readonly ArrayBuffer[];
   readonly #contexts: readonly number[];
   #ended = false;
-  /** Calls of `use` whose work is not done. */
+  /** Number of `use` calls in progress. */
   #uses = 0;
-  /** The program has the views outside of `use`, so nothing tells when its work on them ends. */
+  /** The views were exposed outside of `use`, so native code may still be using them after release. */
   #escaped = false;
 
   readonly #references: readonly ObjectRef[];
 
-  /** @internal Made by `store.lease`. */
+  /** @internal */
   constructor(segment: Segment, { value, buffers, contexts, references }: ValueWithBuffers) {
     this.#segment = segment;
     this.#value = value as T;
@@ -40,29 +40,25 @@ export class Lease<T = unknown> implements Disposable {
     this.#references = references;
   }
 
-  /**
-   * The value, until the lease ends.
-   *
-   * @throws InvalidArgumentError afterwards.
-   */
+  /** The leased value. @throws InvalidArgumentError after the lease is released. */
   get value(): T {
     this.#check();
     this.#escaped = true;
     return this.#value as T;
   }
 
-  /** True once the lease has ended. */
+  /** Whether the lease has been released. */
   get released(): boolean {
     return this.#ended;
   }
 
   /**
-   * Calls `work` with the value, and ends the lease when `work` returns or the promise that it returns is fulfilled. The space is free for
-   * other objects at once, so all work on the views must be done by then, that of native code included. Where the caller can't say so, the
-   * bytes stay until the views are collected: when `work` fails, or the views were also had by `value`. If the lease ends otherwise
-   * meanwhile, its views stay good until `work` is done.
+   * Calls `work` with the value, and releases the lease when `work` returns or its promise resolves. The memory can be
+   * reused immediately, so all access to the views, including by native code, must be finished by then. If `work` fails
+   * or `value` was also read, the memory is held until the views are collected. If the lease is released during `work`,
+   * the views remain valid until `work` is done.
    *
-   * @throws InvalidArgumentError if the lease has ended; what `work` throws.
+   * @throws InvalidArgumentError if the lease was released; any error from `work`.
    * @example `const sum = store.lease(ref).use(({ rows }) => rows.reduce((a, b) => a + b, 0));`
    */
   use<R>(work: (value: T) => PromiseLike<R>): Promise<R>;
@@ -97,8 +93,8 @@ export class Lease<T = unknown> implements Disposable {
   }
 
   /**
-   * Ends the lease; again is no error. A view with input or output in flight can't be detached: it stays good, and keeps the
-   * object, until it is collected.
+   * Releases the lease; releasing twice is a no-op. A view with I/O in flight can't be detached: it remains valid and
+   * retains the object until it is collected.
    *
    * @example
    * ```ts
@@ -112,19 +108,16 @@ export class Lease<T = unknown> implements Disposable {
     if (this.#uses === 0) this.#detach();
   }
 
-  /**
-   * @internal As `release`, for a caller whose work on the value is done, that of native code included. The space is free at once, and the refs
-   * in the value keep nothing.
-   */
+  /** @internal Like `release`, but frees the memory and the value's refs now. All access to them must be over. */
   finish(): void {
     this.#escaped = false;
-    // The buffers of a small object are copies, which keep no space.
+    // A small object's buffers are copies, so they hold no store memory.
     if (this.#contexts.every(context => context === 0)) this.#buffers = [];
     this.release();
     endLeases(this.#segment, [], this.#references);
   }
 
-  /** @internal The buffers that end with the lease. The value's other buffers are copies that the decoder has made. */
+  /** @internal The buffers that are detached on release. The value's other buffers are copies made by the decoder. */
   get buffers(): readonly ArrayBuffer[] {
     return this.#buffers;
   }
@@ -156,7 +149,7 @@ export class Lease<T = unknown> implements Disposable {
     }
     this.#buffers = [];
     this.#value = undefined;
-    // A later call, or the notifier thread, repeats a failed release.
+    // If the drain fails, a later call or the notifier thread retries it.
     if (given) segment.core.plasmid_drain(segment.at);
   }
 }

@@ -15,33 +15,33 @@ import { ALL_GROUPS, type Interest, type WaitQueue } from "../wait/wait-queue.ts
 import { type Absent, type Found, ReadMode, type Resolver, type Spilled } from "./resolver.ts";
 import { Restore } from "./restore.ts";
 
-/** In so many turns of the event loop a get looks for space before it fails. */
+/** Number of event loop iterations for which a get retries in a full store before it fails. */
 const FULL_TURNS = 5;
 
-/** A get of a longer list waits for its refs and spilled objects in order: otherwise each wake-up would cost a look at all of them. */
+/** Maximum targets of a list watched at once, because each wake-up checks them all. The rest are read in order. */
 const MOST_WATCHED = 1024;
 
 const NO_CODES = new Int32Array();
 
-/** One target that a get waits for. */
+/** One target that a get is waiting for. */
 interface PendingRead {
-  /** The group of its name or id; 0: not known yet. */
+  /** The wake-up group of the target's name or id; 0 until computed. */
   group: number;
   readonly target: Target;
-  /** Its place in the list of values. */
+  /** Position in the result array. */
   readonly index: number;
   readonly restore: Restore;
   /** The object that `restore` reads. */
   spilled: ObjectRef | undefined;
-  /** `#completed` when the store had no space for the object; -1 before. */
+  /** The value of `#completed` when the object last failed to fit in the store; initially -1. */
   completedWhenFull: number;
-  /** Turns of the event loop that found no space for it. */
+  /** Number of event loop iterations in which the object did not fit. */
   fullTurns: number;
-  /** It got its value before its turn. */
+  /** Whether `#readAhead` has already read the value. */
   isDone: boolean;
 }
 
-/** Reads that wait for their targets: on the event loop, or by blocking this thread. */
+/** Reads that wait for their targets, either asynchronously or by blocking this thread. */
 export class PendingReads {
   readonly #segment: Segment;
   readonly #resolver: Resolver;
@@ -49,7 +49,7 @@ export class PendingReads {
   readonly #waits: WaitQueue;
   readonly #gc: GcTrigger;
   #retriesInNextTurn = false;
-  /** How many pending reads have got their values. */
+  /** Number of pending reads that have completed. */
   #completed = 0;
 
   constructor(segment: Segment, resolver: Resolver, readiness: Readiness, waits: WaitQueue, gc: GcTrigger) {
@@ -60,7 +60,7 @@ export class PendingReads {
     this.#gc = gc;
   }
 
-  /** The value of a target that was not in memory a moment ago. */
+  /** Waits for a target that the fast path did not find in memory. */
   async get(target: Target, options: WaitOptions | undefined): Promise<unknown> {
     const values: unknown[] = [];
     const read = this.#pendingRead(target, 0);
@@ -78,7 +78,7 @@ export class PendingReads {
     return values[0];
   }
 
-  /** The values of a list. Those that are there take as few calls of the core as possible. */
+  /** Reads a list of targets. Those already available are read in as few native calls as possible. */
   async getMany(targets: readonly Target[], options: WaitOptions | undefined): Promise<unknown[]> {
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.IN_MEMORY);
     const pending = absent.map(i => this.#pendingRead(targets[i]!, i));
@@ -86,14 +86,12 @@ export class PendingReads {
     return values;
   }
 
-  /** Blocks until the target is there. */
   getSync(target: Target, options: { timeoutMs?: number } | undefined): unknown {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
     return "absent" in found ? this.#block(targetOf(target), deadline) : found.value;
   }
 
-  /** Blocks until all targets of a list are there. */
   getSyncMany(targets: readonly Target[], options: { timeoutMs?: number } | undefined): unknown[] {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.BLOCKING);
@@ -101,7 +99,6 @@ export class PendingReads {
     return values;
   }
 
-  /** See `Store.wait`. */
   async wait<R extends Target>(
     list: readonly R[],
     options: (WaitOptions & { count?: number }) | undefined,
@@ -110,7 +107,7 @@ export class PendingReads {
       const what = `the targets are ${shown(list)}`;
       throw new InvalidArgumentError(what, { store: this.#segment.name }, "give an array of refs and names");
     }
-    // The program may change its list while it waits.
+    // Copy the list, because the caller may modify it during the wait.
     const targets: readonly R[] = list.slice();
     const count = options?.count ?? targets.length;
     if (!isIntegerIn(count, 0, targets.length)) {
@@ -120,7 +117,7 @@ export class PendingReads {
     }
     const timeoutMs = timeoutOf(options);
     checkSignal(options, this.#segment.name);
-    // The text of a ref is watched as that ref, but the program gets its own targets back.
+    // Ref strings are watched as refs, but the result contains the caller's original targets.
     const given: readonly Target[] = targets;
     const watched = areRefs(given) ? given : targets.map(target => targetOf(target));
     let pending = this.#readiness.pendingOf(watched);
@@ -136,7 +133,7 @@ export class PendingReads {
       () => undefined,
       () => pending.length,
     );
-    // An object that was seen to be ready counts, though it may be evicted by now.
+    // An object that was ready at some point counts as ready, even if it has since been evicted.
     pending = this.#readiness.pendingOf(pending);
     return splitAt(targets, watched, pending);
   }
@@ -154,15 +151,15 @@ export class PendingReads {
     };
   }
 
-  // Resolves when all reads have put their values into `values`.
+  // Resolves once every read has stored its value in `values`.
   async #complete(reads: PendingRead[], values: unknown[], options: WaitOptions | undefined): Promise<void> {
     let next = 0;
     let pending: PendingRead[] = [];
-    // A ref keeps its object until its turn, but a name does not.
+    // Names beyond the watch window are read early: unlike a ref, a name does not retain its object.
     const namesAhead = new Set(reads.filter(({ target }, i) => i >= MOST_WATCHED && typeof target === "string"));
     const interest: Interest = { groups: ALL_GROUPS };
     const look = () => {
-      // One call of the core finds the reads that can go on.
+      // One native call finds the reads that can make progress.
       const codes = pending.length > 0 ? this.#readiness.watchMany(pending.map(({ target }) => target)) : NO_CODES;
       pending = pending.filter(
         (read, i) => (codes[i] === 1 && !read.restore.isUnderWay) || !this.#attempt(read, values),
@@ -189,7 +186,7 @@ export class PendingReads {
     }
   }
 
-  // Reads a name before its turn. False: it is not bound, and this thread is woken when it is. A spilled object waits for its turn.
+  // Reads a name early, unless its object is spilled. Returns false and requests a wake-up if the name is unbound.
   #readAhead(read: PendingRead, values: unknown[]): boolean {
     if (!this.#readiness.watch(read.target)) return false;
     const found = this.#resolver.resolve(read.target, ReadMode.IN_MEMORY);
@@ -198,7 +195,7 @@ export class PendingReads {
     return true;
   }
 
-  // A program may have thousands of pending gets. A change of one name concerns only a few of them.
+  // With thousands of pending gets, groups let a change to one name wake only a few of them.
   #groupsOf(pending: readonly PendingRead[]): number {
     const [read] = pending;
     if (pending.length !== 1 || read!.restore.isUnderWay) return ALL_GROUPS;
@@ -206,25 +203,25 @@ export class PendingReads {
     return read!.group;
   }
 
-  // Tries to read the value. False: this thread is woken when another attempt may succeed.
+  // Tries to read the value. On false, a wake-up has been requested for when a retry may succeed.
   #attempt(read: PendingRead, values: unknown[]): boolean {
     const { target, restore } = read;
     // Poll first, because only the restore knows why an object could not be read.
     let code = restore.isUnderWay ? restore.poll() : 0;
     while (code !== undefined) {
-      // The name may have a new value by now.
+      // The name may have been rebound in the meantime.
       if (code === Code.LOST && read.spilled !== undefined && this.#resolver.isRebound(target, read.spilled)) code = 0;
       const isFull = SpaceReclaimer.isOutOfSpace(code) || code === Code.NO_VIEW;
       if (code < 0 && !isFull && code !== Code.FREED && code !== Code.NOT_SEALED) {
         throw this.#segment.failure(code, targetText(target), true);
       }
-      // Other reads have completed since. The program may drop their values in the next turn, and has not even seen them yet.
+      // Other reads have completed since the last try. Yield, so that the caller can consume and drop their values.
       if (isFull && read.completedWhenFull !== this.#completed) return this.#retryInNextTurn(read);
       let found: Found | Absent | Spilled;
       try {
         found = this.#resolver.resolve(target, isFull ? ReadMode.BLOCKING : ReadMode.NON_BLOCKING);
       } catch (error) {
-        // The stack of this turn may still refer to values that nobody needs any more.
+        // The current stack may still reference dead values, so retry from a fresh one.
         if (!isFull || !(error instanceof StoreFullError) || ++read.fullTurns === FULL_TURNS) throw error;
         return this.#retryInNextTurn(read);
       }
@@ -232,7 +229,7 @@ export class PendingReads {
         read.spilled = found.ref;
         code = restore.begin(found.ref);
       } else if ("absent" in found) {
-        // An object that was sealed since the read is read again.
+        // If the object was sealed since the read, loop and read it again.
         if (!this.#readiness.watch(target)) return false;
         code = 0;
       } else {
@@ -257,7 +254,7 @@ export class PendingReads {
     this.#waits.look();
   }
 
-  // Answers requests for a collection meanwhile: another process may need the space for the very object that this one waits for.
+  // Serves GC requests while blocking: another process may need space for the very object that is awaited here.
   #block(target: Target, deadline: number): unknown {
     if (isInProcess()) throw this.#unreachable(target);
     try {
@@ -273,7 +270,7 @@ export class PendingReads {
     }
   }
 
-  // A store within one process has no other thread.
+  // An in-process store has no other thread that could put the object.
   #unreachable(target: Target): TimedOutError {
     const what = "it is not there, and nobody can put it while getSync blocks the only thread that has this store";
     const context = { store: this.#segment.name, object: targetText(target) };
@@ -285,7 +282,7 @@ export class PendingReads {
   }
 }
 
-/** Splits targets into those that are ready and the others. `pending` has some of `watched`, in the same order. */
+/** Splits targets into ready and pending. `pending` must be a subsequence of `watched`. */
 function splitAt<R>(
   targets: readonly R[],
   watched: readonly Target[],

@@ -12,27 +12,26 @@ import { type Target, targetFailure, targetOf } from "../target.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
-/** What `resolve` does with an object that is not in memory. From LEASE on, no other get shares the buffers. */
+/** How `resolve` handles an object that is not in memory. Modes from LEASE up never share buffers with other reads. */
 export const ReadMode = {
-  /** Restores a spilled object, and blocks this thread meanwhile. */
+  /** Restores a spilled object synchronously. */
   BLOCKING: 0,
-  /** Gives `{ spilled, ref }` for a spilled object. */
+  /** Returns `{ spilled, ref }` for a spilled object. */
   NON_BLOCKING: 1,
-  /** Gives `{ absent }` for a spilled object too. */
+  /** Returns `{ absent }` for a spilled object. */
   IN_MEMORY: 2,
-  /** As BLOCKING. The value is a `ValueWithBuffers`, and no other get shares the buffers. An absent object is an error. */
+  /** Like BLOCKING, but returns a `ValueWithBuffers` and throws if the object is absent. */
   LEASE: 3,
-  /** As BLOCKING, but the buffers are copies, which keep no space of the store. */
+  /** Like BLOCKING, but copies the buffers, so that they hold no store memory. */
   COPY: 4,
 } as const;
 export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
 
-/** The value of a target. */
 export interface Found {
   readonly value: unknown;
 }
 
-/** The object is not sealed yet, or the name is bound to nothing. */
+/** The object is not sealed yet, or the name is unbound. */
 export interface Absent {
   readonly absent: true;
   readonly value?: undefined;
@@ -45,16 +44,16 @@ export interface Spilled {
   readonly value?: undefined;
 }
 
-/** One object for all, so that a miss allocates nothing. */
+/** Shared, so that a miss allocates nothing. */
 const ABSENT: Absent = Object.freeze({ absent: true });
 
 /**
- * Finds the values of targets. Every read of the store goes through `resolve`:
+ * Resolves targets to values. Every read goes through `resolve`:
  *
- * 1. The core copies a small object to the exchange, and it is decoded there.
- * 2. A large one, or one that contains refs, is decoded over the buffers of an earlier get if somebody still uses them.
+ * 1. A small object is copied to the exchange buffer and decoded there.
+ * 2. A large object, or one that contains refs, reuses the buffers of an earlier read if they are still alive.
  * 3. Otherwise it is leased: its buffers become ArrayBuffers over the mapping.
- * 4. A spilled object is read back first. If the store has no space for it, or the process none for a view, it is copied to private memory.
+ * 4. A spilled object is restored first. If the store is full or no view can be mapped, it is copied to private memory.
  */
 export class Resolver {
   readonly #segment: Segment;
@@ -88,11 +87,7 @@ export class Resolver {
     this.#gc = gc;
   }
 
-  /**
-   * Finds the value of a target.
-   *
-   * @throws FreedError, ObjectLostError, DecodeError; in the mode LEASE also ObjectNotFoundError and NotSealedError.
-   */
+  /** @throws FreedError, ObjectLostError, DecodeError; in LEASE mode also ObjectNotFoundError and NotSealedError. */
   resolve(target: Target, mode: typeof ReadMode.LEASE): ValueWithBuffers;
   resolve(target: Target, mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY): Found | Absent;
   resolve(target: Target, mode: ReadMode): Found | Absent | Spilled;
@@ -104,14 +99,14 @@ export class Resolver {
       : this.#resolveElse(code, target, mode);
   }
 
-  /** As `resolve` in the mode BLOCKING, but gives the value itself. For a small object, that takes 3% fewer instructions. */
+  /** Like `resolve` in BLOCKING mode, but returns the bare value, which saves 3% of instructions on small objects. */
   peek(target: Target): unknown {
     if (this.#codec.busy) return this.#resolveReentrant(target, ReadMode.BLOCKING).value;
     const code = this.#copyOut(target);
     return code >= 0 ? this.#codec.peeked(code) : this.#resolveElse(code, target, ReadMode.BLOCKING).value;
   }
 
-  /** Lets the core copy a small object to the exchange. Returns its size, or a negative `Code`; BAD_NAME for the text of a ref. */
+  /** Copies a small object to the exchange buffer. Returns its size or a negative `Code` (BAD_NAME for ref strings). */
   #copyOut(target: Target): number {
     if (typeof target === "string") {
       if (isRefText(target)) return Code.BAD_NAME;
@@ -121,7 +116,7 @@ export class Resolver {
     return this.#core.plasmid_peek(this.#at, target.slot, target.a, target.b, target.c, target.d);
   }
 
-  // The object is not small. `peeked`: what the core said.
+  // Handles leases and everything but small objects. `peeked` is the result of `#copyOut`.
   #resolveElse(peeked: number, target: Target, mode: ReadMode): Found | Absent | Spilled {
     if (typeof target === "string") {
       return peeked === Code.BAD_NAME
@@ -135,7 +130,7 @@ export class Resolver {
     return this.#resolveInPlace(peeked, target, target, mode);
   }
 
-  /** Resolves a list in as few calls of the core as possible. `absent` has the positions of the targets without a value. */
+  /** Resolves a list in as few native calls as possible. `absent` lists the indexes of targets without a value. */
   resolveMany(
     targets: readonly Target[],
     mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY,
@@ -169,25 +164,24 @@ export class Resolver {
     return { values, absent: absent.sort((a, b) => a - b) };
   }
 
-  /** Whether the target is a name that leads to another object than `ref` by now. */
+  /** Whether the target is a name that is now bound to an object other than `ref`. */
   isRebound(target: Target, ref: ObjectRef): boolean {
     if (typeof target !== "string") return false;
     const now = this.#refs.lookUp(target);
     return now !== undefined && !now.equals(ref);
   }
 
-  /** Forgets all cached views. */
+  /** Clears the view cache. */
   clear(): void {
     this.#cache.clear();
   }
 
-  // Kept out of line: a function with a closure allocates the closure's variables in each call.
+  // Kept out of line: a function that contains a closure allocates the captured variables on every call.
   #resolveReentrant(target: Target, mode: ReadMode): Found | Absent | Spilled {
     return this.#codec.reentrant(() => this.resolve(target, mode));
   }
 
-  // Slow path: the core copied nothing out, or for a lease. Kept out of line, so that `resolve` stays small enough to be inlined into its callers.
-  // `ref` is null for a name.
+  // Slow path, kept out of line so that `resolve` stays small enough to inline. `ref` is null for a name.
   #resolveInPlace(peeked: number, target: Target, ref: ObjectRef | null, mode: ReadMode): Found | Absent | Spilled {
     const isLease = mode === ReadMode.LEASE;
     if (peeked >= 0) return this.#codec.peekedWithBuffers();
@@ -205,7 +199,7 @@ export class Resolver {
         return isLease
           ? this.#codec.leased()
           : { value: this.#codec.leased(views => this.#remember(views, ref)).value };
-      // The core may know why: it names the file.
+      // Include the core's detail message, which may name the spill file.
       if (code === Code.LOST) throw targetFailure(this.#segment, code, target, true);
     }
     if (code === Code.SPILLED && mode === ReadMode.IN_MEMORY) return ABSENT;
@@ -220,7 +214,7 @@ export class Resolver {
     throw targetFailure(this.#segment, code, target);
   }
 
-  // Another process may replace the object of a name while it is read back. Null then: the name has a new value.
+  // Returns null if the target must be resolved again, e.g. because its name was rebound during the restore.
   #restoreOrCopy(code: number, ref: ObjectRef, target: Target): ValueWithBuffers | null {
     try {
       return this.#spilled.restoreOrCopy(code, ref, target);
@@ -230,7 +224,7 @@ export class Resolver {
     }
   }
 
-  // Leases the object where it is. NO_VIEW: the process has no address space left for a view, even after a collection.
+  // Leases the object in place. Returns NO_VIEW if there is no address space for a view, even after a GC.
   #lease(target: Target, mode: ReadMode): number {
     const { plasmid_lease, plasmid_lease_nonblocking } = this.#core;
     const isBlocking = mode === ReadMode.BLOCKING || mode >= ReadMode.LEASE;
@@ -240,7 +234,7 @@ export class Resolver {
     return code === Code.NO_VIEW ? this.#spilled.collect(attempt, code) : code;
   }
 
-  // The value of the object whose ref is in the exchange, over the buffers of an earlier get; undefined without them.
+  // Decodes the object whose ref is in the exchange buffer from cached views. Returns undefined on a cache miss.
   #fromCache(ref: ObjectRef | null): unknown {
     const views = this.#cache.find(this.#segment.words);
     if (views === null) return undefined;
@@ -258,7 +252,7 @@ export class Resolver {
     return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
   }
 
-  // Calls `give` with each value that the core copied out, and `miss` for all other refs.
+  // Calls `onValue` with each value that the core copied out, and `miss` for all other refs.
   #peekRefs(refs: readonly ObjectRef[], give: (i: number, value: unknown) => void, miss: (i: number) => void): void {
     const lengths = new Int32Array(refs.length);
     const shapes = new Uint32Array(refs.length * 2);
@@ -274,7 +268,7 @@ export class Resolver {
           shapes.subarray(from * 2),
         ),
       );
-      // Decode all copies first, because any other read overwrites the exchange.
+      // Decode all copies first, because any other read overwrites the exchange buffer.
       let at = 0;
       for (let i = from; i < from + done; i++) {
         const length = lengths[i]!;
@@ -290,7 +284,7 @@ export class Resolver {
   }
 }
 
-/** A program may have frozen the ref with a value that contains it. Its gets then find the views in the cache. */
+/** `Reflect.set` doesn't throw on a frozen ref, whose reads fall back to the view cache. */
 function keepViews(ref: ObjectRef, views: CachedViews): void {
   Reflect.set(ref, "cachedViews", views);
 }

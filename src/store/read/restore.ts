@@ -1,10 +1,10 @@
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 
-/** `plasmid_restore_poll`: the order has not ended. */
+/** Returned by `plasmid_restore_poll` while the restore is running. */
 const UNDER_WAY = 1;
 
-/** One object that the core's thread reads back from disk, so that the event loop need not wait for it. */
+/** Restores one spilled object on the core's background thread, so that the event loop is not blocked. */
 export class Restore {
   readonly #segment: Segment;
   #order = 0;
@@ -14,12 +14,12 @@ export class Restore {
     this.#segment = segment;
   }
 
-  /** True if it has begun, and `poll` has not seen its end. */
+  /** True from `begin` until `poll` observes completion. */
   get isUnderWay(): boolean {
     return this.#order !== 0 && !this.#ended;
   }
 
-  /** Begins to restore the object, and ends an earlier restore. Returns as `poll`. */
+  /** Starts restoring the object, ending any earlier restore. Returns the same as `poll`. */
   begin(ref: ObjectRef): number | undefined {
     this.end();
     const { core, at } = this.#segment;
@@ -30,8 +30,8 @@ export class Restore {
   }
 
   /**
-   * Undefined while the restore is under way, or too many others are: the store's loop is woken when that may have changed. Otherwise the
-   * code of its end. At 0 the object stays in memory until `end`; of a failure the core has the details.
+   * Returns the result code, or undefined while the restore is running or too many others are; a wake-up follows in
+   * that case. After success (0), the object stays in memory until `end`.
    */
   poll(): number | undefined {
     const { core, at } = this.#segment;
@@ -41,7 +41,7 @@ export class Restore {
     return code;
   }
 
-  /** Lets go of the object. */
+  /** Releases the object. */
   end(): void {
     if (this.#order !== 0) this.#segment.core.plasmid_restore_end(this.#segment.at, this.#order);
     this.#order = 0;

@@ -7,13 +7,10 @@ import { type Target, targetText } from "../target.ts";
 import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
-/** After so many bytes of private copies, garbage is collected once more. */
+/** Bytes of private copies after which a garbage collection is forced. */
 const COPIED_MOST = 64 << 20;
 
-/**
- * Reads objects that cannot be shown where they are: back into the store, or into private memory. Both block this thread. A `Restore`
- * does the first in the background.
- */
+/** Synchronously restores spilled objects, or copies them to private memory. `Restore` is the async counterpart. */
 export class SpilledObjects {
   readonly #segment: Segment;
   readonly #codec: ObjectCodec;
@@ -28,8 +25,8 @@ export class SpilledObjects {
   }
 
   /**
-   * Restores a spilled object (`code` SPILLED). Without space for it, or for a view (NO_VIEW), copies it to private memory and returns the
-   * copy. Null: the target is to be resolved again.
+   * Restores a spilled object and returns null, meaning that the target must be resolved again. If the store is full,
+   * or `code` is NO_VIEW, returns a copy in private memory instead.
    *
    * @throws StoreFullError, SpillError, OutOfMemoryError, ObjectLostError.
    */
@@ -37,16 +34,16 @@ export class SpilledObjects {
     return code === Code.SPILLED && this.#restore(ref, target) ? null : this.#copy(ref, target);
   }
 
-  /** Collects garbage and attempts again. Returns `code`, of the last attempt, if a collection would be in vain. */
+  /** Collects garbage and retries. Returns `code` unchanged if a collection is unlikely to help. */
   collect(attempt: () => number, code: number): number {
-    // The collector does not count private copies. After many of them a collection is due, however recent the last one is.
+    // The GC doesn't account for private copies, so force a collection once enough have accumulated.
     const isDue = this.#copied >= COPIED_MOST;
     if (isDue) this.#copied = 0;
     return this.#reclaimer.collect(attempt, code, isDue);
   }
 
-  // False: the store has no space for the object, and the disk takes no others. If the object was freed, or the name rebound, the next
-  // lookup says so.
+  // Returns false if the object doesn't fit and nothing more can be spilled. A freed object or rebound name is left for
+  // the next lookup to report.
   #restore({ slot, a, b, c, d }: ObjectRef, target: Target): boolean {
     const { core, at } = this.#segment;
     let isRefused = false;
@@ -59,7 +56,7 @@ export class SpilledObjects {
       return isRefused ? 0 : code;
     };
     let code = attempt();
-    // The disk may be full of objects that only this process's garbage keeps.
+    // The disk may be full of objects that only this process's garbage retains.
     if (isRefused) code = this.collect(attempt, code);
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, 0);
     if (isRefused) return false;
@@ -67,7 +64,7 @@ export class SpilledObjects {
     throw this.#segment.failure(code, targetText(target), true);
   }
 
-  // Null: the object changed meanwhile. No other get shares the buffers of a private copy, so nobody warns of writes to them.
+  // Returns null if the object changed concurrently. A private copy is never shared, so writes to it cause no warning.
   #copy({ slot, a, b, c, d }: ObjectRef, target: Target): ValueWithBuffers | null {
     const { core, at } = this.#segment;
     const attempt = () => core.plasmid_lease_private(at, slot, a, b, c, d);

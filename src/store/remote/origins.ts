@@ -2,12 +2,12 @@ import { Home, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef, Origin } from "../../object/ref.ts";
 
-/** Returns a node's number as refs show it. */
+/** Formats a node number as it appears in ref strings. */
 export function nodeText(low: number, high: number): string {
   return `${(high >>> 0).toString(16).padStart(8, "0")}${(low >>> 0).toString(16).padStart(8, "0")}`;
 }
 
-/** Tells where the objects of a store were made. */
+/** Looks up the node on which an object was created. */
 export class Origins {
   readonly #segment: Segment;
   readonly #words = new Uint32Array(Home.size / 4);

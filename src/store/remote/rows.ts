@@ -4,16 +4,15 @@ import type { ObjectRef, Origin } from "../../object/ref.ts";
 const WORDS = Remote.size / 4;
 const HOME_SLOT = (Remote.home + Home.slot) / 4;
 
-/** `plasmid_remote[]`: objects that other nodes made, or that requests are about. */
+/** An array of `plasmid_remote`, describing remote objects or fetch requests. */
 export class RemoteRows {
-  /** For the core. */
   readonly words: Uint32Array;
 
   constructor(count: number) {
     this.words = new Uint32Array(count * WORDS);
   }
 
-  /** The rows of one ref from another node. */
+  /** Creates a single row for a ref from another node. */
   static of({ a, b, c, d }: ObjectRef, { node, slot }: Origin): RemoteRows {
     const rows = new RemoteRows(1);
     rows.set(
@@ -24,7 +23,7 @@ export class RemoteRows {
     return rows;
   }
 
-  /** Writes row `i` from the seven words that nodes exchange: the home's slot, the id, and the home's number. */
+  /** Sets row `i` from a ref in wire form (seven words): the slot on its home node, the id, and the node number. */
   set(i: number, from: Uint32Array, at: number): void {
     const { words } = this;
     const row = i * WORDS;
@@ -34,11 +33,11 @@ export class RemoteRows {
     words[row + HOME_SLOT] = from[at]!;
   }
 
-  /** Writes the seven words of row `i` to `to`. */
+  /** Writes row `i` to `to` in wire form. */
   get(i: number, to: Uint32Array, at: number): void {
     const { words } = this;
     const row = i * WORDS;
-    // A call of `set` with a view would take several times as long.
+    // `to.set` with a subarray would be several times slower.
     to[at] = words[row + HOME_SLOT]!;
     for (let word = 1; word < 5; word++) to[at + word] = words[row + word]!;
     to[at + 5] = words[row + (Remote.home >> 2)]!;

@@ -13,57 +13,56 @@ const HEADER_BYTES = 64;
 
 const MOST_LISTED = 4096;
 
-/** The size of a structure for claims. With many keys, each group of 64 rows serves some of them. */
+/** Returns the size of a claims structure. Keys are spread over `groups` groups of 64 rows. */
 export function claimBytes(groups = 1): number {
   return HEADER_BYTES + groups * GROUP * ROW_BYTES;
 }
 
-/** The permits that a thread asks for. */
+/** A thread's request for permits. */
 export interface ClaimRequest {
-  /** Two words; 0 if the structure has a single key. */
+  /** The two halves of the key; 0 if the structure has a single key. */
   readonly low: number;
   readonly high: number;
   readonly permits: number;
-  /** The number of permits that the key has. */
+  /** Total number of permits for the key. */
   readonly limit: number;
-  /** True: the permits are added to those that this thread has, in one row. So one thread can have many of them. */
+  /** Adds the permits to this thread's existing row, so that one thread can hold many without using more rows. */
   readonly joins?: boolean;
 }
 
-/** Permits that this thread has. */
+/** Permits held by this thread. */
 export interface Claim {
-  /** To which it belongs. */
   readonly claims: Claims;
   readonly row: number;
   readonly permits: number;
-  /** Greater than that of every earlier owner. */
+  /** Fencing token: greater than that of every earlier owner. */
   readonly token: number;
 }
 
-/** A claim of any thread. */
+/** A held or waiting claim of any thread. */
 export interface ClaimInfo {
-  /** The key. */
+  /** The two halves of the key. */
   low: number;
   high: number;
   pid: number;
-  /** True: it has the permits. False: it waits for them. */
+  /** True if the thread holds the permits, false if it is waiting for them. */
   owns: boolean;
   permits: number;
-  /** That of a waiter grows with the order of arrival. */
+  /** For waiters, tokens increase in order of arrival. */
   token: number;
-  /** For how long it has them, or waits. */
+  /** How long the thread has held or awaited the permits. */
   ms: number;
 }
 
-/** The claims of this thread in one structure: see object/claims.h. */
+/** This thread's claims in one structure; see claims.h in the core. */
 export class Claims {
   readonly #structures: SharedStructures;
   readonly #structure: SharedStructure;
-  /** The process that has the permits, or comes next, as of the last call that got none. */
+  /** After a failed attempt, the process that holds the permits or is next in line. */
   pid = 0;
-  /** There was no row for the last call, which got no permits. */
+  /** Whether the last attempt failed because no row was free. */
   isFull = false;
-  /** The waiting claim of the last call of `ask` that got none; 0: the key has no row for it. */
+  /** After a failed `ask`, the row of the waiting claim; 0 if no row was free. */
   waiting = 0;
 
   constructor(structures: SharedStructures, structure: SharedStructure) {
@@ -71,14 +70,14 @@ export class Claims {
     this.#structure = structure;
   }
 
-  /** Takes the permits if they are free now, and nobody has waited for them longer. */
+  /** Acquires the permits if they are free and no other thread is queued for them. */
   tryTake(request: ClaimRequest): Claim | undefined {
     return this.#take(0, request, 0) ? this.#claimed(request) : undefined;
   }
 
   /**
-   * Waits for the permits. `late` makes the error of the timeout. A key has rows for 64 threads. Further ones wait as well, without a place in
-   * the order. Without permits, the wait also ends when `isOver` returns true; then it returns undefined.
+   * Waits for the permits; `onTimeout` creates the timeout error. Up to 64 threads per key queue in order, and further
+   * ones wait unordered. Returns undefined if `isOver` returns true before the permits are acquired.
    */
   async take(
     request: ClaimRequest,
@@ -106,12 +105,12 @@ export class Claims {
       return over;
     };
     const look = () => {
-      // Threads that were woken together need not take the permits one after the other.
+      // Check first, so that threads woken together don't each have to acquire the permits in turn.
       if (row !== 0 && endIfOver()) return true;
       claim = this.ask(row, request);
       if (claim !== undefined) return true;
       row = this.waiting;
-      // This look comes after the core has noted that the thread waits, so it misses nothing.
+      // The core has already registered this thread as a waiter, so this check cannot miss a wake-up.
       return endIfOver();
     };
     try {
@@ -124,22 +123,20 @@ export class Claims {
     }
   }
 
-  /** Does another thread wait for the permits of this claim? */
+  /** Whether another thread is waiting for this claim's permits. */
   isAwaited({ row }: Claim): boolean {
     const { core, at } = this.#structures.segment;
     return core.plasmid_claim_awaited(at, this.#structure.token, row) === 1;
   }
 
-  /**
-   * Takes the permits, or a place in the order: then ask again after each wake-up, with the row that is in `waiting`. The first call has row 0.
-   */
+  /** Acquires the permits or joins the queue. Pass row 0 at first, then `waiting` after each wake-up. */
   ask(row: number, request: ClaimRequest): Claim | undefined {
     if (this.#take(row, request, Flag.WAIT)) return this.#claimed(request);
     this.waiting = this.#structures.segment.counts[Claimed.row / 4]!;
     return undefined;
   }
 
-  /** The claims of all threads; none if the store is closed. */
+  /** Lists the claims of all threads. Empty if the store is closed. */
   list(): ClaimInfo[] {
     const { segment } = this.#structures;
     const rows = new Uint32Array((MOST_LISTED * ClaimRow.size) / 4);
@@ -159,16 +156,13 @@ export class Claims {
     });
   }
 
-  /**
-   * Returns so many permits of a claim, by default all: the claim then ends. `all`: wakes all threads that wait for the key, and not only the
-   * next one.
-   */
+  /** Releases `permits` (default: all, which ends the claim). `all` wakes every waiter instead of only the next. */
   end(row: number, permits = 0, all = false): void {
     const { core, at } = this.#structures.segment;
     core.plasmid_claim_end(at, this.#structure.token, row, permits, all ? Flag.ALL : 0);
   }
 
-  /** Does this thread still have the permits of the claim? */
+  /** Whether this thread still holds the claim's permits. */
   holds(row: number): boolean {
     const { core, at } = this.#structures.segment;
     return core.plasmid_claim_holds(at, this.#structure.token, row) === 1;

@@ -13,30 +13,29 @@ import { laterFormatError, STRUCTURE_VERSION, structureVersion } from "./format-
 
 export { StructureKind };
 
-/** How a structure is made, unless it exists. */
+/** How to create a structure if it does not exist. */
 export interface StructureLayout {
-  /** Its size; 0: it must exist. */
+  /** Size in bytes; 0 only opens an existing structure. */
   bytes: number;
   /** The number of objects that it can contain. Default: 0. */
   references?: number;
-  /** Its first bytes. The others are 0. Default: none. */
+  /** Initial contents; the remaining bytes are 0. Default: none. */
   first?: Uint8Array;
-  /** True: it stays when no process has it open. False: it is cache then. */
+  /** If false, the structure is evictable while no process has it open. */
   stays: boolean;
-  /** Two structures with the same name and other settings are not the same. Default: none. */
+  /** Structures with the same name but different settings are distinct. Default: none. */
   settings?: string;
   /** False if it has no version word, because another structure holds the version of both. Default: true. */
   isVersioned?: boolean;
 }
 
-/** An open structure: bytes that all processes change in place. It ends with its buffer. */
+/** An open structure: bytes that all processes modify in place. It is closed when its buffer is released. */
 export interface SharedStructure {
   readonly token: number;
   /** Its slot, and the four words of its id. */
   readonly ref: Int32Array;
-  /** All its bytes. */
   readonly buffer: ArrayBuffer;
-  /** This call made it. */
+  /** Whether this call created the structure. */
   readonly isNew: boolean;
 }
 
@@ -60,7 +59,7 @@ export class SharedStructures {
   }
 
   /**
-   * Opens a structure, or makes it. Undefined: there is none, and the layout has no size.
+   * Opens or creates a structure. Returns undefined if it does not exist and `layout.bytes` is 0.
    *
    * @throws BadNameError, StoreFullError, TableFullError; VersionError if a later release created it.
    */
@@ -104,20 +103,20 @@ export class SharedStructures {
     };
   }
 
-  /** False: somebody has freed the structure, and the next `open` makes another. @throws StoreClosedError, StoreDestroyedError. */
+  /**
+   * False if the structure was freed; the next `open` creates a new one. @throws StoreClosedError, StoreDestroyedError.
+   */
   isThere({ ref }: SharedStructure): boolean {
     const { core, at } = this.segment;
     return this.segment.check(core.plasmid_is_bound(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!)) === 1;
   }
 
-  /** Puts a text of at most 170 characters into the exchange, as the key of a call. Returns its length in bytes. */
+  /** Writes a key of at most 170 characters to the exchange buffer. Returns its length in bytes. */
   writeKey(key: string): number {
     return this.#refs.writeKey(key);
   }
 
-  /**
-   * Ends a structure for every process. It no longer keeps its objects. Returns false if there is none. `last` is called with it before.
-   */
+  /** Calls `last` with the structure, then frees it and releases its objects. Returns false if it does not exist. */
   destroy(kind: StructureKind, name: string, last: (structure: SharedStructure) => void): boolean {
     const structure = this.open(kind, name, { bytes: 0, stays: false });
     if (structure === undefined) return false;
@@ -130,25 +129,22 @@ export class SharedStructures {
     return code >= 0;
   }
 
-  /** Makes space for an object that did not fit, and blocks this thread for that: see `SpaceReclaimer.reclaim`. */
+  /** See `SpaceReclaimer.reclaim`. */
   reclaim(attempt: () => number, bytes: number): number {
     return this.#reclaimer.reclaim(attempt, bytes);
   }
 
-  /** As `reclaim`, but waits without blocking the thread. */
+  /** See `SpaceReclaimer.reclaimAsync`. */
   reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
     return this.#reclaimer.reclaimAsync(attempt, bytes, options);
   }
 
-  /** Lets all waits look again. */
+  /** Polls all pending waits. */
   look(): void {
     this.#waits.look();
   }
 
-  /**
-   * Waits until `look` returns true: see `WaitQueue.until`. It must ask the core for a wake-up before it returns false. It is also called
-   * now and then.
-   */
+  /** Like `WaitQueue.until`, but also polls every `STRUCTURE_POLL_MS`. */
   async until(look: () => boolean, options: WaitOptions | undefined, late: () => unknown): Promise<void> {
     this.#waiting++;
     this.#lookLater();
@@ -159,7 +155,7 @@ export class SharedStructures {
     }
   }
 
-  // One timer for all waits. It does not keep the process alive, but they do.
+  // All waits share one timer. It is unref'd, because the waits themselves keep the process alive.
   #lookLater(): void {
     if (this.#looksLater) return;
     this.#looksLater = true;

@@ -4,7 +4,7 @@ import { ObjectRef } from "../../object/ref.ts";
 import { namesOf, type StructureName } from "../structure-name.ts";
 
 /**
- * An event of one object.
+ * An event that concerns one object.
  *
  * @example
  * ```ts
@@ -18,23 +18,23 @@ export interface ObjectEvent {
   /**
    * - `existing`: the object existed when the subscription began.
    * - `seal`: a process put or sealed it.
-   * - `evict`: the store dropped it for space.
-   * - `spill`, `restore`: its bytes went to disk, and came back.
+   * - `evict`: the store evicted it to free space.
+   * - `spill`, `restore`: it was moved to disk, or back to memory.
    * - `free`: a process freed it.
-   * - `lost`: its checksum was wrong, in memory or on disk, and it was quarantined (`quarantinedTotal`).
+   * - `lost`: it failed its checksum, in memory or on disk, and was quarantined (`quarantinedTotal`).
    */
   kind: "existing" | "seal" | "evict" | "spill" | "restore" | "free" | "lost";
-  /** Text for `ObjectRef.parse`. It does not keep the object. */
+  /** A string for `ObjectRef.parse`. It does not retain the object. */
   ref: string;
-  /** The name that is bound to it, or was until its end. Unknown for an object that was lost from memory. */
+  /** The object's current or last name. Unknown for an object that was lost from memory. */
   name: string | undefined;
-  /** The lock, counter, channel or the like that this object is. */
+  /** Set if the object is a shared structure, such as a lock, counter or channel. */
   structure: StructureName | undefined;
-  /** Bytes of payload. */
+  /** Payload size in bytes. */
   bytes: number;
-  /** The process that caused the event. For `existing`: the process that made the object, or 0 if that has ended. */
+  /** The process that caused the event. For `existing`: the object's creator, or 0 if it has exited. */
   pid: number;
-  /** The time of the event. For `existing`: when the object was made, to the second. */
+  /** The time of the event. For `existing`: the creation time, to the second. */
   time: Date;
 }
 
@@ -54,12 +54,12 @@ export interface DeathEvent {
   kind: "death";
   /** The process that died. */
   pid: number;
-  /** When another process noticed. */
+  /** When another process detected the death. */
   time: Date;
 }
 
 /**
- * A gap: events that the subscriber was too slow for.
+ * Reports events that were dropped because the subscriber was too slow.
  *
  * @example `const missed = (event: StoreEvent) => (event.kind === "gap" ? event.missed : 0);`
  */
@@ -76,7 +76,7 @@ export interface GapEvent {
  */
 export type StoreEvent = ObjectEvent | DeathEvent | GapEvent;
 
-/** The event in a row of `plasmid_next_events`. */
+/** Decodes a row returned by `plasmid_next_events`. */
 export function eventOf(rows: Buffer, words: Uint32Array, start: number): StoreEvent {
   const at = start >> 2;
   const kind = EventKind[words[at + (EventRow.kind >> 2)]!]!;

@@ -3,15 +3,17 @@ import { now } from "../../base/clock.ts";
 import { makeCode } from "../../codec/jit/code.ts";
 import type { Segment } from "../../native/segment.ts";
 
-/** One of so many collections is a full one, because objects that survive the young collections are old. */
+/** Every Nth collection is a full one, because survivors of young collections are promoted to the old generation. */
 const FULL_EVERY = 16;
 
-/** An event loop does not notice a full collection of a smaller heap, or one that took less time than this before. */
+/**
+ * A full collection is cheap enough for the event loop if the heap is smaller than this, or the last one was shorter.
+ */
 const SMALL_HEAP = 2 ** 25;
 const SHORT_MS = 10;
 const PATIENCE_MS = 100;
 
-/** After a full collection for others, the next one waits for so many times as long as that one took. */
+/** Rate limit: after a collection, wait this many times its duration before the next one. */
 const PAUSE_FACTOR = 10;
 
 /** The longest wait for the engine's compiler, and the number of looks before the thread sleeps between them. */
@@ -45,40 +47,43 @@ function awaitCompiler(): void {
 }
 
 /**
- * Triggers garbage collections of this thread, because its garbage keeps objects of the store. Other processes ask for them when they need
- * space. The event loop is woken for that; calls that may keep a thread from its event loop look for it themselves.
+ * Triggers garbage collections in this thread, because uncollected refs and views retain store objects. Other processes
+ * request a collection when they need space. That wakes the event loop, and calls that may block the loop poll for
+ * requests with `serveRequest`. All times are on the `now()` clock.
  */
 export class GcTrigger {
   readonly #segment: Segment;
   #at = -Infinity;
   #turn = 0;
   #youngHelps = true;
-  /** The last collection for others was of young objects only. */
+  /** Whether the last `collectBriefly` was a young collection only. */
   #answeredYoung = false;
-  /** When the next full collection for others may be, of `performance.now()`. */
+  /** Earliest time for the next rate-limited full collection. */
   #fullFrom = -Infinity;
   #fullMs = Number.NaN;
-  /** When the next collection for a waiting put may be, of `performance.now()`. */
+  /** Earliest time for the next collection on behalf of a waiting put. */
   #briefFrom = -Infinity;
-  /** When this thread may wait for the compiler again, of `performance.now()`. */
+  /** Earliest time at which this thread may wait for the JIT compiler again. */
   #compilerFrom = -Infinity;
 
-  /** Called when another process asks for a collection. */
+  /** Called when another process requests a collection. */
   onAsked: () => void = () => undefined;
 
   constructor(segment: Segment) {
     this.#segment = segment;
   }
 
-  /** When the last collection ended, of `performance.now()`. */
+  /** When the last collection finished. */
   get at(): number {
     return this.#at;
   }
 
-  /** Collects everything now. Returns the code of the release; a later call, or the notifier thread, repeats a failed one. */
+  /**
+   * Runs a full collection and returns the drain's code. A later call or the notifier thread retries a failed drain.
+   */
   collect(): number {
     const { core, at } = this.#segment;
-    // Take the request first: a later one may be about garbage that this collection misses.
+    // Consume the request first: a later request may concern garbage that this collection misses.
     core.plasmid_collection_asked(at);
     const begin = now();
     installCompiledCode();
@@ -90,8 +95,9 @@ export class GcTrigger {
   }
 
   /**
-   * Collects and attempts again. Young objects take a fraction of the time, and `Bun.gc` also drops compiled code. But only `Bun.gc` frees
-   * objects that the running job has read through a WeakRef. So after a young collection that was not enough, the next ones are full.
+   * Collects and retries. A young collection is tried first, because it is much faster and `Bun.gc` also drops compiled
+   * code. But only `Bun.gc` frees objects that the current job has read through a WeakRef, so once a young collection
+   * fails to help, the following ones are full.
    */
   retry(attempt: () => number): number {
     this.#turn = (this.#turn + 1) % FULL_EVERY;
@@ -108,8 +114,8 @@ export class GcTrigger {
   }
 
   /**
-   * Waits until the engine's compiler keeps no arguments, collects everything and attempts again. If that did not help, further waits take at
-   * most a tenth of the time; in between it returns `code`, of the last attempt.
+   * Waits for the JIT compiler to release its references, runs a full collection and retries. After a failure this is
+   * limited to a tenth of the thread's time, and returns `code` unchanged in between.
    */
   retryCompiled(attempt: () => number, code: number): number {
     const begin = now();
@@ -122,16 +128,16 @@ export class GcTrigger {
     return last;
   }
 
-  /** Collects the young objects and attempts again. */
+  /** Runs a young collection and retries. */
   retryYoung(attempt: () => number): number {
     this.#segment.check(this.#collectBy(edenGC));
     return attempt();
   }
 
   /**
-   * Collects as much as an event loop can afford, and attempts again. Young objects take a millisecond; full collections take at most a tenth
-   * of the time. A long one is only for a caller that has waited for a while, since `since`. Thousands of callers may give up at once. So after
-   * a collection that did not help, this returns `last`, of the last attempt, for ten times as long as it took.
+   * Collects as much as an event loop can afford, and retries. A young collection takes about 1 ms. Full ones are
+   * limited to a tenth of the time, and slow ones to callers that have waited `SLOW_GC_DELAY_MS` since `since`.
+   * Thousands of callers may time out at once, so after a failure this returns `last` during a cooldown.
    */
   retryBriefly(attempt: () => number, last: number, since: number): number {
     const begin = now();
@@ -145,7 +151,7 @@ export class GcTrigger {
     return attempt();
   }
 
-  /** Asks all other processes for a collection, unless they were just asked in vain. */
+  /** Asks all other processes to collect garbage, unless a recent request freed nothing. */
   ask(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_due(at) !== 1) return;
@@ -153,7 +159,7 @@ export class GcTrigger {
     core.plasmid_collection_asked(at);
   }
 
-  /** Collects as `collectBriefly` if another process or thread asks for it. */
+  /** Runs `collectBriefly` if another process or thread has requested a collection. */
   answer(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) !== 1) return;
@@ -162,8 +168,8 @@ export class GcTrigger {
   }
 
   /**
-   * Collects the young objects. A full collection follows if that released nothing, or was not enough the last time; it takes at most a tenth
-   * of this thread's time. A thread without objects of the store does not collect. Returns whether this released something.
+   * Runs a young collection, then a rate-limited full one if that released nothing or the previous call was young-only.
+   * Skipped if this thread holds no store objects. Returns whether anything was released.
    */
   collectBriefly(): boolean {
     const { core, at } = this.#segment;

@@ -6,7 +6,7 @@ import type { Refs } from "../refs.ts";
 import { areRefs, type Target, targetFailure } from "../target.ts";
 import { MAX_BLOCKING_CALL_MS } from "../timeouts.ts";
 
-/** Tells whether a target is ready to be read: its object is sealed or gone for good, or its name is bound. */
+/** Checks whether targets are ready to read: the object is sealed or permanently gone, or the name is bound. */
 export class Readiness {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -16,7 +16,7 @@ export class Readiness {
     this.#refs = refs;
   }
 
-  /** True if the target is ready. Otherwise this store's loop is woken once when it may be. @throws if the store cannot be used. */
+  /** Returns whether the target is ready, and requests a wake-up if not. @throws if the store is unusable. */
   watch(target: Target): boolean {
     const { core, at } = this.#segment;
     if (typeof target === "string") {
@@ -26,13 +26,13 @@ export class Readiness {
     return this.#check(core.plasmid_watch(at, slot, a, b, c, d), target) === 0;
   }
 
-  /** The group of a target, as one bit: see plasmid_woken. */
+  /** Returns the target's wake-up group as a single bit; see `plasmid_woken`. */
   groupOf(target: Target): number {
     if (typeof target !== "string") return 1 << (target.a & 31);
     return this.#segment.core.plasmid_group_of(this.#segment.at, this.#refs.writeName(target));
   }
 
-  /** As `watch`, in one call of the core if the targets are refs. The codes are 1 for targets that are not ready. */
+  /** Like `watch`, in one native call if all targets are refs. The code is 1 for each target that is not ready. */
   watchMany(targets: readonly Target[]): Int32Array {
     if (!areRefs(targets)) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));
     const codes = new Int32Array(targets.length);
@@ -42,7 +42,7 @@ export class Readiness {
   }
 
   /**
-   * Blocks this thread until the target is ready, another process asks for a collection, or `timeoutMs` have passed; at most `MAX_BLOCKING_CALL_MS`.
+   * Blocks until the target is ready, a GC is requested, or `timeoutMs` (capped at `MAX_BLOCKING_CALL_MS`) passes.
    *
    * @throws if the store cannot be used.
    */
@@ -59,7 +59,7 @@ export class Readiness {
     if (code !== Code.TIMED_OUT) this.#check(code, target);
   }
 
-  /** Returns the targets that are not ready, in their order. All refs take one call of the core. */
+  /** Returns the targets that are not ready, in order. All refs are checked in one native call. */
   pendingOf(targets: readonly Target[]): Target[] {
     const refs = areRefs(targets) ? targets : targets.filter(target => typeof target !== "string");
     const { states, readyCount } = this.#states(refs);
@@ -70,7 +70,7 @@ export class Readiness {
     );
   }
 
-  // Another node has lost the object.
+  // LOST here means that another node lost the object.
   #check(code: number, target: Target): number {
     if (code === Code.LOST) throw targetFailure(this.#segment, code, target);
     return this.#segment.check(code);

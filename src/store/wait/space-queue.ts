@@ -1,19 +1,19 @@
 import type { Segment } from "../../native/segment.ts";
 
 /**
- * The callers of this thread that wait for space, in order of arrival. The core keeps the order across threads and processes: it knows the
- * first caller of each thread, and reserves free space for the first of all.
+ * This thread's FIFO queue of callers waiting for space. The core orders waiters across threads and processes: it
+ * tracks the head of each thread's queue, and reserves free space for the earliest one.
  */
 export class SpaceQueue {
   readonly #segment: Segment;
-  /** Their bytes by their tickets. */
+  /** Bytes needed, by ticket. */
   readonly #callers = new Map<number, number>();
 
   constructor(segment: Segment) {
     this.#segment = segment;
   }
 
-  /** Joins the end of the queue to wait for so many bytes, and returns a ticket. */
+  /** Enqueues a caller that needs `bytes`, and returns its ticket. */
   join(bytes: number): number {
     const ticket = this.#segment.check(this.#segment.core.plasmid_queue(this.#segment.at));
     this.#callers.set(ticket, bytes);
@@ -25,15 +25,15 @@ export class SpaceQueue {
   }
 
   /**
-   * Whether an attempt may succeed now: for the first, and for a caller that needs less than each one before it. The core gives it only space
-   * that cannot delay the first.
+   * Whether an attempt is worthwhile: true for the head, and for a caller that needs less than everyone ahead of it.
+   * The core only gives such a caller space that cannot delay the head.
    */
   mayFit(ticket: number, bytes: number): boolean {
     for (const [other, needed] of this.#callers) if (other === ticket || needed <= bytes) return other === ticket;
     return false;
   }
 
-  /** Runs `attempt` for the holder of a ticket. Only the first of this thread may use the reserved space. */
+  /** Runs `attempt` for a ticket. Only the head of the queue may use the reserved space. */
   attempt(ticket: number, attempt: () => number): number {
     const { core, at } = this.#segment;
     if (!this.isFirst(ticket)) return attempt();
@@ -43,7 +43,7 @@ export class SpaceQueue {
     return code;
   }
 
-  /** Leaves the queue. True if that made another caller of this thread the first: it should look again. */
+  /** Dequeues a caller. Returns true if another caller became the head and should retry. */
   leave(ticket: number): boolean {
     const wasFirst = this.isFirst(ticket);
     this.#callers.delete(ticket);

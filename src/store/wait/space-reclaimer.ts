@@ -10,22 +10,21 @@ import { SpaceQueue } from "./space-queue.ts";
 import type { WaitOptions } from "./wait-options.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
-/** A collection that is not older is recent: spilling is tried before the next one. */
+/** If the last collection is more recent than this, spilling is tried before another one. */
 const RECENT_MS = 1000;
 
 /**
- * Makes space for an object that does not fit. The core has already released garbage, grown the heap and evicted objects. The steps are:
+ * Reclaims space for an object that does not fit, after the core has grown the heap and evicted what it can:
  *
- * 1. Collect the garbage of this process, which releases its leases and handles.
- * 2. Spill referenced objects that nobody leases, if the store spills. Then move objects that only views of this process keep to private
- *    memory.
- * 3. Repeat both without the references that the engine's compiler keeps.
- * 4. Ask every other process for the same, and wait for space in order of arrival; not if no other process has the store open.
- * 5. End weak pins, which refs in the JSON of ended processes have left.
- * 6. Throw StoreFullError or TableFullError, which name the holders; NoSpaceError if the file system is full, SpillError if the disk fails.
+ * 1. Collect this process's garbage, which releases leases and handles.
+ * 2. Spill referenced objects that are not leased, then move objects held only by our views to private memory.
+ * 3. Repeat both once the JIT compiler has released its references.
+ * 4. Ask other processes, if any, to do the same, and wait for space in FIFO order.
+ * 5. Release weak pins, which exited processes left behind by serializing refs to JSON.
+ * 6. Throw StoreFullError or TableFullError; NoSpaceError if the file system is full, SpillError on disk failure.
  *
- * An object that is larger than the store goes to disk. Then the limit on disk use is short, and the garbage of others may fill that too. A
- * process over its quota takes the same steps. A collection takes some milliseconds, so after a recent one the second step comes first.
+ * The same steps apply to a process over its quota, and to an object larger than the store, which goes to disk and may
+ * hit the spill limit. A collection takes milliseconds, so step 2 comes first after a recent one.
  */
 export class SpaceReclaimer {
   readonly #segment: Segment;
@@ -33,18 +32,18 @@ export class SpaceReclaimer {
   readonly #gc: GcTrigger;
   readonly #fullTimeoutMs: number;
   readonly #privateViews: number;
-  // Why no further views could move to private memory; empty if there were none.
+  // Why no more views could be moved to private memory; empty if there were none.
   #privateLimit = "";
   readonly #queue: SpaceQueue;
-  // Why the last pass spilled nothing, if it failed.
+  // Result of the last spill pass, and its error if it failed.
   #spillCode = 0;
   #spillFailure: StoreError | undefined;
-  /** What the core said of that failure. */
+  /** The core's detail message for that failure. */
   #spillReason = "";
   #looksNext = false;
   #looksLater = false;
 
-  /** `privateViews`: the most bytes of views that may move to private memory. */
+  /** `privateViews` is the maximum number of bytes that may be moved to private memory. */
   constructor(segment: Segment, waits: WaitQueue, gc: GcTrigger, fullTimeoutMs: number, privateViews: number) {
     this.#segment = segment;
     this.#waits = waits;
@@ -54,17 +53,17 @@ export class SpaceReclaimer {
     this.#queue = new SpaceQueue(segment);
   }
 
-  /** True for the codes that `reclaim` can do something about. */
+  /** Whether `code` is a shortage that `reclaim` may be able to fix. */
   static isOutOfSpace(code: number): boolean {
     return code === Code.STORE_FULL || code === Code.TABLE_FULL || code === Code.NO_SPACE || code === Code.SPILL_LIMIT;
   }
 
-  /** Calls a function when another process needs space, and asks for garbage collections. */
+  /** Registers a callback for when another process needs space and requests a garbage collection. */
   onNeed(react: () => void): void {
     this.#gc.onAsked = react;
   }
 
-  /** Asks all processes for a collection, this one included, because another node needs space. */
+  /** Asks all processes, including this one, to collect garbage because another node needs space. */
   collectAll(): void {
     const { core, at } = this.#segment;
     core.plasmid_request_collection(at);
@@ -72,17 +71,17 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Takes the steps until `attempt`, which needs so many bytes, has space. Returns the code of the last attempt. Blocks this thread while it
-   * spills, and at most `fullTimeoutMs` for others. `largest`: the size of the largest of several objects.
+   * Reclaims space until `attempt`, which needs `bytes`, succeeds, and returns its last code. Blocks while spilling,
+   * and for up to `fullTimeoutMs` on other processes. For a batch, `largest` is the size of its largest object.
    */
   reclaim(attempt: () => number, bytes: number, largest = bytes): number {
     const { core, at } = this.#segment;
     const needed = this.#spaceNeeded(bytes, largest);
     let code = this.#reclaimOwn(attempt, needed);
     if (!SpaceReclaimer.isOutOfSpace(code)) return code;
-    // Dead processes may still hold space. And the last collected objects may have kept others from being spilled.
+    // Dead processes may still hold space, and the objects just collected may have prevented others from spilling.
     core.plasmid_reap(at);
-    // Before the last attempts, because another thread may free space until it ends.
+    // Check before the last attempts, because another thread may free space right up until it exits.
     const isAlone = core.plasmid_others(at) === 0;
     code = this.#spillOrPrivatize(attempt, attempt(), needed);
     if (SpaceReclaimer.isOutOfSpace(code))
@@ -105,7 +104,7 @@ export class SpaceReclaimer {
     const deadline = begin + this.#fullTimeoutMs;
     for (;;) {
       this.#gc.ask();
-      // Wait even without time left, because a wait that times out reaps dead processes.
+      // Wait even if no time is left, because a wait that times out reaps dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
       const waited = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS));
       let code = this.#spillOrPrivatize(attempt, attempt(), needed);
@@ -117,8 +116,8 @@ export class SpaceReclaimer {
   }
 
   /**
-   * As `reclaim`, but waits at most `timeoutMs` without blocking. Only the first waiter of this thread collects garbage, as much as an event
-   * loop can afford. A later one only attempts, and only if it needs less than all before it.
+   * Like `reclaim`, but waits asynchronously for up to `timeoutMs`. Only this thread's first waiter collects garbage.
+   * Later waiters just retry, and only if they need less than everyone ahead of them.
    */
   async reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
     const { core, at } = this.#segment;
@@ -135,7 +134,7 @@ export class SpaceReclaimer {
       code = inTurn();
       if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code);
       if (SpaceReclaimer.isOutOfSpace(code) && looks++ === 0) {
-        // The stack of this turn may still refer to garbage. So the expensive steps are for the next turn.
+        // The current stack may still reference garbage, so defer the expensive steps to the next loop iteration.
         code = this.#gc.retryYoung(inTurn);
         if (SpaceReclaimer.isOutOfSpace(code)) this.#lookInNextTurn();
       } else if (SpaceReclaimer.isOutOfSpace(code)) {
@@ -146,7 +145,7 @@ export class SpaceReclaimer {
       }
       if (!SpaceReclaimer.isOutOfSpace(code)) return true;
       this.#gc.ask();
-      // The core takes a first waiter that makes no attempts for stopped, and serves the next one.
+      // Keep retrying: the core treats an idle head of the queue as stopped, and serves the next waiter.
       this.#lookLater();
       return false;
     };
@@ -165,14 +164,14 @@ export class SpaceReclaimer {
     }
   }
 
-  /** Takes only the first step and attempts again. After a recent collection it returns `code`, of the last attempt, unless `again` is true. */
+  /** Collects garbage and retries. After a recent collection, returns `code` unchanged unless `again` is true. */
   collect(attempt: () => number, code: number, again = false): number {
     const isRecent = now() - this.#gc.at < RECENT_MS;
     return isRecent && !again ? code : this.#gc.retry(attempt);
   }
 
-  // True if the file system or the disk is full. Any process may free space there, and the store is not told. The store's own limit on disk use
-  // is different: only processes that have the store open use that space.
+  // Whether the file system or disk is full. Any process may free space there without notifying the store. The spill
+  // limit is different: only the store's own clients use that space.
   #isUnannounced(code: number): boolean {
     return (
       code === Code.NO_SPACE ||
@@ -180,7 +179,7 @@ export class SpaceReclaimer {
     );
   }
 
-  // For the next waiter, or for a stack without references to garbage. One timer for all.
+  // Polls from a fresh stack, which references no garbage, or for the next waiter. All waiters share one timer.
   #lookInNextTurn(): void {
     if (this.#looksNext) return;
     this.#looksNext = true;
@@ -191,7 +190,7 @@ export class SpaceReclaimer {
     startTimeout(look, 0);
   }
 
-  // One timer for all waiters. It does not keep the process alive, but they do.
+  // All waiters share one timer. It is unref'd, because the waiters themselves keep the process alive.
   #lookLater(): void {
     if (this.#looksLater) return;
     this.#looksLater = true;
@@ -202,20 +201,20 @@ export class SpaceReclaimer {
     startTimeout(look, SPACE_POLL_MS).unref();
   }
 
-  // The bytes that the heap must have; 0 for an object that goes to disk.
+  // Returns the heap space needed, which is 0 for an object that goes straight to disk.
   #spaceNeeded(bytes: number, largest: number): number {
     const { capacity, quota, spillFolders } = statsOf(this.#segment);
     if (spillFolders > 0 && largest > capacity) return 0;
-    // The object is larger than the whole store, or this process's quota. No release could help.
+    // The object is larger than the whole store or this process's quota, so reclaiming cannot help.
     if (bytes > capacity || (quota > 0 && bytes > quota)) throw this.#full(Code.STORE_FULL, bytes);
     return bytes;
   }
 
-  // The steps that need no other process.
+  // Runs the steps that involve no other process.
   #reclaimOwn(attempt: () => number, needed: number): number {
     if (now() - this.#gc.at < RECENT_MS) {
       const code = this.#spill(attempt, needed === 0 ? attempt() : Code.STORE_FULL, needed);
-      // Views move only after a collection, because garbage is not worth a copy.
+      // Move views only after a collection, to avoid copying garbage.
       return SpaceReclaimer.isOutOfSpace(code) ? this.#privatize(attempt, this.#gc.retry(attempt)) : code;
     }
     return this.#spillOrPrivatize(attempt, this.#gc.retry(attempt), needed);
@@ -226,7 +225,7 @@ export class SpaceReclaimer {
     return this.#privatize(attempt, this.#spill(attempt, code, needed));
   }
 
-  // Ends some weak pins and attempts again, until none is left that could help.
+  // Releases weak pins in batches and retries, until none is left that could help.
   #endWeakPins(attempt: () => number, code: number, needed: number): number {
     const { core, at } = this.#segment;
     const end = (shortage: number) => core.plasmid_end_weak_pins(at, shortage) > 0;
@@ -245,7 +244,7 @@ export class SpaceReclaimer {
     return last;
   }
 
-  // Moves some views to private memory and attempts again, until that frees no more.
+  // Moves views to private memory in batches and retries, until that frees nothing more.
   #privatize(attempt: () => number, code: number): number {
     const { core, at } = this.#segment;
     let last = code;
@@ -259,7 +258,7 @@ export class SpaceReclaimer {
     return last;
   }
 
-  // Spills some objects and attempts again, until that frees no more.
+  // Spills objects in batches and retries, until that frees nothing more.
   #spill(attempt: () => number, code: number, needed: number): number {
     const { core, at } = this.#segment;
     let last = code;
@@ -284,7 +283,7 @@ export class SpaceReclaimer {
       return new TableFullError("the store holds as many objects as its table can hold", { store: name }, holders);
     }
     const { largest, quota, charged } = statsOf(this.#segment);
-    // With a quota or a full disk, only the core's detail tells what was full.
+    // With a quota or a full disk, only the core's detail message says which limit was hit.
     const detailed = quota > 0 || code === Code.SPILL_LIMIT;
     const said = detailed ? String(this.#segment.core.plasmid_detail()) : "the store is full";
     const spilled = failed === undefined ? "" : `, and nothing more can be spilled (${this.#spillReason})`;

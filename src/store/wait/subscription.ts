@@ -12,7 +12,7 @@ const BUFFER = 4096;
 const LARGEST_BUFFER = 2 ** 24;
 
 /**
- * The events that a subscriber asks for.
+ * Options for `store.subscribe`.
  *
  * @example `const options: SubscribeOptions = { kinds: ["seal"], existing: true };`
  */
@@ -21,19 +21,19 @@ export interface SubscribeOptions {
   signal?: AbortSignal;
   /** All kinds by default. Gaps are always reported. */
   kinds?: readonly Exclude<StoreEvent["kind"], "gap" | "existing">[];
-  /** Begins with an event `existing` for each sealed object, so that none is missed or reported twice. False by default. */
+  /** Starts with an `existing` event for each sealed object, so none is missed or reported twice. Default: false. */
   existing?: boolean;
-  /** The events that are kept for a slow subscriber, beside the 16,384 that the store keeps. 4,096 by default. */
+  /** Events buffered for a slow subscriber, in addition to the store's 16,384. Default: 4,096. */
   buffer?: number;
 }
 
-// Cleans up after dropped subscriptions. In the core they end with their handles.
+// Cleans up after collected subscriptions. The core ends its side when their handles are collected.
 const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
 /**
- * The events of a store, for `for await`. It begins when it is made, not at the first `next`. It ends with `return()` (at the end of the
- * loop), with its signal, or with the store. Then `next` gives the remaining events, and `done`. A dropped subscription without a pending
- * `next` ends with the next garbage collection.
+ * An async iterator over a store's events. It starts on creation, not at the first `next`, and ends on `return()`
+ * (leaving the loop), when its signal aborts, or when the store closes. `next` then returns any remaining events before
+ * `done`. An unreachable subscription with no pending `next` ends when it is collected.
  *
  * @example
  * ```ts
@@ -51,17 +51,17 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   readonly #most: number;
   readonly #rows = Buffer.from(new ArrayBuffer(ROWS * EventRow.size));
   readonly #words = new Uint32Array(this.#rows.buffer);
-  /** The collection of this buffer ends the subscription. */
+  /** The core ends the subscription when this buffer is collected. */
   readonly #handle: ArrayBuffer;
   readonly #forget: () => void;
   #queue: StoreEvent[] = [];
   #at = 0;
-  // The core has no more events, and wakes this thread's loop when it has.
+  // True while the core has no more events and will wake this thread for the next one.
   #watched = false;
   #ended = false;
   #error: PlasmidError | undefined;
 
-  /** @internal Made by `store.subscribe`. */
+  /** @internal */
   constructor(segment: Segment, waiting: WaitQueue, options: SubscribeOptions) {
     this.#segment = segment;
     this.#waits = waiting;
@@ -86,9 +86,9 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 
   /**
-   * The next event, when there is one.
+   * Waits for the next event.
    *
-   * @throws (rejects) LockTimeoutError: ask again; SystemError: nothing wakes this thread.
+   * @throws (rejects) LockTimeoutError, which can be retried; SystemError if this thread can no longer be woken.
    * @example
    * ```ts
    * await using events = store.subscribe({ existing: true });
@@ -109,7 +109,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 
   /**
-   * Ends the subscription, and drops unread events. A second call does nothing.
+   * Ends the subscription and discards unread events. A second call is a no-op.
    *
    * @example
    * ```ts
@@ -132,13 +132,13 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
     return this;
   }
 
-  /** @internal This thread's loop was woken. */
+  /** @internal */
   woken(): void {
     this.#watched = false;
     this.#fill();
   }
 
-  /** @internal The signal or the store has ended it. With an error: this thread can no longer be woken. */
+  /** @internal */
   over(error?: PlasmidError): void {
     this.#error = error;
     this.#end();
@@ -149,7 +149,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 
   #look(): boolean {
-    // A stopped process has the lock. The pending `next` fails, and the program may call it again.
+    // A stopped process holds the lock. The pending `next` rejects, and the caller may retry.
     if (this.#left === 0 && this.#fill() === Code.LOCK_TIMEOUT) throw this.#segment.failure(Code.LOCK_TIMEOUT);
     return this.#left > 0 || this.#ended;
   }

@@ -5,22 +5,18 @@ import type { OptionNames } from "../../base/option-names.ts";
 import { race } from "../../base/race.ts";
 
 /**
- * How long a call waits.
+ * Timeout and cancellation for a call that waits.
  *
  * @example `await store.get("features", { timeoutMs: 5000, signal: AbortSignal.timeout(1000) });`
  */
 export interface WaitOptions {
-  /** Milliseconds; no limit by default. 0: don't wait. */
+  /** Timeout in milliseconds; 0 means don't wait. Default: no limit. */
   timeoutMs?: number;
-  /** Ends the wait with an AbortedError when aborted. Default: none. */
+  /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }
 
-/**
- * The `timeoutMs` of options.
- *
- * @throws InvalidArgumentError if it is not a number of at least 0.
- */
+/** @throws InvalidArgumentError if `timeoutMs` is not a non-negative number. */
 export function timeoutOf(options: { timeoutMs?: number } | undefined, otherwise = Infinity): number {
   const timeoutMs = options?.timeoutMs ?? otherwise;
   if (isTimeout(timeoutMs)) return timeoutMs;
@@ -31,7 +27,7 @@ function isTimeout(timeoutMs: unknown): boolean {
   return typeof timeoutMs === "number" && timeoutMs >= 0;
 }
 
-/** Warns of a wrong `timeoutMs` in a call that may not need it. Otherwise it would only show when the call must wait. */
+/** Warns about an invalid `timeoutMs` up front; otherwise it would only surface when the call has to wait. */
 export function checkTimeout(options: WaitOptions | null): void {
   const timeoutMs = options?.timeoutMs ?? 0;
   if (isTimeout(timeoutMs)) return;
@@ -40,40 +36,34 @@ export function checkTimeout(options: WaitOptions | null): void {
 }
 
 /**
- * As `checkOptions`, but also warns of a time in the place of options. `list`: what `targets.map(store.get, store)` passes after an index.
+ * Like `checkOptions`, but also warns about a bare number, unless it is an index from `targets.map(store.get, store)`,
+ * which passes the array as `list`.
  */
 export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
   if (typeof options === "number" && list === undefined) warnOfOptions(options, "{ timeoutMs: 5000 }");
   else checkOptions(options, "{ timeoutMs: 5000 }", names);
 }
 
-/**
- * The `signal` of options.
- *
- * @throws InvalidArgumentError if it is something else.
- */
+/** @throws InvalidArgumentError if `signal` is not an AbortSignal. */
 export function signalOf(options: { signal?: AbortSignal } | undefined, store: string): AbortSignal | undefined {
   const signal = options?.signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
   throw new InvalidArgumentError(`signal is ${shown(signal)}`, { store }, "give an AbortSignal");
 }
 
-/** As `signalOf`, and throws AbortedError if the signal is aborted already. */
+/** Like `signalOf`, but throws AbortedError if the signal is already aborted. */
 export function checkSignal(options: { signal?: AbortSignal } | undefined, store: string): AbortSignal | undefined {
   const signal = signalOf(options, store);
   if (signal?.aborted) throw aborted(signal, store);
   return signal;
 }
 
-/** The error of a wait that its signal ended. */
 export function aborted(signal: AbortSignal, store: string): AbortedError {
   return new AbortedError("the wait was aborted by its signal", { store, cause: signal.reason });
 }
 
 /**
- * Waits for work of this process until `deadline` (on the clock of `now()`), or until the signal is aborted. The work itself continues.
- *
- * @param what the name of the work in the error
+ * Awaits `work` until `deadline` (on the `now()` clock) or an abort, without cancelling it. `what` names it in errors.
  */
 export function within<T>(
   work: Promise<T>,

@@ -4,18 +4,18 @@ import { whenAborted } from "../../base/race.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
-/** So many awaited objects need no pause between two looks. */
+/** Up to this many awaited objects are polled without a pause. */
 const FEW = 256;
 
-/** With more, the pause has a millisecond for each so many. Looks then take a fifth of the thread's time. */
+/** Beyond that, pause 1 ms per this many objects, which limits polling to a fifth of the thread's time. */
 const OBJECTS_PER_MS = 500;
 
 const one = () => 1;
 
-/** The groups of names and ids whose waiters are to look. */
+/** Bit mask of all wake-up groups. Names and ids are hashed into 32 groups. */
 export const ALL_GROUPS = -1;
 
-/** The groups of the objects that a wait is for, as bits: see plasmid_woken. */
+/** Bit mask of the wake-up groups that a wait depends on; see `plasmid_woken`. */
 export interface Interest {
   groups: number;
 }
@@ -24,20 +24,20 @@ const EVERYTHING: Interest = { groups: ALL_GROUPS };
 
 interface PendingWait {
   look(): boolean;
-  /** The number of objects that it waits for. */
+  /** The number of objects being awaited. */
   count(): number;
   readonly interest: Interest;
   finish(error?: unknown): void;
 }
 
-/** Gets every wake-up, whether or not a wait is pending. The queue does not keep it alive. */
+/** Receives every wake-up, whether or not a wait is pending. The queue holds it weakly. */
 export interface Listener {
   woken(): void;
-  /** The store was closed or destroyed. With an error: this thread can no longer be woken. */
+  /** Called when the store is closed or destroyed, or with an error if this thread can no longer be woken. */
   over(error?: PlasmidError): void;
 }
 
-/** The pending waits of one store. Each ends once: with success, an error, its timeout, its signal, or the store. */
+/** A store's pending waits. Each settles once: on success, error, timeout, abort, or when the store closes. */
 export class WaitQueue implements WakeHandler {
   readonly #pending = new Set<PendingWait>();
   readonly #listeners = new Set<WeakRef<Listener>>();
@@ -46,7 +46,7 @@ export class WaitQueue implements WakeHandler {
   #pauseMs = 0;
   readonly #ended: (closed: boolean) => PlasmidError;
 
-  /** `ended` makes the error of the waits that end with the store, which was closed (true) or destroyed. */
+  /** `ended` creates the error for waits still pending when the store is closed (true) or destroyed (false). */
   constructor(store: string, ended: (closed: boolean) => PlasmidError) {
     this.#store = store;
     this.#ended = ended;
@@ -56,20 +56,19 @@ export class WaitQueue implements WakeHandler {
     this.#wakeLoop = loop;
   }
 
-  /** A look takes time for each awaited object. With many of them, the program would do little else without a pause. */
+  /** Delay between polls. Polling costs time per awaited object, and with many it would starve the application. */
   get pauseMs(): number {
     return this.#pauseMs;
   }
 
-  /** The number of pending waits. */
   get size(): number {
     return this.#pending.size;
   }
 
   /**
-   * Resolves when `look` returns true, and rejects with the error that it throws. `look` is called now and at each wake-up; before it returns
-   * false, it must ask the core for the next one. At the timeout `late` throws or returns the error to reject with, or returns undefined to
-   * resolve. `count`: the number of awaited objects. At a wake-up for groups without `interest`, `look` is not called.
+   * Resolves when `poll` returns true, and rejects if it throws. `poll` runs now and on each wake-up that matches
+   * `interest`, and must request the next wake-up from the core before it returns false. `onTimeout` returns or throws
+   * the error to reject with, or returns undefined to resolve. `count` returns the number of awaited objects.
    */
   until(
     look: () => boolean,
@@ -108,13 +107,13 @@ export class WaitQueue implements WakeHandler {
     });
   }
 
-  /** Tells the listener of every wake-up from now on. @throws SystemError if this thread can't be woken. */
+  /** Notifies the listener of every wake-up from now on. @throws SystemError if this thread can't be woken. */
   listen(listener: WeakRef<Listener>): void {
     this.#wakeLoop.listen();
     this.#listeners.add(listener);
   }
 
-  /** Ends `listen`. Pending waits look again, because one may wait for the listener. */
+  /** Removes a listener, and polls the pending waits because one may depend on it. */
   unlisten(listener: WeakRef<Listener>): void {
     if (!this.#listeners.delete(listener)) return;
     this.#wakeLoop.unlisten();
@@ -136,7 +135,7 @@ export class WaitQueue implements WakeHandler {
     this.#pauseMs = count > FEW ? count / OBJECTS_PER_MS : 0;
   }
 
-  /** Ends all listeners before the store closes. */
+  /** Stops all listeners before the store closes. */
   silence(): void {
     for (const listener of [...this.#listeners]) listener.deref()?.over();
   }
@@ -160,7 +159,7 @@ export class WaitQueue implements WakeHandler {
   }
 }
 
-// An error that a timer throws is not caught, and the promise would never settle.
+// Nothing would catch an error thrown in a timer, and the promise would never settle.
 function outcome(late: () => unknown): unknown {
   try {
     return late();

@@ -6,11 +6,10 @@ import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { GcTrigger } from "./gc-trigger.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
-/** The store's reactions to a wake-up. */
 export interface WakeHandler {
-  /** Something that the program waits for may be there, in these groups: see plasmid_woken. */
+  /** Called when something awaited in these wake-up groups may be ready; see `plasmid_woken`. */
   look(groups: number): void;
-  /** How many milliseconds the next look should wait after the last one. */
+  /** Minimum delay between polls. */
   readonly pauseMs: number;
   /** The store was destroyed. */
   destroyed(): void;
@@ -18,7 +17,7 @@ export interface WakeHandler {
   failed(error: PlasmidError): void;
 }
 
-/** Connects one Store to the event loop of its thread: it delivers wake-ups, and keeps the process alive while the program waits. */
+/** Connects a Store to its thread's event loop: delivers wake-ups, and keeps the process alive during waits. */
 export class WakeLoop implements WakeTarget {
   readonly segment: Segment;
   readonly #handler: WakeHandler;
@@ -29,12 +28,12 @@ export class WakeLoop implements WakeTarget {
   #holds = 0;
   #listeners = 0;
   #closed = false;
-  /** The time before which this thread does not look again; 0: it may at any time. */
+  /** Earliest time for the next poll; 0 if there is no delay. */
   #nextLook = 0;
   #looksLater = false;
   #error: PlasmidError | undefined;
 
-  /** `onExit` is called when the process exits while the store is open; `last`: no other code of the program runs after it. */
+  /** `onExit` runs if the process exits with the store open. `last` is true if no application code runs after it. */
   constructor(
     segment: Segment,
     handler: WakeHandler,
@@ -50,11 +49,7 @@ export class WakeLoop implements WakeTarget {
     this.#socket = WakeSocket.of(this);
   }
 
-  /**
-   * Keeps the process alive until `release` was called as often.
-   *
-   * @throws SystemError if this thread cannot be woken.
-   */
+  /** Keeps the process alive until a matching `release`. @throws SystemError if this thread cannot be woken. */
   hold(): void {
     if (this.#error !== undefined) throw this.#error;
     if (this.#holds++ !== 0) return;
@@ -68,7 +63,7 @@ export class WakeLoop implements WakeTarget {
     this.rest();
   }
 
-  /** Asks for wake-ups until `unlisten`, but lets the process end. */
+  /** Requests wake-ups until `unlisten`, without keeping the process alive. */
   listen(): void {
     if (this.#error !== undefined) throw this.#error;
     this.#listeners++;
@@ -80,7 +75,7 @@ export class WakeLoop implements WakeTarget {
     this.rest();
   }
 
-  /** Tells the core to stop watching for this Store if nobody waits or listens. */
+  /** Stops the core's watches for this Store if there are no waiters or listeners. */
   rest(): void {
     if (this.#holds !== 0 || this.#listeners !== 0) return;
     this.#socket.unlisten(this);

@@ -4,27 +4,27 @@ import { startTimeout } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
-/** A Store as its wake socket sees it. */
+/** The interface through which a wake socket notifies a Store. */
 export interface WakeTarget {
   readonly segment: Segment;
   /** The core woke this thread, perhaps for another of its Stores. */
   wake(): void;
   /** The socket was closed or failed. */
   gone(cause?: unknown): void;
-  /** The process exits. `last`: no other code of the program runs after this. */
+  /** The process is exiting. `last` is true if no application code runs after this. */
   exiting(last: boolean): void;
 }
 
-/** Keeps its Store alive only while the program waits for something through it. A dropped Store can then be collected. */
+/** Holds its Store strongly only during a wait, so that an unreachable Store can be collected. */
 interface Listener {
   readonly weak: WeakRef<WakeTarget>;
   strong: WakeTarget | undefined;
 }
 
-/** Cleans up after Stores that were dropped without a close. */
+/** Cleans up after Stores that were collected without being closed. */
 const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
-/** The wake sockets of this thread by descriptor. A module that is loaded again (`bun --hot`) finds those of the earlier one. */
+/** This thread's wake sockets by descriptor. Global, so that they survive a module reload (`bun --hot`). */
 const KEY = Symbol.for("plasmid.bells");
 const shared = globalThis as { [KEY]?: Map<number, WakeSocket> };
 
@@ -32,8 +32,8 @@ function wakeSockets(): Map<number, WakeSocket> {
   if (shared[KEY] === undefined) {
     const all = new Map<number, WakeSocket>();
     shared[KEY] = all;
-    // The last chance for a Store to warn, because the event loop has no further turn. Exit handlers that the program added later may still use
-    // their Stores. The core closes those when the process ends.
+    // Last chance for a Store to print warnings. Exit handlers registered later may still use their Stores, which the
+    // core then closes on exit.
     process.on("exit", function exiting() {
       const last = process.listeners("exit").at(-1) === exiting;
       for (const socket of [...all.values()]) socket.exiting(last);
@@ -53,8 +53,9 @@ function identityOf(fd: number): string {
 }
 
 /**
- * The socket by which the core wakes this thread's event loop: one for all Stores that the thread has open on one segment. It is open from
- * the start, because other processes may ask an idle one for a garbage collection; it keeps the process alive only while something is awaited.
+ * The socket through which the core wakes this thread's event loop, shared by all of the thread's Stores on one
+ * segment. It is always open, because other processes may ask an idle one to collect garbage, but it only keeps the
+ * process alive during a wait.
  */
 export class WakeSocket {
   #fd = -1;
@@ -79,7 +80,7 @@ export class WakeSocket {
       this.#opened(this.#core.host.connect(fd, () => this.#woken()) as Socket);
       return;
     }
-    // A descriptor that was lost may still report its end.
+    // Ignore close and error events from a descriptor that has been replaced.
     const ifCurrent = (work: () => void) => () => {
       if (this.#fd === fd) work();
     };
@@ -95,24 +96,24 @@ export class WakeSocket {
     opening.catch(error => ifCurrent(() => this.#gone(error))());
   }
 
-  /** The wake socket of the Store's segment; the Store joins it. */
+  /** Returns the wake socket of the Store's segment, and registers the Store with it. */
   static of(store: WakeTarget): WakeSocket {
     const { core, at } = store.segment;
     const fd = store.segment.check(core.plasmid_wake_fd(at));
     let socket = wakeSockets().get(fd);
-    // The number may be that of a socket that the program has closed. Both then get another one.
+    // The descriptor number may be reused from a socket that the application closed. Both then get new descriptors.
     if (socket?.replaceIfLost()) return WakeSocket.of(store);
     if (socket === undefined) socket = new WakeSocket(fd, core);
     socket.join(store);
     return socket;
   }
 
-  /** Public, like all that other Stores call: after a reload they have another class of the same name, without its private members. */
+  /** Must be public, like everything that other Stores call: after a hot reload, private members are inaccessible. */
   join(store: WakeTarget): void {
     const { at } = store.segment;
     const listener: Listener = { weak: new WeakRef(store), strong: undefined };
     this.#listeners.set(at, listener);
-    // By the time of the callback, the core may have given the address to another store.
+    // By the time the callback runs, the core may have reused the address for another store.
     dropped.register(store, () => this.#listeners.get(at) === listener && this.#forget(at), listener);
   }
 
@@ -127,7 +128,7 @@ export class WakeSocket {
     if (listener !== undefined) listener.strong = undefined;
   }
 
-  /** Keeps the process alive until `release` was called as often. */
+  /** Keeps the process alive until a matching `release`. */
   hold(): void {
     if (this.#holds++ !== 0) return;
     this.#socket?.ref();
@@ -138,7 +139,7 @@ export class WakeSocket {
     if (--this.#holds === 0) this.#socket?.unref();
   }
 
-  /** The Store is closed. */
+  /** Unregisters a closed Store. */
   leave(store: WakeTarget): void {
     const { at } = store.segment;
     const listener = this.#listeners.get(at);
@@ -159,13 +160,13 @@ export class WakeSocket {
     return identityOf(this.#fd) !== this.#identity;
   }
 
-  // The socket must not be closed: its descriptor may refer to a file of the program by now.
+  // Don't close the socket: its descriptor may now refer to one of the application's files.
   #abandon(): void {
     this.#socket?.unref();
     this.#socket = undefined;
   }
 
-  // Other code in the process may close the descriptor by mistake. The event loop is not told, and would wait for ever.
+  // Other code may close the descriptor by mistake. The event loop would not notice, and would wait forever.
   #checkLater(): void {
     if (this.#checksLater) return;
     this.#checksLater = true;
@@ -178,14 +179,14 @@ export class WakeSocket {
     startTimeout(check, WAKE_SOCKET_POLL_MS).unref();
   }
 
-  /** Takes another descriptor if the program has closed this one. */
+  /** Switches to a new descriptor if the application has closed this one. */
   replaceIfLost(): boolean {
     if (!this.#isLost()) return false;
     this.#abandon();
     wakeSockets().delete(this.#fd);
     this.#core.plasmid_wake_fd_close(this.#fd);
     const stores = [...this.#listeners.values()].map(({ weak }) => weak.deref());
-    // All of them, because the core has a descriptor for each Store.
+    // Call it for every Store, because the core records a descriptor for each.
     const fds = stores.map(store => (store === undefined ? -1 : this.#core.plasmid_wake_fd(store.segment.at)));
     const fd = fds.find(fd => fd >= 0);
     if (fd === undefined) {
@@ -193,7 +194,7 @@ export class WakeSocket {
       return true;
     }
     this.#connect(fd);
-    // For the events since the loss.
+    // Handle any events that were missed while the descriptor was closed.
     this.#woken();
     return true;
   }
@@ -222,7 +223,7 @@ export class WakeSocket {
     this.#socket = undefined;
   }
 
-  // Pending waits would never be woken. They fail, and so do later ones.
+  // Fails pending and future waits, which could never be woken.
   #gone(cause?: unknown): void {
     if (this.#over) return;
     this.#socket = undefined;

@@ -5,16 +5,16 @@ import type { Draft, ViewConstructor, ViewMaker } from "./draft.ts";
 import { type DraftLayout, layOut } from "./draft-layout.ts";
 import { publisherOf } from "./publisher.ts";
 
-/** A draft as the arguments of `Store.allocate` describe it. */
+/** The parsed arguments of `Store.allocate`. */
 export interface AskedDraft {
   readonly type: ViewMaker<never>;
   readonly length: number;
   readonly options: PutOptions & WaitOptions;
-  /** Lets the seal of the draft publish its name, if the options say so. */
+  /** With the `anywhere` option, makes `draft.seal()` publish the name. */
   complete(draft: Draft<never>): Draft<never>;
 }
 
-/** Reads the arguments of `Store.allocate`: a type, a length and options, or a layout and options. @throws InvalidArgumentError */
+/** Parses `(type, length, options)` or `(layout, options)`. @throws InvalidArgumentError */
 export function askedDraft(
   home: Parameters<typeof publisherOf>[0],
   type: ViewConstructor | DraftLayout,

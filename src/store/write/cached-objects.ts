@@ -6,7 +6,7 @@ import type { Refs } from "../refs.ts";
 import type { PutCondition } from "./put-condition.ts";
 import type { Writer } from "./writer.ts";
 
-/** Objects that only their names lead to, so that a full store may evict them: the values of a cache. */
+/** Stores a cache's values: named objects without handles, which a full store may evict. */
 export class CachedObjects {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -19,38 +19,37 @@ export class CachedObjects {
   }
 
   /**
-   * Puts a value under a name, which may be taken. This process gets no handle. In `ttlMs` milliseconds the object is useless.
+   * Stores a value under a name, replacing any previous one, without taking a handle. It expires after `ttlMs`.
    *
-   * @throws as `Store.put`; NameTakenError if the condition is not true.
+   * @throws as `Store.put`; NameTakenError if the condition fails.
    */
   put(value: unknown, name: string, ttlMs: number, condition?: PutCondition): void {
     const { core, at } = this.#segment;
     const [slot, a, b, c, d] = this.#writer.putUnkept(value, { name, replace: true }, condition);
-    // It may be evicted already.
+    // Ignore the result: the object may already have been evicted.
     if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot!, a!, b!, c!, d!, Math.max(0, ttlMs));
   }
 
-  /** The ref of the object with this name, without a handle. */
+  /** Looks up a name without taking a handle. */
   find(name: string): ObjectRef | undefined {
     return this.#refs.lookUp(name);
   }
 
-  /** Does the name of this object still lead to it? Takes no lock, and counts as a use. */
+  /** Whether the object is still bound to its name. Lock-free, and counts as a use for eviction. */
   isBound({ slot, a, b, c, d }: ObjectRef): boolean {
     return this.#segment.core.plasmid_is_bound(this.#segment.at, slot, a, b, c, d) === 1;
   }
 
-  /** The names of all objects. */
   names(): Generator<string, void> {
     return objectNamesOf(this.#segment);
   }
 
-  /** The encoded bytes of the value that was read last, without its large arrays. */
+  /** Encoded size of the most recently read value, excluding its large arrays. */
   get lastReadBytes(): number {
     return this.#segment.counts[Exchange.inband / 4]!;
   }
 
-  /** Milliseconds of a clock that all processes of this machine share, and that nobody can set. */
+  /** Milliseconds on a monotonic clock shared by all processes on this machine. */
   clock(): number {
     return this.#segment.core.plasmid_clock_ms();
   }

@@ -5,7 +5,7 @@ import { isSerialized } from "../../codec/classes/serializers.ts";
 import type { View, ViewConstructor, ViewMaker, Views } from "./draft.ts";
 
 /**
- * The arrays of a draft by name: `[type, length]` for each. They may be in nested objects.
+ * Describes a draft's arrays as `[type, length]` pairs by name. Objects may be nested.
  *
  * @example `store.allocate({ id: [Int32Array, 1000], place: { x: [Float32Array, 1000], y: [Float32Array, 1000] } })`
  */
@@ -26,13 +26,13 @@ export type ViewsOf<L extends DraftLayout> = {
       : never;
 };
 
-/** A layout as one type of `length` bytes. */
+/** A layout presented as a single byte array type of `length` bytes. */
 export interface LaidOut {
   readonly type: ViewMaker<Views>;
   readonly length: number;
 }
 
-/** All arrays are in one buffer, each at a multiple of this: a cache line. */
+/** All arrays share one buffer, and each is aligned to a cache line. */
 const ALIGNMENT = 64;
 const MAX_DEPTH = 64;
 
@@ -44,14 +44,10 @@ interface Place {
 
 type Places = [name: string, place: Place | Places][];
 
-/** Successive drafts often have the same layout. Their item is then encoded only once. */
+/** The most recent layout. Successive drafts often repeat it, and reusing the type avoids encoding it again. */
 let last: (LaidOut & { readonly text: string }) | undefined;
 
-/**
- * Finds a place for each array of a layout.
- *
- * @throws InvalidArgumentError if a part of it is not an array's type and length, or an object of these.
- */
+/** Assigns an offset to each array of a layout. @throws InvalidArgumentError if the layout is malformed. */
 export function layOut(layout: DraftLayout): LaidOut {
   const places: Places = [];
   let length = 0;
@@ -73,7 +69,7 @@ export function layOut(layout: DraftLayout): LaidOut {
       if (TYPED_ARRAYS[kind] === undefined || !Number.isSafeInteger(count) || count < 0) throw invalid(at, part);
       // A serializer would read the elements, which do not exist yet.
       if (isSerialized(type.prototype as object)) throw invalid(at, part);
-      // An empty array has no bytes of its own, so it can be anywhere.
+      // An empty array occupies no bytes, so any offset will do.
       const offset = count === 0 ? 0 : Math.ceil(length / ALIGNMENT) * ALIGNMENT;
       if (count > 0) length = offset + count * type.BYTES_PER_ELEMENT;
       to.push([name, { type, offset, length: count }]);
@@ -87,12 +83,12 @@ export function layOut(layout: DraftLayout): LaidOut {
   return last;
 }
 
-/** Returns a constructor of all views over one buffer. A draft calls it as it calls that of a typed array. */
+/** Returns a constructor that builds all views over one buffer, and is called like a typed array constructor. */
 function makerOf(places: Places): ViewMaker<Views> {
   const make = (places: Places, buffer: ArrayBuffer): Views => {
     const views = places.map(([name, place]) => {
       if (Array.isArray(place)) return [name, make(place, buffer)];
-      // The views of an ended draft are empty.
+      // A sealed or aborted draft has an empty buffer.
       const { type, offset, length } = place;
       return [name, buffer.byteLength === 0 ? new type(buffer) : new type(buffer, offset, length)];
     });

@@ -47,7 +47,7 @@ export interface Views {
   readonly [name: string]: View | Views;
 }
 
-/** Makes the view of a draft over its buffer. */
+/** Constructs a draft's view over its buffer. */
 export interface ViewMaker<V extends View | Views = View | Views> {
   readonly name: string;
   readonly BYTES_PER_ELEMENT: number;
@@ -55,23 +55,22 @@ export interface ViewMaker<V extends View | Views = View | Views> {
   new (length: number): V;
 }
 
-/** The functions of the store that a draft calls. */
+/** The store operations that a draft needs. */
 export interface DraftHome {
   readonly segment: Segment;
-  /** The ref for the handle `token`. Its words are in the exchange. */
+  /** Wraps the handle `token` in a ref, reading the slot and id from the exchange buffer. */
   adopt(token: number): ObjectRef;
-  /** Takes a handle on the object of these words. */
+  /** Takes a handle on the object with this slot and id. */
   hold(words: Int32Array): ObjectRef;
-  /** The draft has ended. */
+  /** Called when the draft is sealed or aborted. */
   ended(token: number): void;
 }
 
 /**
- * An object being built in place. Write into `view`, then `seal()`: no byte is copied. A draft left unsealed by `using`, or
- * dropped, is aborted.
+ * An object being built in place. Write into `view`, then call `seal()`; nothing is copied. A draft that is disposed or
+ * garbage collected before it is sealed is aborted.
  *
- * The view's memory is given to no other object before the garbage collector finds that nobody has the view any more: native code may
- * still work on it.
+ * The view's memory is not reused until the view is garbage collected, because native code may still be using it.
  *
  * @example
  * ```ts
@@ -88,17 +87,17 @@ export class Draft<V extends View | Views = View> implements Disposable {
   condition: (() => PutCondition) | undefined;
   readonly #words: Int32Array;
   readonly #type: ViewMaker<V>;
-  /** The view's buffer. The draft ends when it is collected, or the buffer that replaced it when it was detached. */
+  /** The view's buffer. The core aborts the draft when this buffer, or its replacement after a detach, is collected. */
   #buffer: ArrayBuffer | null;
   #state: "open" | "sealed" | "aborted" = "open";
   #detached = false;
-  /** The program has the view, so nothing tells when its work on it ends. Otherwise nobody can write, and the core seals first. */
+  /** The view was exposed to the application, so it must be detached before the core seals the object. */
   #escaped = false;
-  /** Undefined after the end. The empty view that the program then gets is made when it asks for it. */
+  /** Undefined once sealed or aborted; an empty view is then created on demand. */
   #view: V | undefined;
   #ref: ObjectRef<V> | undefined;
 
-  /** @internal Made by `store.allocate`. `buffer` ends the draft. It is the view's buffer, unless that is empty. */
+  /** @internal Collecting `buffer` aborts the draft. It is the view's buffer, unless the view is empty. */
   constructor(
     home: DraftHome,
     token: number,
@@ -115,30 +114,29 @@ export class Draft<V extends View | Views = View> implements Disposable {
     this.#buffer = buffer;
   }
 
-  /** @internal The text of the ref, without taking a handle. */
+  /** @internal The ref string, without taking a handle. */
   get text(): string {
     const [slot, a, b, c, d] = this.#words;
     return new ObjectRef(slot!, a!, b!, c!, d!, null, null).toString();
   }
 
-  /** The array to fill, or the arrays by their names. Once the draft is sealed or aborted, their length is 0. */
+  /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
   get view(): V {
     this.#escaped = true;
     return this.#view ?? this.#emptyView();
   }
 
   /**
-   * @internal As `view`, for code that keeps no view and starts no work that outlives the draft. At the end, its memory is free at once,
-   * instead of at a garbage collection.
+   * @internal Like `view`, for callers that never use it after the draft ends. The memory is then freed without a GC.
    */
   get ownView(): V {
     return this.#view ?? this.#emptyView();
   }
 
   /**
-   * The object's ref. Before the seal, a get of it waits.
+   * The object's ref. A get waits until the draft is sealed.
    *
-   * @throws ObjectLostError if the draft was aborted before anyone asked for the ref.
+   * @throws ObjectLostError if the draft was aborted before the ref was first read.
    */
   get ref(): ObjectRef<V> {
     this.#ref ??= this.#home.hold(this.#words) as ObjectRef<V>;
@@ -151,10 +149,11 @@ export class Draft<V extends View | Views = View> implements Disposable {
   }
 
   /**
-   * Makes the object readable and unchangeable, and detaches the view. All writing must be done by then, that of native code included.
+   * Makes the object readable and immutable, and detaches the view. All writes, including those by native code, must be
+   * finished.
    *
-   * @throws DraftBusyError if the view can't be detached (its buffer was moved, or input or output is in flight): nothing has
-   * changed then. NameTakenError: the view is detached, and `seal` may be called again when the name is free.
+   * @throws DraftBusyError if the view can't be detached (its buffer was transferred, or I/O is in flight); the draft
+   * is unchanged. NameTakenError: the view is detached, and `seal` may be retried once the name is free.
    * AlreadySealedError, NotDraftError.
    * @example
    * ```ts
@@ -170,7 +169,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     setCondition(segment, this.condition?.());
     const token = segment.core.plasmid_seal(segment.at, this.token);
     if (token < 0) this.#failSeal(token);
-    // A ref that was disposed before the seal keeps nothing.
+    // A ref that was disposed before the seal has no handle, so it is replaced.
     if (this.#ref === undefined || this.#ref.handle === null) this.#ref = this.#home.adopt(token) as ObjectRef<V>;
     else segment.core.plasmid_forget(segment.at, token);
     this.#end("sealed");
@@ -178,10 +177,10 @@ export class Draft<V extends View | Views = View> implements Disposable {
   }
 
   /**
-   * Drops the draft. Pending gets of it fail with ObjectLostError. A second call does nothing. If the view's buffer was transferred, this
-   * happens when it is collected.
+   * Discards the draft; pending gets fail with ObjectLostError. Aborting twice is a no-op. If the view's buffer was
+   * transferred, the abort takes effect when that buffer is collected.
    *
-   * @throws DraftBusyError if input or output on the view is in flight; AlreadySealedError.
+   * @throws DraftBusyError if I/O on the view is in flight; AlreadySealedError.
    * @example
    * ```ts
    * const draft = store.allocate(Float32Array, 1000);
@@ -191,7 +190,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   abort(): void {
     if (this.#state === "sealed") throw new AlreadySealedError("the draft was sealed already", this.#context());
     if (this.#state === "aborted") return;
-    // A buffer that was transferred cannot come back. The draft ends when the last view of it is collected.
+    // A transferred buffer cannot be detached from here, so the draft is aborted when that buffer is collected.
     if (this.#escaped && !this.#detached && this.#buffer!.detached) this.#leave();
     else {
       if (this.#escaped) this.#detach();
@@ -199,7 +198,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     }
   }
 
-  /** Aborts the draft if it is not sealed. One whose view can't be detached is aborted when the view is collected. */
+  /** Aborts the draft unless it is sealed. If the view can't be detached, the abort happens when it is collected. */
   [Symbol.dispose](): void {
     if (this.#state !== "open") return;
     try {
@@ -211,7 +210,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     this.#abort();
   }
 
-  /** Leaves the end of the draft to the collector, because somebody may still write to its view. */
+  /** Leaves the abort to the garbage collector, because the view may still be written to. */
   #leave(): void {
     this.#state = "aborted";
     this.#buffer = null;
@@ -226,14 +225,14 @@ export class Draft<V extends View | Views = View> implements Disposable {
     segment.core.plasmid_drain(segment.at);
   }
 
-  /** The draft continues without its view. Nobody has one that `seal` did not detach. */
+  /** The draft stays open, without a view: `seal` has already detached any view that was exposed. */
   #failSeal(code: number): never {
     const error = this.#home.segment.failure(code, this.#text());
     this.#view = undefined;
     throw error;
   }
 
-  // The core has sealed or aborted the draft, and a view that the program has is detached. This object must not keep its memory.
+  // Called after the core sealed or aborted the draft. Drops all references, so that the memory can be freed.
   #end(state: "sealed" | "aborted"): void {
     this.#state = state;
     if (!this.#detached) this.#home.segment.detachAndRelease(this.#buffer!);

@@ -16,10 +16,10 @@ import type { WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewMaker, type Views } from "./draft.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
 
-/** The longest ArrayBuffer. */
+/** Maximum length of an ArrayBuffer. */
 const LARGEST_VIEW_BYTES = 2 ** 32;
 
-/** A message without the bytes of its buffers. */
+/** An encoded value whose buffer contents are supplied later. */
 export interface MessageLayout {
   inband: Uint8Array;
   /** The lengths of the buffers. */
@@ -50,7 +50,6 @@ export class Drafts implements DraftHome {
     this.#draftItem = new DraftItem(segment);
   }
 
-  /** See `Store.allocate`. */
   allocate<V extends View | Views>(type: ViewMaker<V>, length: number, zero: boolean, options?: PutOptions): Draft<V> {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.allocate(type, length, zero, options));
     this.#gc.answer();
@@ -63,14 +62,14 @@ export class Drafts implements DraftHome {
     return this.#draftOfItem(token, type, bytes);
   }
 
-  // The core has written to the item where the draft is.
+  // `plasmid_create` has written the draft's address into the item.
   #draftOfItem<V extends View | Views>(token: number, type: ViewMaker<V>, bytes: number): Draft<V> {
     const item = this.#draftItem;
     const buffer = this.segment.view(item.address, bytes, item.context);
     return this.#draft(new Draft(this, token, item.refWords(), type, buffer));
   }
 
-  /** As `allocate`, but waits for space without blocking the thread. `wait`: only called if there is none. */
+  /** Like `allocate`, but waits asynchronously for space. `wait` is only called if the store is full. */
   async allocateWhenFits<V extends View | Views>(
     type: ViewMaker<V>,
     length: number,
@@ -83,7 +82,7 @@ export class Drafts implements DraftHome {
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
     const item = this.#draftItem;
     let draft: Draft<V> | undefined;
-    // Other drafts use the item between two attempts, so each attempt makes the whole draft.
+    // Other drafts reuse the item between attempts, so each attempt must set it up again.
     const attempt = () => {
       item.set(type, bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flags);
       const token = this.#core.plasmid_create(this.#at, item.at);
@@ -91,11 +90,11 @@ export class Drafts implements DraftHome {
       return token;
     };
     if (SpaceReclaimer.isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
-    // It knows what to do about other errors.
+    // `allocate` handles any other error.
     return draft ?? this.allocate(type, length, zero, options);
   }
 
-  /** Makes a draft of bytes that are no zeros, and waits for space as `putAsync` does. */
+  /** Allocates an uninitialized byte draft, waiting for space like `putAsync`. */
   allocateBytes(
     length: number,
     options: PutOptions,
@@ -105,10 +104,7 @@ export class Drafts implements DraftHome {
     return this.allocateWhenFits(Uint8Array, length, false, options, inTime);
   }
 
-  /**
-   * Makes a draft of a message whose buffers come later. Its view has all of them, each from the next multiple of 64 bytes on. There must be
-   * at least one byte, and at most 4 GiB.
-   */
+  /** Allocates a draft whose view spans all buffers of the message, each 64-byte aligned: 1 byte to 4 GiB in total. */
   allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
     this.#gc.answer();
     const bytes = messageBytes(message);
@@ -117,7 +113,7 @@ export class Drafts implements DraftHome {
     return this.#draftOfMessage(token, items, bytes);
   }
 
-  /** As `allocateMessage`, but waits for space as `allocateBytes` does. */
+  /** Like `allocateMessage`, but waits asynchronously for space. */
   async allocateMessageAsync(
     message: MessageLayout,
     options: PutOptions,
@@ -133,7 +129,7 @@ export class Drafts implements DraftHome {
     };
     if (SpaceReclaimer.isOutOfSpace(attempt()))
       await this.#reclaimer.reclaimAsync(attempt, bytes, { timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
-    // It knows what to do about other errors.
+    // `allocateMessage` handles any other error.
     return draft ?? this.allocateMessage(message, options);
   }
 
@@ -143,7 +139,7 @@ export class Drafts implements DraftHome {
     return this.#draft(new Draft(this, token, words, Uint8Array, this.segment.view(address, bytes, context)));
   }
 
-  /** Aborts the drafts that are open, as far as their views can be detached. */
+  /** Aborts all open drafts whose views can be detached. */
   abortAll(): void {
     for (const draft of [...this.#drafts.values()]) draft.deref()?.[Symbol.dispose]();
     this.#drafts.clear();
@@ -164,17 +160,17 @@ export class Drafts implements DraftHome {
   #allocateNothing<V extends View | Views>(type: ViewMaker<V>, flags: number, options?: PutOptions): Draft<V> {
     const items = new Items([this.#codec.encode(new type(0), flags, nameOf(options))]);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
-    // An empty view has no memory whose collection could end the draft. A buffer of one byte does that.
+    // An empty view has no memory whose collection could abort the draft, so attach a one-byte buffer instead.
     this.segment.check(this.#core.plasmid_attach_buffer(this.#at, token));
     const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
     return this.#draft(new Draft(this, token, words, type, this.segment.handle(token), new type(0)));
   }
 
-  /** The draft's token. If `code` says that there is no space, space is reclaimed first. */
+  /** Returns the draft's token, reclaiming space and retrying if `code` reports a shortage. */
   #begin(code: number, item: Pointer | Uint32Array, bytes: number, options?: PutOptions): number {
     if (code >= 0) return code;
     const attempt = () => this.#core.plasmid_create(this.#at, item);
-    // A draft that is larger than the store needs address space for its view, and cannot be a copy.
+    // A draft larger than the store needs address space for its view, and cannot fall back to a copy.
     const found = code === Code.NO_VIEW ? this.#reclaimer.collect(attempt, code, true) : code;
     const last = SpaceReclaimer.isOutOfSpace(found) ? this.#reclaimer.reclaim(attempt, bytes) : found;
     return this.segment.check(last, options?.name && JSON.stringify(options.name));
@@ -198,7 +194,7 @@ export class Drafts implements DraftHome {
   }
 }
 
-/** The start of a buffer behind one that ends at `end`, in the view of `allocateMessage`. */
+/** Returns the offset of the next buffer in an `allocateMessage` view, given the end of the previous one. */
 export function bufferStart(end: number): number {
   return Math.ceil(end / 64) * 64;
 }

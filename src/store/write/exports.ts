@@ -9,7 +9,7 @@ import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
 const LONGEST_TTL_MS = 2 ** 32 - 1;
 
-/** Makes the pins of refs that leave the process as text, and adopts such pins. */
+/** Creates and adopts the pins that retain an object while its ref is exported as a string. */
 export class Exports {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -17,7 +17,7 @@ export class Exports {
 
   readonly #node: () => string | undefined;
 
-  /** `node`: the store's number in its cluster. */
+  /** `node` returns the store's node number in its cluster. */
   constructor(segment: Segment, refs: Refs, reclaimer: SpaceReclaimer, node: () => string | undefined) {
     this.#node = node;
     this.#segment = segment;
@@ -42,7 +42,7 @@ export class Exports {
     this.#pin(target, ExportFlag.SHARED, 0);
   }
 
-  /** The ref of a text. It replaces the pin of the text. */
+  /** Parses an exported ref and exchanges its pin for a handle. */
   adopt(text: string): ObjectRef {
     const ref = ObjectRef.parse(text);
     const { slot, a, b, c, d } = ref;
@@ -52,14 +52,14 @@ export class Exports {
     return this.#refs.adopt(this.#segment.check(core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second), text));
   }
 
-  /** See `Store.unpin`. A text that names its pin ends only that one: another pin may be all that keeps the object for its owner. */
+  /** A ref string that names a pin removes only that pin, because other owners may depend on theirs. */
   unpin(target: Target): void {
     const isNamed = typeof target === "string" && isRefText(target) && pinNameOf(target) !== undefined;
     if (isNamed) this.adopt(target)[Symbol.dispose]();
     else this.#refs.call(target, this.#segment.core.plasmid_unpin);
   }
 
-  // Only the node that made a pin can replace it in one step.
+  // Only the node that created a pin can adopt it atomically.
   #checkPinIsHere(ref: ObjectRef): void {
     const origin = parsedOriginOf(ref);
     if (origin === undefined || origin.node === this.#node()) return;
@@ -70,7 +70,7 @@ export class Exports {
     );
   }
 
-  // A pin takes a slot, and garbage may fill the table of objects.
+  // A pin needs a slot in the object table, which may be full of garbage.
   #pin(target: ObjectRef, flags: number, ttlMs: number): void {
     const { core, at } = this.#segment;
     const ref = this.#refs.bind(target);

@@ -3,12 +3,12 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 
-/** Publishes a name in the whole cluster. @throws (rejects) NameTakenError, NodeUnavailableError, DirectoryUnavailableError */
+/** Publishes a name cluster-wide. @throws (rejects) NameTakenError, NodeUnavailableError, DirectoryUnavailableError */
 export type Publisher = (name: string, ref: ObjectRef, replace: boolean) => Promise<void>;
 
 /** Publishes the name of one object after its put. */
 interface Publication {
-  /** A put that does not wait can only warn. */
+  /** Publishes in the background. A synchronous put can only report failure as a warning. */
   later(ref: ObjectRef): void;
   now<R extends ObjectRef>(ref: R): Promise<R>;
 }
@@ -37,7 +37,7 @@ export function publisherOf(
       try {
         await publisher(name, ref, replace);
       } catch (error) {
-        // The name must be free here for the next attempt.
+        // Free the local name, so that the put can be retried.
         if (!replace) home.refs.free(ref);
         throw error;
       }

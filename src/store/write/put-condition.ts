@@ -2,20 +2,20 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
 
-/** A condition under which an object gets its name: see `plasmid_put_if`. */
+/** A precondition for binding an object's name; see `plasmid_put_if`. */
 export interface PutCondition {
-  /** The name is bound to this object, or to none. */
+  /** The name must be bound to this object, or be unbound. */
   readonly owner: ObjectRef | undefined;
-  /** It is not bound to none. Default: false. */
+  /** If true, an unbound name fails the condition. Default: false. */
   readonly isBound?: boolean;
-  /** The token of a shared structure; 0: only the name counts. */
+  /** Token of a shared structure to check as well, or 0 to check only the name. */
   readonly structure: number;
-  /** This 64-bit word of it is at most `most`. */
+  /** Index of a 64-bit word in that structure, whose value must not exceed `max`. */
   readonly word: number;
   readonly most: number;
 }
 
-/** The condition that the name still has this object, or still has none. */
+/** Requires that the name is still bound to `owner`, or still unbound if `owner` is undefined. */
 export function stillBoundTo(owner: ObjectRef | undefined): PutCondition {
   return { owner, isBound: owner !== undefined, structure: 0, word: 0, most: 0 };
 }
@@ -23,15 +23,15 @@ export function stillBoundTo(owner: ObjectRef | undefined): PutCondition {
 /** A condition that never holds. */
 export const NEVER: PutCondition = { ...stillBoundTo(undefined), isBound: true };
 
-/** An internal option of `putAsync` with `replace`. It is a symbol, so that the options of a program cannot have it by accident. */
+/** Internal option of `putAsync` with `replace`. A symbol, so that applications cannot pass it by accident. */
 export const CONDITION: unique symbol = Symbol("condition");
 
 export interface ConditionalPutOptions extends PutOptions {
-  /** Called before each attempt, because the name may get another object while the put waits. */
+  /** Called before each attempt, because the name may be rebound while the put waits. */
   readonly [CONDITION]?: (() => PutCondition) | undefined;
 }
 
-/** Gives the next put or seal a condition, if there is one. */
+/** Attaches the condition, if any, to the next put or seal. */
 export function setCondition(segment: Segment, condition: PutCondition | undefined): void {
   if (condition === undefined) return;
   const { owner, isBound, structure, word, most } = condition;

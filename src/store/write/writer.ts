@@ -19,7 +19,7 @@ import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-o
 import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
 
-/** The largest object that `plasmid_fulfil` makes. */
+/** Maximum object size that `plasmid_fulfil` accepts. */
 const SMALL_BYTES = 4096;
 
 /** An object and its approximate size. */
@@ -28,9 +28,8 @@ export interface MeasuredObject {
   readonly bytes: number;
 }
 
-/** How `putWhenFits` puts a value. */
 export interface PatientPut extends WaitOptions {
-  /** The ref of a small object may be a `BareRef`, as that of `putBare`. */
+  /** Allows a `BareRef` to be returned for a small object, as `putBare` does. */
   readonly isBare?: boolean;
 }
 
@@ -57,7 +56,6 @@ export class Writer {
     this.#smallItem = new SmallItem(segment.exchangeAt);
   }
 
-  /** See `Store.put`. */
   put(value: unknown, options?: PutOptions): ObjectRef {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
@@ -70,7 +68,7 @@ export class Writer {
     return this.#refs.adopt(token > 0 ? token : this.#putSmallAgain(token, bytes));
   }
 
-  /** As `put`, but the ref of a small object is a `BareRef`, which is valid until the next call. */
+  /** Like `put`, but returns a `BareRef` for a small object, which is only valid until the next call. */
   putBare(value: unknown): ObjectRef {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putBare(value));
@@ -81,9 +79,9 @@ export class Writer {
   }
 
   /**
-   * As `put` with a name, but the process gets no handle: a full store may evict the object at once. Returns the words of its ref.
+   * Stores a named value without taking a handle, so it is immediately evictable. Returns its slot and id.
    *
-   * @throws NameTakenError if the condition is not true.
+   * @throws NameTakenError if the condition fails.
    */
   putUnkept(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): Int32Array {
     const codec = this.codec;
@@ -102,7 +100,7 @@ export class Writer {
   }
 
   /**
-   * Makes a promised object. Returns false if nobody needs it any more, or it is there already.
+   * Stores the value of a promised object. Returns false if the object is no longer needed or already exists.
    *
    * @throws EncodeError, StoreFullError, and the errors of contained refs
    */
@@ -113,14 +111,14 @@ export class Writer {
     return this.#sealPromised(ref, this.#reclaim(attempt(), attempt, [object]));
   }
 
-  /** As `fulfil`, but waits for space as `putWhenFits` does. */
+  /** Like `fulfil`, but waits asynchronously for space. */
   fulfilAsync(ref: ObjectRef, value: unknown, options: WaitOptions): boolean | Promise<boolean> {
     const done = this.#beginToFulfil(ref, value);
     if (typeof done === "boolean") return done;
     const { object, attempt } = done;
     const code = attempt();
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
-    // The exchange is for the next call, and the program may reuse its buffers.
+    // Copy before waiting: the next call overwrites the exchange buffer, and the caller may reuse its buffers.
     object.inband = object.inband.slice();
     object.buffers = object.buffers.map(privateCopy);
     const items = itemsOf(ref, object);
@@ -130,7 +128,7 @@ export class Writer {
       .then(made => this.#sealPromised(ref, made));
   }
 
-  // Makes a small object at once. Otherwise returns the object, and the call that makes its draft.
+  // Fulfils a small object immediately. Otherwise returns the encoded object and a function that creates its draft.
   #beginToFulfil(ref: ObjectRef, value: unknown): boolean | { object: EncodedObject; attempt: () => number } {
     if (this.codec.busy) return this.codec.reentrant(() => this.#beginToFulfil(ref, value));
     const encoded = this.codec.encodeSmall(value);
@@ -143,13 +141,13 @@ export class Writer {
     return { object, attempt: () => this.#core.plasmid_create(this.#at, items.words) };
   }
 
-  // The core reads a small value from the exchange, where `encodeSmall` has left it.
+  // The core reads a small value from the exchange buffer, where `encodeSmall` left it.
   #objectOf(encoded: number | EncodedValue, flags: number): EncodedObject {
     if (typeof encoded !== "number") return { ...encoded, flags };
     return { inband: this.segment.data.subarray(0, encoded), buffers: [], references: [], flags };
   }
 
-  // `made`: the token of the draft, or an error.
+  // `draft` is the draft's token or an error code.
   #sealPromised(ref: ObjectRef, made: number): boolean {
     if (!this.#isFulfilled(ref, made)) return false;
     const token = this.#core.plasmid_seal(this.#at, made);
@@ -159,7 +157,7 @@ export class Writer {
     return true;
   }
 
-  // FREED and LOST are about the promise, or about a ref in its value. Then somebody may still wait for the promise.
+  // FREED and LOST may concern a ref inside the value rather than the promise, which then still has waiters: throw.
   #isFulfilled({ slot, a, b, c, d }: ObjectRef, code: number): boolean {
     if (code >= 0) return true;
     if (code === Code.ALREADY_SEALED) return false;
@@ -171,7 +169,6 @@ export class Writer {
     return false;
   }
 
-  /** See `Store.putMany`. */
   putMany(values: readonly unknown[], names: readonly (string | undefined)[], options?: PutOptions): ObjectRef[] {
     if (this.codec.busy) return this.codec.reentrant(() => this.putMany(values, names, options));
     if (!Array.isArray(values)) {
@@ -191,7 +188,7 @@ export class Writer {
     return this.#memory.use(() => this.#putObjects(Array.from(values, encode)));
   }
 
-  // The only value of a list.
+  // `putMany` with a single value.
   #putOnly(value: unknown, options: PutOptions): ObjectRef {
     try {
       return this.put(value, options);
@@ -200,12 +197,11 @@ export class Writer {
     }
   }
 
-  /** See `Store.putAsync`. */
   async putAsync(value: unknown, options: PutOptions & WaitOptions): Promise<ObjectRef> {
     return (await this.putMeasured(value, options, true)).ref;
   }
 
-  /** As `putAsync`, and returns the size too. Large buffers that have to wait are copied, unless `keepsBuffers` is true. */
+  /** Like `putAsync`, but also returns the size. Copies large buffers before waiting, unless `keepsBuffers` is true. */
   async putMeasured(value: unknown, options: PutOptions & WaitOptions, keepsBuffers = false): Promise<MeasuredObject> {
     const deadline = now() + timeoutOf(options);
     checkSignal(options, this.segment.name);
@@ -213,13 +209,13 @@ export class Writer {
       return { ref: await this.#putInTime(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
-    // Without Blobs, the message is in memory of the next call. So the first attempt must not wait for a promise.
+    // Without Blobs, the encoding is in scratch memory that the next call reuses, so don't await before the first try.
     return await (encoding instanceof Promise ? encoding.then(put) : put(encoding));
   }
 
   /**
-   * As `put`, but waits for space without blocking the thread. The promise is only for a store without space. The caller may change the
-   * value as soon as the call returns.
+   * Like `put`, but returns a promise and waits for space if the store is full. The caller may modify the value as soon
+   * as the call returns.
    */
   putWhenFits(value: unknown, options: PatientPut): ObjectRef | Promise<ObjectRef> {
     const codec = this.codec;
@@ -232,7 +228,7 @@ export class Writer {
     return this.putEncoded(encoded, options);
   }
 
-  /** As `putWhenFits`, for a value that was just encoded: a number is the length of a message at the start of the exchange's data. */
+  /** Like `putWhenFits`, for a freshly encoded value. A number is the length of a message in the exchange buffer. */
   putEncoded(encoded: number | EncodedValue, options: PatientPut): ObjectRef | Promise<ObjectRef> {
     const object = this.#objectOf(encoded, 0);
     const items = new Items([object]);
@@ -249,7 +245,7 @@ export class Writer {
   ): Promise<ObjectRef> {
     const lengths = object.buffers.map(buffer => buffer.byteLength);
     let items!: Items;
-    // Take the addresses for each attempt: the caller may change its arrays meanwhile.
+    // Take the addresses again on each attempt, because the caller may change its arrays in between.
     const attempt = () => {
       if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw this.#movedAway();
       items = new Items([object]);
@@ -258,7 +254,7 @@ export class Writer {
     };
     let code = attempt();
     if (SpaceReclaimer.isOutOfSpace(code)) {
-      // Its memory is for the next call.
+      // Copy before waiting, because the next call reuses this memory.
       object.inband = object.inband.slice();
       if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
       const timeoutMs = Math.max(0, deadline - now());
@@ -276,7 +272,7 @@ export class Writer {
     return this.codec.encode(value, flagsOf(options), nameOf(options), blobs, keep);
   }
 
-  /** As `#encode`, but reads the Blobs of the value first. */
+  /** Like `#encode`, but reads the value's Blobs first. */
   #encodeAsync(
     value: unknown,
     options: PutOptions & WaitOptions,
@@ -288,7 +284,7 @@ export class Writer {
     const encode = (value: unknown) => {
       if (this.codec.busy) return this.codec.reentrant(() => this.#encode(value, options, blobs));
       const object = this.#encode(value, options, blobs, keep);
-      // Other calls run between a later encoding and its put.
+      // Later encodings must be copied out of scratch memory, because other calls run before their put.
       keep = undefined;
       return object;
     };
@@ -342,12 +338,12 @@ export class Writer {
     return this.#reclaimer.reclaim(attempt, bytes);
   }
 
-  // The core leaves a detail for these codes too: it is about a contained ref.
+  // Includes the core's detail message, which identifies the contained ref that caused the failure.
   #failed(code: number, name: string | undefined): Error {
     return this.segment.failure(code, name === undefined ? undefined : JSON.stringify(name), true);
   }
 
-  // Slow path, kept out of line. The encoded value is still in the exchange.
+  // Slow path, kept out of line. The encoded value is still in the exchange buffer.
   #putSmallAgain(code: number, bytes: number): number {
     const attempt = () => this.#core.plasmid_put_small(this.#at, bytes);
     return this.segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes) : code);
