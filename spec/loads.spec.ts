@@ -53,7 +53,7 @@ test("the errors for stores and refs of another copy of the package suggest a wo
   expect(ended).toEqual(well);
   const [target, inside, given, solved] = stdout.split("\n");
   expect(target).toMatch(
-    /^true plasmid:\S+ is a ref of another copy of plasmid-store .* Pass its text: String\(ref\)\.$/,
+    /^true plasmid:\S+ is a ref from another copy of plasmid-store .* Pass it as a string: String\(ref\)\.$/,
   );
   expect(inside).toContain("a ref of another copy of plasmid-store");
   expect(given).toContain("another copy of plasmid-store. Open it again with Store.open() of this copy");

@@ -17,7 +17,7 @@ test("misspelt options and surplus names each cause one warning, however often t
   expect(texts.sort()).toEqual([
     'Store.open has no option "capcity". Did you mean "capacity"?',
     'put has no option "nmae". Did you mean "name"?',
-    "putMany got 2 names for 1 values. It ignores the last names.",
+    "putMany got 2 names for 1 values. The extra names are ignored.",
     'putMany has no option "name". Did you mean "names"?',
   ]);
 });
@@ -44,7 +44,7 @@ test("the name of a draft can be neither freed nor replaced", () => {
   using draft = store.allocate(Uint8Array, 8, { name: "rows" });
   using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
   expect(store.free("rows")).toBe(false);
-  expect(warn.mock.calls[0]![0]).toContain("a draft has that name");
+  expect(warn.mock.calls[0]![0]).toContain("a draft has reserved that name");
   for (const replace of [false, true]) {
     const put = () => store.put(1, { name: "rows", replace });
     expect(put).toThrow(NameTakenError);
@@ -58,7 +58,7 @@ test("a draft whose buffer was transferred can be aborted, which frees its name"
   const store = freshStore();
   const draft = store.allocate(Uint8Array, 50_000, { name: "rows" });
   structuredClone(draft.view, { transfer: [draft.view.buffer as ArrayBuffer] });
-  expect(() => draft.seal()).toThrow("moved away");
+  expect(() => draft.seal()).toThrow("was transferred");
   draft.abort();
   // The draft ends when the transferred buffer is collected, because its new owner may write to it until then.
   expect(await collected(() => store.holders().every(({ draftCount }) => draftCount === 0))).toBe(true);

@@ -152,7 +152,7 @@ test("a follower ends on an abort, on return(), and when its store is closed or 
 
 test("follow and current refuse invalid arguments and a closed store", () => {
   const store = freshStore();
-  expect(() => store.follow("n", { whenUnbound: "stop" as "end" })).toThrow('Give "wait" or "end"');
+  expect(() => store.follow("n", { whenUnbound: "stop" as "end" })).toThrow('Use "wait" or "end"');
   expect(() => store.follow("n", { signal: 5 as never })).toThrow(InvalidArgumentError);
   expect(() => store.follow("n", 5000 as never)).toThrow("The options are 5000");
   const current = store.current("n");

@@ -81,7 +81,7 @@ describe("an in-process store", () => {
     const { stdout, ...ended } = await runText(program);
     expect(ended).toEqual(well);
     const lines = stdout.trim().split("\n");
-    expect(lines[0]).toStartWith("ERR_PLASMID_PLATFORM: A store within one process cannot spill to disk");
+    expect(lines[0]).toStartWith("ERR_PLASMID_PLATFORM: An in-process store cannot spill to disk");
     expect(lines[1]).toStartWith("ERR_PLASMID_PLATFORM: A node of a cluster needs stores in shared memory");
     expect(lines[2]).toStartWith("ERR_PLASMID_PLATFORM: Pool.connect needs stores in shared memory");
     expect(lines[3]).toBe("0 false");
@@ -96,8 +96,10 @@ describe("an in-process store", () => {
     const { stdout, ...ended } = await runText(program);
     expect(ended).toEqual(well);
     const lines = stdout.trim().split("\n");
-    expect(lines[0]).toStartWith("ERR_PLASMID_TIMED_OUT: It is not there, and nobody can put it while getSync blocks");
-    expect(lines[1]).toStartWith("ERR_PLASMID_CAPACITY: A store within one process keeps its first capacity");
+    expect(lines[0]).toStartWith(
+      "ERR_PLASMID_TIMED_OUT: The object does not exist, and cannot be put while getSync blocks",
+    );
+    expect(lines[1]).toStartWith("ERR_PLASMID_CAPACITY: An in-process store cannot be resized");
   }, 10_000);
 
   test("warns in a Worker, which has stores of its own", async () => {
@@ -109,7 +111,7 @@ describe("an in-process store", () => {
       if (isMainThread) await new Promise(resolve => new Worker(import.meta.path).on("exit", resolve));`;
     const { stderr, ...ended } = await runText(program);
     expect({ ...ended, stderr: "" }).toEqual({ ...well, stdout: "true true 1\nfalse true 1\n" });
-    expect(stderr.match(/this Worker has stores of its own/g)).toHaveLength(1);
+    expect(stderr.match(/other threads cannot see those of this Worker/g)).toHaveLength(1);
   });
 
   test("detects a write through a view by its checksums", async () => {

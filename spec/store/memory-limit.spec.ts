@@ -77,6 +77,6 @@ test("a capacity beyond the memory limit causes one warning, which names both si
   );
   const warnings = await child.json<string[]>();
   expect(warnings.length).toBe(1);
-  expect(warnings[0]).toContain('"large" may take 1.0 GiB');
+  expect(warnings[0]).toContain('"large" can grow to 1.0 GiB');
   expect(warnings[0]).toContain("200.0 MiB");
 });

@@ -34,7 +34,7 @@ test("an object's name can be any well-formed string of 1 to 512 bytes", () => {
 test("a ref string is refused as a name, and similar strings are accepted", () => {
   fc.assert(
     fc.property(refText, fc.constantFrom(" ", "x", "\n", "!"), (text, more) => {
-      expect(() => checkObjectName(text)).toThrow("is the text of a ref, and always means that object");
+      expect(() => checkObjectName(text)).toThrow("is a ref string, which always refers to that object");
       for (const name of [text + more, more + text, text.toUpperCase(), text.slice(0, 41)])
         expect(checkObjectName(name)).toBe(name);
     }),

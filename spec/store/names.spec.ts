@@ -163,7 +163,7 @@ test("a ref string always refers to its object, and cannot be a name", async () 
     () => store.putMany([1, 2], { names: ["m", text] }),
     () => store.allocate(Uint8Array, 1, { name: text, replace: true }),
   ])
-    expect(put).toThrow("is the text of a ref");
+    expect(put).toThrow("is a ref string");
   expect(store.free(text)).toBe(true);
   expect([store.free(text), store.contains(text), store.find(text), store.contains("n")]).toEqual([
     false,

@@ -62,7 +62,7 @@ test("a lease whose value is read only through use() ends as soon as the promise
   expect(leasedCount(store)).toBe(1);
   expect(await reading).toBe(0);
   expect(leasedCount(store)).toBe(0);
-  expect(() => lease.use(() => 1)).toThrow("The lease has ended");
+  expect(() => lease.use(() => 1)).toThrow("The lease has been released");
   store.check();
 });
 

@@ -360,7 +360,7 @@ test("a copy of a store causes one warning if it was made while the store was in
     return warnings.splice(0);
   };
   const name = freshName();
-  expect(await warningsOfCopy(name)).toEqual([expect.stringContaining(`"${name}" is a copy`)]);
+  expect(await warningsOfCopy(name)).toEqual([expect.stringContaining(`"${name}" was copied while`)]);
   store.close();
   expect(await warningsOfCopy(freshName())).toEqual([]);
   process.removeListener("warning", listen);

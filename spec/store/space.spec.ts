@@ -125,7 +125,7 @@ test("puts that time out together share their collections and lookups", async ()
   const store = freshStore({ capacity: "4MiB" });
   const kept = fill(store, 100_000);
   const collections = spyOn(GcTrigger.prototype, "retryYoung");
-  const looks = spyOn(WaitQueue.prototype, "look");
+  const looks = spyOn(WaitQueue.prototype, "poll");
   const puts = Array.from({ length: 400 }, () => store.putAsync(new Uint8Array(100_000), { timeoutMs: 30 }));
   const ends = await Promise.allSettled(puts);
   await Bun.sleep(0);

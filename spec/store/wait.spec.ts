@@ -95,7 +95,7 @@ test("a wake loop without a working socket reports an error, and refuses waits",
     core: { plasmid_wake_fd: () => 999_999, plasmid_wake_fd_close: () => 0 },
     check: (fd: number) => fd,
   };
-  const wakeful = { pauseMs: 0, look() {}, destroyed() {}, failed: (error: PlasmidError) => (failed = error) };
+  const wakeful = { pauseMs: 0, poll() {}, destroyed() {}, failed: (error: PlasmidError) => (failed = error) };
   const fake = segment as unknown as Segment;
   const loop = new WakeLoop(fake, wakeful, new WriteWarnings(fake), new GcTrigger(fake));
   for (let i = 0; i < 100 && failed === undefined; i++) await Bun.sleep(1);

@@ -308,7 +308,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   await until(async () => (await reportOf(second)).running > 0);
   second.child.kill("SIGKILL");
   const { message } = await again.get(lost).catch(error => error);
-  expect(message).toMatch(/^The process that was to make the object has ended .+ Submit the task again\.$/);
+  expect(message).toMatch(/^The process that was to create the object has exited .+ Submit the task again\.$/);
 }, 60_000);
 
 test("a killed server also fails the requests that it has not read, and all later ones", async () => {

@@ -3,11 +3,11 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { isOfClass, isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Store } from "./store.ts";
 
-/** @throws InvalidArgumentError if the argument is not a Store. @throws InvalidArgumentError if it is no store. */
+/** @throws InvalidArgumentError if the argument is not a Store. */
 export function checkStore(store: Store): Store {
   if (isOfClass(store, Store.prototype)) return store;
   const [what, advice] = isOfOtherCopy(store, Store.prototype)
-    ? [`the store is of another copy of plasmid-store`, "open it again with Store.open() of this copy"]
-    : [`the store is ${shown(store)}`, "pass what Store.open() gave"];
+    ? [`the store belongs to another copy of plasmid-store`, "open it again with Store.open() of this copy"]
+    : [`the store is ${shown(store)}`, "pass the result of Store.open()"];
   throw new InvalidArgumentError(what, {}, advice);
 }

@@ -78,7 +78,7 @@ export class StoreInternals implements RefHome {
     this.exports = new Exports(segment, refs, reclaimer, () => this.#origins.node);
     this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
       // A process warning would wait for the next turn of the event loop, and there is none at exit.
-      warnings.tell(console.error);
+      warnings.flush(console.error);
       if (last) this.close();
     });
     waits.attach(this.#wakeLoop);
@@ -143,11 +143,11 @@ export class StoreInternals implements RefHome {
 
   close(): void {
     if (this.closed) return;
-    this.warnings.tell();
+    this.warnings.flush();
     this.closed = true;
     forgetStore(this.segment);
     this.drafts.abortAll();
-    this.waits.silence();
+    this.waits.stopListeners();
     this.segment.close(this.codec.inUse);
     this.resolver.clear();
     this.waits.closed();
@@ -157,7 +157,7 @@ export class StoreInternals implements RefHome {
   #endedError(closed: boolean): StoreClosedError | StoreDestroyedError {
     const context = { store: this.name };
     return closed
-      ? new StoreClosedError("the store was closed while this was awaited", context)
-      : new StoreDestroyedError("the store was destroyed while this was awaited", context);
+      ? new StoreClosedError("the store was closed during the wait", context)
+      : new StoreDestroyedError("the store was destroyed during the wait", context);
   }
 }

@@ -8,9 +8,9 @@ import type { OpenSettings, SpillSettings } from "../native/segment.ts";
 import { parseSize, type Size } from "./size.ts";
 
 /** Must match PM_SPILL_DIRECTORIES in the core. */
-const MOST_DIRECTORIES = 8;
+const MAX_DIRECTORIES = 8;
 
-const MOST_PRIVATE_BY_DEFAULT = 2 ** 30;
+const MAX_DEFAULT_PRIVATE_BYTES = 2 ** 30;
 
 /**
  * Where a full store spills objects to disk.
@@ -159,19 +159,19 @@ export function openSettings(options: OpenOptions): OpenSettings {
   OPEN_OPTIONS.check(options);
   const { lifetime = "explicit", eviction = "sieve", mustExist = false, readonly = "copy" } = options;
   if (lifetime !== "explicit" && lifetime !== "last-close") {
-    throw new InvalidArgumentError(`lifetime is ${shown(lifetime)}`, {}, 'give "explicit" or "last-close"');
+    throw new InvalidArgumentError(`lifetime is ${shown(lifetime)}`, {}, 'use "explicit" or "last-close"');
   }
   if (eviction !== "sieve" && eviction !== "lru") {
-    throw new InvalidArgumentError(`eviction is ${shown(eviction)}`, {}, 'give "sieve" or "lru"');
+    throw new InvalidArgumentError(`eviction is ${shown(eviction)}`, {}, 'use "sieve" or "lru"');
   }
   if (readonly !== "copy" && readonly !== "trap") {
-    throw new InvalidArgumentError(`readonly is ${shown(readonly)}`, {}, 'give "copy" or "trap"');
+    throw new InvalidArgumentError(`readonly is ${shown(readonly)}`, {}, 'use "copy" or "trap"');
   }
   return {
     capacity: options.capacity === undefined ? 0 : parseSize(options.capacity),
-    maxObjects: whole(options, "maxObjects", 16, 2 ** 30),
-    maxClients: whole(options, "maxClients", 1, 1024),
-    lockTimeoutMs: whole(options, "lockTimeoutMs", 1, 2 ** 31 - 1),
+    maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30),
+    maxClients: integerOption(options, "maxClients", 1, 1024),
+    lockTimeoutMs: integerOption(options, "lockTimeoutMs", 1, 2 ** 31 - 1),
     quota: quotaOf(options),
     spill: spillOf(options),
     flags:
@@ -188,11 +188,11 @@ function spillOf({ spill }: OpenOptions): SpillSettings | undefined {
   if (spill === undefined || spill === null) return undefined;
   const given: SpillOptions = typeof spill === "string" || isList(spill) ? { directories: spill } : spill;
   const directories = directoriesOf(given);
-  checkDifferent(directories);
+  checkDistinct(directories);
   return {
     folders: directories,
-    limit: given.limit === undefined ? 0 : someBytes("the limit of spill", given.limit, "no limit"),
-    fileBytes: given.fileBytes === undefined ? 0 : someBytes("fileBytes", given.fileBytes, "the default"),
+    limit: given.limit === undefined ? 0 : positiveSize("spill.limit", given.limit, "no limit"),
+    fileBytes: given.fileBytes === undefined ? 0 : positiveSize("fileBytes", given.fileBytes, "the default"),
   };
 }
 
@@ -201,52 +201,48 @@ function directoriesOf({ directories, folders }: SpillOptions): readonly string[
     throw new InvalidArgumentError(
       "spill has both directories and folders",
       {},
-      "give directories alone: folders is its old name",
+      "use only directories; folders is its deprecated alias",
     );
   }
   const given = directories ?? folders;
   const list = typeof given === "string" ? [given] : given;
-  const bad = Array.isArray(list) ? list.findIndex(isNoDirectory) : -1;
-  if (Array.isArray(list) && bad < 0 && list.length > 0 && list.length <= MOST_DIRECTORIES) return list;
+  const bad = Array.isArray(list) ? list.findIndex(isInvalidPath) : -1;
+  if (Array.isArray(list) && bad < 0 && list.length > 0 && list.length <= MAX_DIRECTORIES) return list;
   const count = Array.isArray(list) ? list.length : "no list of";
   const what = bad >= 0 ? `spill to ${shown(list![bad])}` : `${count} directories to spill to`;
-  throw new InvalidArgumentError(what, {}, "give one to eight absolute paths of at most 255 bytes each");
+  throw new InvalidArgumentError(what, {}, "use one to eight absolute paths of at most 255 bytes each");
 }
 
 // Directories are used round-robin, so a duplicate would get a double share.
-function checkDifferent(directories: readonly string[]): void {
+function checkDistinct(directories: readonly string[]): void {
   const paths = directories.map(directory => resolve(directory));
   const twice = paths.find((path, i) => paths.indexOf(path) !== i);
   if (twice === undefined) return;
-  throw new InvalidArgumentError(`${JSON.stringify(twice)} is given twice to spill to`, {}, "name each directory once");
+  throw new InvalidArgumentError(`${JSON.stringify(twice)} appears twice in spill`, {}, "list each directory once");
 }
 
 function isList(spill: readonly string[] | SpillOptions): spill is readonly string[] {
   return Array.isArray(spill);
 }
 
-function isNoDirectory(path: unknown): boolean {
+function isInvalidPath(path: unknown): boolean {
   return typeof path !== "string" || !path.startsWith("/") || path.includes("\0") || Buffer.byteLength(path) > 255;
 }
 
 function quotaOf({ quota }: OpenOptions): number {
-  return quota === undefined ? 0 : someBytes("quota", quota, "no quota");
+  return quota === undefined ? 0 : positiveSize("quota", quota, "no quota");
 }
 
 // Rejects 0, which the core would interpret as "use the default".
-function someBytes(what: string, size: Size, otherwise: string): number {
+function positiveSize(what: string, size: Size, fallback: string): number {
   const bytes = parseSize(size);
   if (bytes > 0) return bytes;
-  throw new InvalidArgumentError(
-    `${what} is ${size}`,
-    {},
-    `give bytes, more than 0; or leave it out, for ${otherwise}`,
-  );
+  throw new InvalidArgumentError(`${what} is ${size}`, {}, `use a positive size, or omit it for ${fallback}`);
 }
 
 /** @throws InvalidArgumentError if `fullTimeoutMs` is out of range. */
 export function fullTimeoutOf(options: OpenOptions): number {
-  return options.fullTimeoutMs === undefined ? 100 : whole(options, "fullTimeoutMs", 0, 2 ** 31 - 1);
+  return options.fullTimeoutMs === undefined ? 100 : integerOption(options, "fullTimeoutMs", 0, 2 ** 31 - 1);
 }
 
 /** Returns the `privateViews` limit in bytes. @throws InvalidArgumentError if it is not a size. */
@@ -255,15 +251,15 @@ export function privateViewsOf(options: OpenOptions): number {
 }
 
 function defaultPrivateViews(): number {
-  if (isInProcess()) return 0; // its views cannot move
-  return Math.min(MOST_PRIVATE_BY_DEFAULT, Math.floor(process.constrainedMemory() / 8));
+  if (isInProcess()) return 0; // in-process views cannot be moved
+  return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor(process.constrainedMemory() / 8));
 }
 
-type Whole = "maxObjects" | "maxClients" | "lockTimeoutMs" | "fullTimeoutMs";
+type IntegerOption = "maxObjects" | "maxClients" | "lockTimeoutMs" | "fullTimeoutMs";
 
-function whole(options: OpenOptions, name: Whole, least: number, most: number): number {
+function integerOption(options: OpenOptions, name: IntegerOption, min: number, max: number): number {
   const value = options[name];
-  return value === undefined ? 0 : checkInteger(value, name, least, most);
+  return value === undefined ? 0 : checkInteger(value, name, min, max);
 }
 
 /**

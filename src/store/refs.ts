@@ -81,7 +81,7 @@ export class Refs {
   }
 
   /** Like `hold`, but returns undefined if the object was freed or lost. */
-  holdIfThere(words: Int32Array): ObjectRef | undefined {
+  tryHold(words: Int32Array): ObjectRef | undefined {
     const { core, at } = this.#segment;
     const code = core.plasmid_retain(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
     return code === Code.FREED || code === Code.LOST ? undefined : this.adopt(this.#segment.check(code));
@@ -134,7 +134,7 @@ export class Refs {
   }
 
   /** Like `bind`, but skips freed and lost objects. @throws InvalidArgumentError if the argument is not a ref. */
-  bindIfThere(ref: ObjectRef): ObjectRef {
+  tryBind(ref: ObjectRef): ObjectRef {
     try {
       return this.bind(ref);
     } catch (error) {
@@ -143,9 +143,9 @@ export class Refs {
     }
   }
 
-  /** Calls `bindIfThere` on each ref that doesn't already belong to this store. */
+  /** Calls `tryBind` on each ref that doesn't already belong to this store. */
   bindAll(refs: readonly ObjectRef[]): void {
-    for (let i = 0; i < refs.length; i++) if (refs[i]?.home !== this.#home) this.bindIfThere(refs[i]!);
+    for (let i = 0; i < refs.length; i++) if (refs[i]?.home !== this.#home) this.tryBind(refs[i]!);
   }
 
   /** Returns a ref without a handle, for reading an object that something else retains. */
@@ -171,7 +171,7 @@ export class Refs {
 
   find(name: string): ObjectRef | undefined {
     const target = targetOf(name);
-    if (typeof target !== "string") return this.bindIfThere(target).handle === null ? undefined : target;
+    if (typeof target !== "string") return this.tryBind(target).handle === null ? undefined : target;
     const ref = this.lookUp(name);
     if (ref === undefined) return undefined;
     const { core, at } = this.#segment;
@@ -185,7 +185,7 @@ export class Refs {
   contains(given: Target): boolean {
     const target = targetOf(given, this.#home);
     if (typeof target === "string") return this.lookUp(target) !== undefined;
-    const { slot, a, b, c, d } = this.bindIfThere(target);
+    const { slot, a, b, c, d } = this.tryBind(target);
     const code = this.#segment.core.plasmid_state(this.#segment.at, slot, a, b, c, d);
     if (code === Code.NOT_SEALED || code === Code.FREED || code === Code.LOST) return false;
     if (code < 0) throw this.#segment.failure(code, targetText(target));
@@ -203,7 +203,7 @@ export class Refs {
     )
       warnOnce(
         "free",
-        () => `free(${targetText(target)}) does nothing, because a draft has that name. Abort the draft.`,
+        () => `free(${targetText(target)}) does nothing, because a draft has reserved that name. Abort the draft.`,
       );
     if (code === Code.NOT_FOUND || code === Code.FREED || code === Code.LOST) return false;
     if (code < 0) throw this.#segment.failure(code, targetText(target));
@@ -218,7 +218,7 @@ export class Refs {
     const target = targetOf(given, this.#home);
     for (;;) {
       const named = typeof target === "string";
-      const ref = named ? this.lookUp(target) : bind ? this.bindIfThere(target) : this.#check(target);
+      const ref = named ? this.lookUp(target) : bind ? this.tryBind(target) : this.#check(target);
       if (ref === undefined) return Code.NOT_FOUND;
       const code = call(this.#segment.at, ref.slot, ref.a, ref.b, ref.c, ref.d);
       // The name was rebound between the two calls: look it up again.
@@ -236,13 +236,13 @@ export class Refs {
   #check(ref: ObjectRef): ObjectRef {
     if (isRef(ref)) return ref;
     if (isOfOtherCopy(ref, ObjectRef.prototype)) {
-      const what = `${ref} is a ref of another copy of plasmid-store`;
-      throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass its text: String(ref)");
+      const what = `${ref} is a ref from another copy of plasmid-store`;
+      throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass it as a string: String(ref)");
     }
     throw new InvalidArgumentError(
       `neither an ObjectRef nor a name: ${shown(ref)}`,
       { store: this.#segment.name },
-      "pass what put() gave, ObjectRef.parse(text), or the object's name",
+      "pass a ref from put() or ObjectRef.parse(), or the object's name",
     );
   }
 }

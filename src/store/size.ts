@@ -17,7 +17,7 @@ const UNITS: Record<string, number> = {
 /**
  * A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`.
  *
- * @example `const size: Size = "1.5GiB"; // as 1610612736`
+ * @example `const size: Size = "1.5GiB"; // 1610612736 bytes`
  */
 export type Size = number | string;
 
@@ -31,5 +31,5 @@ export function parseSize(size: Size): number {
   } else if (typeof size === "number" && size >= 0 && Number.isSafeInteger(size)) {
     return size;
   }
-  throw new InvalidArgumentError(`not a size: ${shown(size)}`, {}, 'give bytes or text like "512MiB"');
+  throw new InvalidArgumentError(`not a size: ${shown(size)}`, {}, 'use a number of bytes or a string like "512MiB"');
 }

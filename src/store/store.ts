@@ -37,9 +37,9 @@ import type { Target, ValueOf } from "./target.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
 import { type SubscribeOptions, Subscription } from "./wait/subscription.ts";
 import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
-import { askedDraft } from "./write/asked-draft.ts";
 import type { Draft, View, ViewConstructor } from "./write/draft.ts";
 import type { DraftLayout, ViewsOf } from "./write/draft-layout.ts";
+import { parseDraftRequest } from "./write/draft-request.ts";
 import { publisherOf } from "./write/publisher.ts";
 import type { Writer } from "./write/writer.ts";
 
@@ -74,7 +74,7 @@ export function openMessages(name: string, options: OpenOptions): Store {
  * ```ts
  * using store = Store.open("features", { capacity: "64MiB" });
  * store.put({ rows: new Float64Array(1000) }, { name: "latest" });
- * console.log(store.peek("latest")); // also in other processes
+ * console.log(store.peek("latest")); // works in other processes too
  * ```
  */
 export class Store implements Disposable {
@@ -122,12 +122,12 @@ export class Store implements Disposable {
     openInMode = Store.#open;
   }
 
-  static #open(name: string, given: OpenOptions, mode: CodecMode): Store {
-    const settings = { mode, fullTimeoutMs: fullTimeoutOf(given), privateViews: privateViewsOf(given) };
-    const segment = openSegment(name, given);
+  static #open(name: string, options: OpenOptions, mode: CodecMode): Store {
+    const settings = { mode, fullTimeoutMs: fullTimeoutOf(options), privateViews: privateViewsOf(options) };
+    const segment = openSegment(name, options);
     try {
-      const store = new Store(segment, settings, given.callSites === true);
-      if (given.lifetime === "last-close") keepIfDropped(store, segment);
+      const store = new Store(segment, settings, options.callSites === true);
+      if (options.lifetime === "last-close") keepIfDropped(store, segment);
       return store;
     } catch (error) {
       segment.close();
@@ -163,7 +163,7 @@ export class Store implements Disposable {
    * Whether other processes can open the store. False on systems other than Linux and with `PLASMID_BACKEND=memory`,
    * where stores are local to one process.
    *
-   * @example `if (!store.shared) console.log("only this process has", store.name);`
+   * @example `if (!store.shared) console.log("local to this process:", store.name);`
    */
   get shared(): boolean {
     return this.#segment.core.host === undefined;
@@ -178,16 +178,16 @@ export class Store implements Disposable {
    * Stores a value and returns its ref. Typed arrays and ArrayBuffers of 32 KiB or more are copied once and then read
    * in place. Blocks for up to `fullTimeoutMs` if the store is full.
    *
-   * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded; FreedError,
-   * ObjectLostError, NotSealedError for a contained ref.
+   * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded;
+   * FreedError, ObjectLostError, NotSealedError for a contained ref.
    * @example `const ref = store.put({ rows: new Float64Array(1000), made: new Date() }, { name: "latest" });`
    */
   put<T>(value: T, options?: PutOptions): ObjectRef<T> {
     if (options !== undefined) checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES);
     const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
     const ref = this.#writer.put(value, options ?? undefined);
-    if (publish !== undefined) publish.later(ref);
-    this.#callSites?.made(localText(ref), this.put);
+    if (publish !== undefined) publish.inBackground(ref);
+    this.#callSites?.recordCaller(localText(ref), this.put);
     return ref as ObjectRef<T>;
   }
 
@@ -204,17 +204,18 @@ export class Store implements Disposable {
     checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES);
     const { names = [], ...rest } = options ?? {};
     if (names !== null && !Array.isArray(names))
-      warnOnce("names", () => `names is ${shown(names)}. Give an array with a name for each value.`);
+      warnOnce("names", () => `names is ${shown(names)}. Pass an array with one name per value.`);
     if (names?.length > values?.length) {
-      const text = `putMany got ${names.length} names for ${values.length} values. It ignores the last names.`;
+      const text = `putMany got ${names.length} names for ${values.length} values. The extra names are ignored.`;
       PUT_MANY_OPTION_NAMES.warnOnce("names", text);
     }
     const publish = rest.anywhere
       ? values.map((_, i) => publisherOf(this.#internals, { ...rest, name: names?.[i] }))
       : [];
     const refs = this.#writer.putMany(values, names ?? [], rest);
-    for (const [i, publication] of publish.entries()) publication.later(refs[i]!);
-    if (this.#callSites !== undefined) for (const ref of refs) this.#callSites.made(localText(ref), this.putMany);
+    for (const [i, publication] of publish.entries()) publication.inBackground(refs[i]!);
+    if (this.#callSites !== undefined)
+      for (const ref of refs) this.#callSites.recordCaller(localText(ref), this.putMany);
     return refs as ObjectRef<T>[];
   }
 
@@ -234,7 +235,7 @@ export class Store implements Disposable {
       const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
       const put = this.#writer.putAsync(value, { ...options, timeoutMs }) as Promise<ObjectRef<T>>;
       const putting = publish === undefined ? put : put.then(ref => publish.now(ref));
-      return site === undefined ? putting : putting.then(ref => this.#madeAt(ref, site));
+      return site === undefined ? putting : putting.then(ref => this.#recordSite(ref, site));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -256,7 +257,7 @@ export class Store implements Disposable {
   allocate<const L extends DraftLayout>(layout: L, options?: PutOptions): Draft<ViewsOf<L>>;
   allocate(type: ViewConstructor | DraftLayout, length?: number | PutOptions, options?: PutOptions): Draft<never> {
     const draft = this.#allocate(type, length, options, true);
-    this.#callSites?.made(draft.text, this.allocate);
+    this.#callSites?.recordCaller(draft.text, this.allocate);
     return draft;
   }
 
@@ -273,7 +274,7 @@ export class Store implements Disposable {
     options?: PutOptions,
   ): Draft<never> {
     const draft = this.#allocate(type, length, options, false);
-    this.#callSites?.made(draft.text, this.allocateUnsafe);
+    this.#callSites?.recordCaller(draft.text, this.allocateUnsafe);
     return draft;
   }
 
@@ -295,12 +296,12 @@ export class Store implements Disposable {
     options?: PutOptions & WaitOptions,
   ): Promise<Draft<never>> {
     const site = this.#callSites && callerOf(this.allocateAsync);
-    const asked = askedDraft(this.#internals, type, length, options);
-    const own = { ...asked.options, timeoutMs: timeoutOf(asked.options, PUT_ASYNC_TIMEOUT_MS) };
+    const request = parseDraftRequest(this.#internals, type, length, options);
+    const own = { ...request.options, timeoutMs: timeoutOf(request.options, PUT_ASYNC_TIMEOUT_MS) };
     checkSignal(own, this.name);
-    const draft = await this.#internals.drafts.allocateWhenFits(asked.type, asked.length, true, own, () => own);
-    if (site !== undefined) this.#callSites?.madeAt(draft.text, site);
-    return asked.complete(draft);
+    const draft = await this.#internals.drafts.allocateWhenFits(request.type, request.length, true, own, () => own);
+    if (site !== undefined) this.#callSites?.record(draft.text, site);
+    return request.complete(draft);
   }
 
   #allocate(
@@ -309,8 +310,8 @@ export class Store implements Disposable {
     options: PutOptions | undefined,
     zero: boolean,
   ): Draft<never> {
-    const asked = askedDraft(this.#internals, type, length, options);
-    return asked.complete(this.#internals.drafts.allocate(asked.type, asked.length, zero, asked.options));
+    const request = parseDraftRequest(this.#internals, type, length, options);
+    return request.complete(this.#internals.drafts.allocate(request.type, request.length, zero, request.options));
   }
 
   /**
@@ -384,8 +385,8 @@ export class Store implements Disposable {
    * ```
    */
   lease<T>(target: Target<T>): Lease<T> {
-    this.#internals.warnings.tell();
-    this.#internals.gc.answer();
+    this.#internals.warnings.flush();
+    this.#internals.gc.serveRequest();
     return new Lease(this.#segment, this.#resolver.resolve(target, ReadMode.LEASE));
   }
 
@@ -411,7 +412,7 @@ export class Store implements Disposable {
    * @example
    * ```ts
    * const features = await store.current<{ rows: Float64Array }>("features").ready;
-   * console.log(features.value.rows.length); // of the newest version, also in an hour
+   * console.log(features.value.rows.length); // always the latest version
    * ```
    */
   current<T = unknown>(name: string): Current<T> {
@@ -460,7 +461,7 @@ export class Store implements Disposable {
   /**
    * Returns a ref to the object currently bound to the name, or undefined if the name is unbound.
    *
-   * @example `const features = store.find("features"); // keeps this object, also when the name is bound to another`
+   * @example `const features = store.find("features"); // retains this object even if the name is rebound`
    */
   find<T = unknown>(name: string): ObjectRef<T> | undefined {
     return this.#refs.find(name) as ObjectRef<T> | undefined;
@@ -488,7 +489,7 @@ export class Store implements Disposable {
    * Pins the object until a matching `unpin`, or until `free`. Pins are counted and outlive all processes.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError.
-   * @example `store.pin(ref); // the object stays after all processes have ended`
+   * @example `store.pin(ref); // the object outlives all processes`
    */
   pin(target: Target): void {
     this.#internals.pin(target);
@@ -619,7 +620,7 @@ export class Store implements Disposable {
   /**
    * Scans the whole segment and verifies every count. Other processes cannot use the store during the scan.
    *
-   * @throws CorruptError with the first fault, or with all `damaged` objects; InvalidArgumentError if the store has no checksums.
+   * @throws CorruptError with the first fault or all `damaged` objects; InvalidArgumentError if checksums are off.
    * @example `store.check(); // returns if the store is intact`
    */
   check(options?: CheckOptions): void {
@@ -667,8 +668,8 @@ export class Store implements Disposable {
     this.close();
   }
 
-  #madeAt<T>(ref: ObjectRef<T>, site: string): ObjectRef<T> {
-    this.#callSites?.madeAt(localText(ref), site);
+  #recordSite<T>(ref: ObjectRef<T>, site: string): ObjectRef<T> {
+    this.#callSites?.record(localText(ref), site);
     return ref;
   }
 }

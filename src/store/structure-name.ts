@@ -42,10 +42,10 @@ const encoder = new TextEncoder();
 export function bytesOfStructure(kind: StructureKind, name: string, settings?: string): Uint8Array {
   const text = typeof name === "string" && name.isWellFormed() ? encoder.encode(name) : new Uint8Array();
   const end = encoder.encode(settings === undefined ? "" : `${SETTINGS}${settings}`);
-  const most = NAME_BYTES - 2 - end.length;
-  if (text.length > 0 && text.length <= most) return Uint8Array.of(MARK, kind.charCodeAt(0), ...text, ...end);
+  const maxBytes = NAME_BYTES - 2 - end.length;
+  if (text.length > 0 && text.length <= maxBytes) return Uint8Array.of(MARK, kind.charCodeAt(0), ...text, ...end);
   const shown = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
-  throw new BadNameError(`the name ${shown} is not possible`, {}, `give a text of 1 to ${most} bytes of UTF-8`);
+  throw new BadNameError(`the name ${shown} is invalid`, {}, `use a string of 1 to ${maxBytes} bytes of UTF-8`);
 }
 
 /** An object's name or, for a shared structure, its kind and name. */

@@ -49,10 +49,10 @@ export function targetText(target: Target): string {
 export function targetFailure(segment: Segment, code: number, target: Target, detailed?: boolean): StoreError {
   const object = targetText(target);
   const home = typeof target === "string" ? null : target.home;
-  const lostThere = code === Code.LOST && typeof target !== "string" ? lostElsewhere(segment, target) : undefined;
-  if (lostThere !== undefined) return lostThere;
+  const remoteError = code === Code.LOST && typeof target !== "string" ? remoteLossError(segment, target) : undefined;
+  if (remoteError !== undefined) return remoteError;
   if (code === Code.LOST && typeof target !== "string" && wasPromised(segment, target)) {
-    const what = "the process that was to make the object has ended";
+    const what = "the process that was to create the object has exited";
     return new ObjectLostError(what, { store: segment.name, object }, "Submit the task again.");
   }
   if (code !== Code.LOST || home === null || home.closed || home.name === segment.name)
@@ -68,11 +68,11 @@ function wasPromised({ core, at }: Segment, { slot, a, b, c, d }: ObjectRef): bo
 }
 
 /** Returns the error for a lost object if it came from another node. */
-function lostElsewhere(segment: Segment, ref: ObjectRef): ObjectLostError | undefined {
+function remoteLossError(segment: Segment, ref: ObjectRef): ObjectLostError | undefined {
   const known = ref.home?.originOf(ref);
   const origin = known?.isHere ? parsedOriginOf(ref) : known;
   if (origin === undefined || (known!.isHere && origin.node === known!.node)) return undefined;
   const object = `plasmid:${idText(ref)}@${origin.slot}/${origin.node}`;
-  const what = "the object's node has ended or does not have it any more, and no other node has a copy";
+  const what = "the object's node has stopped or no longer has it, and no other node has a copy";
   return new ObjectLostError(what, { store: segment.name, object });
 }

@@ -2,8 +2,8 @@ import { withStackLimit } from "../../codec/classes/intrinsics.ts";
 import { publishSite } from "./site-file.ts";
 
 /** Maximum call sites recorded per Store. The oldest are dropped first. */
-const REMEMBERED = 65_536;
-const SHOWN_FRAME = /^\s*at (.*)$/;
+const MAX_SITES = 65_536;
+const STACK_FRAME = /^\s*at (.*)$/;
 
 /** Records the source line that created each object, and publishes it for the server. */
 export class CallSites {
@@ -15,12 +15,12 @@ export class CallSites {
   }
 
   /** Records the caller of `called` as the call site of the ref string `ref`. */
-  made(ref: string, called: (...args: never[]) => unknown): void {
-    this.madeAt(ref, callerOf(called));
+  recordCaller(ref: string, called: (...args: never[]) => unknown): void {
+    this.record(ref, callerOf(called));
   }
 
-  madeAt(ref: string, site: string): void {
-    if (this.#byRef.size >= REMEMBERED) this.#byRef.delete(this.#byRef.keys().next().value!);
+  record(ref: string, site: string): void {
+    if (this.#byRef.size >= MAX_SITES) this.#byRef.delete(this.#byRef.keys().next().value!);
     this.#byRef.set(ref, site);
     publishSite(this.#store, ref, site);
   }
@@ -35,6 +35,6 @@ export class CallSites {
 export function callerOf(called: (...args: never[]) => unknown): string {
   const trace: { stack?: string } = {};
   withStackLimit(1, () => Error.captureStackTrace(trace, called));
-  const line = trace.stack?.split("\n").find(text => SHOWN_FRAME.test(text));
-  return line === undefined ? "unknown" : SHOWN_FRAME.exec(line)![1]!;
+  const line = trace.stack?.split("\n").find(text => STACK_FRAME.test(text));
+  return line === undefined ? "unknown" : STACK_FRAME.exec(line)![1]!;
 }

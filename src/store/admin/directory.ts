@@ -21,8 +21,8 @@ const TMPFS_MAGIC = 0x01021994;
 const RAMFS_MAGIC = 0x858458f6;
 const PAGE = 4096;
 const SUFFIX = ".plasmid";
-const LARGEST_DEFAULT = 2 ** 30;
-const SMALLEST = 2 ** 20;
+const MAX_DEFAULT_CAPACITY = 2 ** 30;
+const MIN_CAPACITY = 2 ** 20;
 
 /** Returns `PLASMID_DIRECTORY`, or a per-user directory in shared memory. */
 export function defaultDirectory(): string {
@@ -44,7 +44,7 @@ export function directoryOf(options: { directory?: string } | undefined): string
   throw new InvalidArgumentError(
     `the directory ${shown(directory)} is not an absolute path`,
     {},
-    "give one in /dev/shm",
+    "use an absolute path, preferably in /dev/shm",
   );
 }
 
@@ -79,10 +79,10 @@ function userId(): number {
 }
 
 /** Creates a directory's missing parents with mode 0700. The core creates the directory itself. */
-export function makeParents(directory: string): void {
+export function createParents(directory: string): void {
   const parent = dirname(directory);
   if (existsSync(parent)) return;
-  makeParents(parent);
+  createParents(parent);
   try {
     mkdirSync(parent);
     chmodSync(parent, 0o700); // whatever the umask is
@@ -100,7 +100,7 @@ export function warnIfOnDisk(directory: string): void {
   if (type === undefined || type === TMPFS_MAGIC || type === RAMFS_MAGIC) return;
   warned.add(directory);
   process.emitWarning(
-    `the stores in ${directory} are on a disk: written back to it, and slower; /dev/shm is in memory`,
+    `the stores in ${directory} are on a disk, which is slower because pages are written back; use /dev/shm`,
     "PlasmidWarning",
   );
 }
@@ -120,9 +120,9 @@ export function defaultCapacity(directory: string, memory = memoryLimit()): numb
   while (!existsSync(existing)) existing = dirname(existing);
   const { blocks = 0, bsize = 0 } = fileSystemOf(existing) ?? {};
   // Some file systems report a size of 0.
-  const held = blocks * bsize === 0 ? Number.POSITIVE_INFINITY : blocks * bsize;
-  const half = Math.floor(Math.min(held, memory) / 2 / PAGE) * PAGE;
-  return Math.max(SMALLEST, Math.min(LARGEST_DEFAULT, half));
+  const fileSystemBytes = blocks * bsize === 0 ? Number.POSITIVE_INFINITY : blocks * bsize;
+  const half = Math.floor(Math.min(fileSystemBytes, memory) / 2 / PAGE) * PAGE;
+  return Math.max(MIN_CAPACITY, Math.min(MAX_DEFAULT_CAPACITY, half));
 }
 
 let warnedOfMemory = false;
@@ -132,17 +132,17 @@ export function warnIfBeyondMemory(name: string, capacity: number, memory = memo
   if (warnedOfMemory || capacity <= memory) return;
   warnedOfMemory = true;
   process.emitWarning(
-    `the store "${name}" may take ${sizeText(capacity)}, and this process may use ${sizeText(memory)} of memory: the system ends ` +
-      "processes that use more. Give a smaller capacity, or raise the limit",
+    `the store "${name}" can grow to ${sizeText(capacity)}, but this process is limited to ${sizeText(memory)} of memory ` +
+      "and will be killed if it uses more. Use a smaller capacity, or raise the limit",
     "PlasmidWarning",
   );
 }
 
 /** Warns that a store may be inconsistent, because its file was copied while in use. */
-export function warnOfCopy(name: string): void {
+export function warnCopiedInUse(name: string): void {
   process.emitWarning(
-    `the store "${name}" is a copy, made while a process had the store open or after one was killed. If other processes changed it at that ` +
-      "time, its objects may have wrong values. Copy a store with `plasmid save`, or after all its processes have closed it",
+    `the store "${name}" was copied while a process had the store open or after one was killed. If other processes changed it at that ` +
+      "time, its objects may be corrupt. Copy a store with `plasmid save`, or after all its processes have closed it",
     "PlasmidWarning",
   );
 }
@@ -163,9 +163,9 @@ function filesIn(directory: string): string[] {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
     throw new SystemError(
-      `the folder of stores ${directory} cannot be listed`,
+      `the store directory ${directory} cannot be listed`,
       { cause: error },
-      `look at its owner and mode: ${(error as Error).message}`,
+      `check its owner and permissions: ${(error as Error).message}`,
     );
   }
 }

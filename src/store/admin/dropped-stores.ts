@@ -7,24 +7,24 @@ import { objectNamesOf } from "./object-info.ts";
 import { statsOf } from "./stats.ts";
 
 /** Maximum segments kept open, so that an application that never closes its stores doesn't exhaust memory. */
-const MOST = 8;
+const MAX_KEPT = 8;
 
 /**
  * Segments kept open after their Store was collected. An application often puts objects for other processes and then
  * only waits for them, so a "last-close" store could otherwise vanish before they open it.
  */
 const kept = new Set<Segment>();
-let isLooking = false;
+let pollScheduled = false;
 
 const dropped = new FinalizationRegistry<Segment>(segment => {
   if (!isNeeded(segment)) return;
-  if (kept.size >= MOST) {
+  if (kept.size >= MAX_KEPT) {
     const empty = hasContent(segment) ? [...kept].find(other => !hasContent(other)) : undefined;
     if (empty === undefined) return;
     kept.delete(empty);
   }
   kept.add(segment);
-  lookLater();
+  schedulePoll();
 });
 
 /** Keeps a "last-close" store open after its Store is collected, while needed. Prefers stores with names or pins. */
@@ -53,13 +53,13 @@ function hasContent(segment: Segment): boolean {
   }
 }
 
-function lookLater(): void {
-  if (isLooking) return;
-  isLooking = true;
-  const look = () => {
-    isLooking = false;
+function schedulePoll(): void {
+  if (pollScheduled) return;
+  pollScheduled = true;
+  const poll = () => {
+    pollScheduled = false;
     for (const segment of kept) if (!isNeeded(segment)) kept.delete(segment);
-    if (kept.size > 0) lookLater();
+    if (kept.size > 0) schedulePoll();
   };
-  startTimeout(look, DROPPED_STORE_POLL_MS).unref();
+  startTimeout(poll, DROPPED_STORE_POLL_MS).unref();
 }

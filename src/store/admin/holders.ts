@@ -5,8 +5,8 @@ import type { Segment } from "../../native/segment.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
 
-const MOST_ROWS = 1025;
-const MOST_HOLDS = 2 * 1024 + 3;
+const MAX_ROWS = 1025;
+const MAX_HOLDS = 2 * 1024 + 3;
 
 /** Totals for a set of objects. */
 export interface HoldSummary {
@@ -28,21 +28,21 @@ export interface HolderRowSummary {
 
 /** Like `holderRows`, in steps of well under a millisecond, so that other work can run in between. */
 export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary[]> {
-  const words = new Uint32Array((MOST_ROWS * HolderRow.size) / 4);
+  const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
   const next = new Uint32Array([1]);
   do {
     segment.check(segment.core.plasmid_holders_part(segment.at, next[0]!, words, next));
     yield;
   } while (next[0] !== 0);
   // After the first row, pid 0 marks an unused client slot.
-  return rowsOf(segment, words, MOST_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
+  return rowsOf(segment, words, MAX_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
 }
 
 /** The rows of `plasmid_holders`. */
 export function holderRows(segment: Segment): HolderRowSummary[] {
   const { core, at } = segment;
-  const words = new Uint32Array((MOST_ROWS * HolderRow.size) / 4);
-  return rowsOf(segment, words, segment.check(core.plasmid_holders(at, words, MOST_ROWS)));
+  const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
+  return rowsOf(segment, words, segment.check(core.plasmid_holders(at, words, MAX_ROWS)));
 }
 
 /** Returns `{ elsewhere: true }` for a process in another pid namespace. */
@@ -104,10 +104,10 @@ export interface Holder {
 
 /** The holders of the target's object. @throws ObjectNotFoundError, FreedError, ObjectLostError. */
 export function holdersOfTarget(segment: Segment, refs: Refs, target: Target): Holder[] {
-  const words = new Uint32Array((MOST_HOLDS * HoldRow.size) / 4);
+  const words = new Uint32Array((MAX_HOLDS * HoldRow.size) / 4);
   const { plasmid_holders_of } = segment.core;
   const list = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) =>
-    plasmid_holders_of(at, slot, a, b, c, d, words, MOST_HOLDS);
+    plasmid_holders_of(at, slot, a, b, c, d, words, MAX_HOLDS);
   // Binding a foreign ref would add a holder.
   const count = refs.call(target, list, false);
   return Array.from({ length: count }, (_, i) => {

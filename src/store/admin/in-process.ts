@@ -8,10 +8,10 @@ import { symbols } from "../../native/symbols.ts";
 export const IN_PROCESS_CAPACITY = 2 ** 28;
 
 /** Larger capacities are clamped to this rather than rejected, so that applications run unchanged. */
-export const MOST_IN_PROCESS = 2 ** 30;
+export const MAX_IN_PROCESS_CAPACITY = 2 ** 30;
 
 /** Calls `open`, and retries after a GC if out of space. @throws NoSpaceError naming the in-process limit. */
-export function inProcessSpace<T>(name: string, open: () => T): T {
+export function openInProcess<T>(name: string, open: () => T): T {
   try {
     return open();
   } catch (error) {
@@ -24,23 +24,20 @@ export function inProcessSpace<T>(name: string, open: () => T): T {
   } catch (cause) {
     if (!(cause instanceof NoSpaceError)) throw cause;
     throw new NoSpaceError(
-      "the stores of this process share 4 GiB, which have no space for another one of this size",
+      "the stores of this process share 4 GiB, which leaves no room for another of this size",
       { store: name, cause },
       "Use a smaller capacity, or close and destroy other stores.",
     );
   }
 }
 
-/**
- * @throws PlatformError for options that an in-process store does not support. @throws PlatformError for options that a
- * store of this process cannot have.
- */
+/** @throws PlatformError for options that an in-process store does not support. */
 export function checkInProcess(name: string, settings: OpenSettings): void {
   if (settings.spill === undefined) return;
   throw new PlatformError(
-    "a store within one process cannot spill to disk",
+    "an in-process store cannot spill to disk",
     { store: name },
-    "Leave out `spill`, or run the program on Linux.",
+    "Omit `spill`, or run on Linux.",
   );
 }
 
@@ -50,7 +47,7 @@ export function inProcessDirectory(directory: unknown): string {
   throw new InvalidArgumentError(
     `the directory ${shown(directory)} is not an absolute path`,
     {},
-    "give an absolute path",
+    "pass an absolute path",
   );
 }
 
@@ -71,7 +68,7 @@ export function warnInProcess(): void {
     Bun.isMainThread
       ? `there is no shared memory for stores on ${process.platform}: they live in this process, and other processes and Workers do not see them. ` +
           "Run the program on Linux, or in a Linux container, to share them"
-      : "this Worker has stores of its own, because stores live within one thread here. Other threads do not see them. " +
+      : "stores are local to one thread on this backend, so other threads cannot see those of this Worker. " +
           "Do the work in the main thread if `store.shared` is false",
     "PlasmidWarning",
   );

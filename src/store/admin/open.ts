@@ -6,14 +6,20 @@ import { type OpenSettings, Segment } from "../../native/segment.ts";
 import { checkStoreName } from "../name.ts";
 import { type OpenOptions, openSettings } from "../options.ts";
 import {
+  createParents,
   defaultCapacity,
   directoryOf,
-  makeParents,
+  warnCopiedInUse,
   warnIfBeyondMemory,
   warnIfOnDisk,
-  warnOfCopy,
 } from "./directory.ts";
-import { checkInProcess, IN_PROCESS_CAPACITY, inProcessSpace, MOST_IN_PROCESS, warnInProcess } from "./in-process.ts";
+import {
+  checkInProcess,
+  IN_PROCESS_CAPACITY,
+  MAX_IN_PROCESS_CAPACITY,
+  openInProcess,
+  warnInProcess,
+} from "./in-process.ts";
 
 /** Opens or creates a store's segment. @throws as `Store.open`. */
 export function openSegment(name: string, options: OpenOptions): Segment {
@@ -23,15 +29,15 @@ export function openSegment(name: string, options: OpenOptions): Segment {
   if (isInProcess()) {
     warnInProcess();
     checkInProcess(name, settings);
-    const capacity = Math.min(settings.capacity, MOST_IN_PROCESS);
-    return inProcessSpace(name, () =>
+    const capacity = Math.min(settings.capacity, MAX_IN_PROCESS_CAPACITY);
+    return openInProcess(name, () =>
       openWith(options, directory, name, { ...settings, capacity }, IN_PROCESS_CAPACITY),
     );
   }
-  if (!options.mustExist) for (const made of [directory, ...(settings.spill?.folders ?? [])]) makeParents(made);
+  if (!options.mustExist) for (const path of [directory, ...(settings.spill?.folders ?? [])]) createParents(path);
   const segment = openWith(options, directory, name, settings);
   warnIfOnDisk(directory);
-  if (segment.isCopiedInUse) warnOfCopy(name);
+  if (segment.isCopiedInUse) warnCopiedInUse(name);
   if (settings.capacity > 0) warnIfBeyondMemory(name, settings.capacity);
   return segment;
 }
@@ -41,18 +47,16 @@ function openWith(
   directory: string,
   name: string,
   settings: OpenSettings,
-  otherwise?: number,
+  fallback?: number,
 ): Segment {
   if (capacity !== undefined && settings.capacity === 0) return openExisting(directory, name, settings);
   const isAnyCapacity = capacity === undefined && !mustExist;
-  return isAnyCapacity
-    ? openAnyCapacity(directory, name, settings, otherwise)
-    : Segment.open(directory, name, settings);
+  return isAnyCapacity ? openAnyCapacity(directory, name, settings, fallback) : Segment.open(directory, name, settings);
 }
 
 // For compatibility with the first release, a capacity of 0 opens the existing store.
 function openExisting(directory: string, name: string, settings: OpenSettings): Segment {
-  const advice = "Give bytes, more than 0; or leave it out, for that of the existing store.";
+  const advice = "Use a positive size, or omit it to use the capacity of the existing store.";
   try {
     const segment = Segment.open(directory, name, { ...settings, flags: settings.flags | OpenFlag.EXISTING });
     warnOnce("capacity", () => `capacity is 0. ${advice}`);
@@ -63,7 +67,7 @@ function openExisting(directory: string, name: string, settings: OpenSettings): 
 }
 
 // Opens the store with any capacity, or creates it with the default. Retries on a concurrent create or destroy.
-function openAnyCapacity(directory: string, name: string, settings: OpenSettings, otherwise?: number): Segment {
+function openAnyCapacity(directory: string, name: string, settings: OpenSettings, fallback?: number): Segment {
   const existing = { ...settings, flags: settings.flags | OpenFlag.EXISTING };
   for (;;) {
     try {
@@ -72,7 +76,7 @@ function openAnyCapacity(directory: string, name: string, settings: OpenSettings
       if (!(error instanceof StoreNotFoundError)) throw error;
     }
     try {
-      return Segment.open(directory, name, { ...settings, capacity: otherwise ?? defaultCapacity(directory) });
+      return Segment.open(directory, name, { ...settings, capacity: fallback ?? defaultCapacity(directory) });
     } catch (error) {
       if (!(error instanceof CapacityError)) throw error;
     }

@@ -21,7 +21,7 @@ export interface CheckOptions {
 export const CHECK_OPTION_NAMES = new OptionNames<CheckOptions>("check", { payloads: 1 });
 
 const ROWS = 64;
-const SHOWN = 5;
+const MAX_LISTED = 5;
 
 export interface CheckedPayloads {
   damaged: DamagedObject[];
@@ -56,7 +56,7 @@ export function checkPayloads(segment: Segment, repairs: boolean): CheckedPayloa
 
 function withoutChecksums(store: string): InvalidArgumentError {
   const advice = "open it with { checksum: true }, which covers the objects that are put from then on";
-  return new InvalidArgumentError("the store has no checksums of objects in memory", { store }, advice);
+  return new InvalidArgumentError("the store does not checksum objects in memory", { store }, advice);
 }
 
 /** Quarantines the objects with damaged payloads. @throws CorruptError if there are any */
@@ -70,7 +70,7 @@ export function requirePayloads(segment: Segment): void {
 /** Formats the first few damaged objects, by name or ref. */
 export function listOf(damaged: readonly DamagedObject[]): string {
   const shown = damaged
-    .slice(0, SHOWN)
+    .slice(0, MAX_LISTED)
     .map(
       ({ ref, name, recovered }) =>
         `${name === undefined ? ref : JSON.stringify(name)}${recovered ? " (recovered)" : ""}`,

@@ -11,7 +11,7 @@ export function resizeStore(segment: Segment, capacity: Size): void {
   const bytes = parseSize(capacity);
   const code = core.plasmid_resize(at, bytes);
   if (code === Code.CAPACITY && isInProcess()) {
-    const what = "a store within one process keeps its first capacity";
+    const what = "an in-process store cannot be resized";
     throw new CapacityError(what, { store: name }, "Open it with the capacity that it needs.");
   }
   // Omit the error's default advice, which is about opening a store.

@@ -1,15 +1,21 @@
-import { ServerChange } from "../../native/code.ts";
+import { ServerChange, Waits } from "../../native/code.ts";
+import { Ref, WaitRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { endLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
-import { containersOf } from "./containers.ts";
 import { type HeapMap, heapMapOf } from "./heap-map.ts";
 import { type HolderRowSummary, holderSteps } from "./holders.ts";
 import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "./object-info.ts";
-import { type Wait, waitsOf } from "./waits.ts";
+
+const CONTAINER_BATCH = 256;
+const MAX_CONTAINERS = 1000;
+const MAX_WAIT_ROWS = 1024;
+
+/** What a process waits for: an object or a name, space, or events. */
+export type Wait = (typeof Waits)[number];
 
 /** Store operations used only by the server. Long scans are generators, so that other work can run between steps. */
 export class ServerAccess {
@@ -39,8 +45,24 @@ export class ServerAccess {
     return holderSteps(this.#segment);
   }
 
-  containerSteps(ref: ObjectRef): Generator<void, ObjectRef[]> {
-    return containersOf(this.#segment, ref);
+  /** Finds the objects that contain the given one. Scans all objects, yielding after each small batch. */
+  *containerSteps({ a, b, c, d }: ObjectRef): Generator<void, ObjectRef[]> {
+    const cursor = new Uint32Array(2);
+    const words = new Int32Array((CONTAINER_BATCH * Ref.size) / 4);
+    const containers: ObjectRef[] = [];
+    do {
+      const count = this.#segment.check(
+        this.#segment.core.plasmid_containers_of(this.#segment.at, a, b, c, d, cursor, words, CONTAINER_BATCH),
+        "the containers",
+      );
+      for (let at = 0; at < (count * Ref.size) / 4; at += Ref.size / 4) {
+        containers.push(
+          new ObjectRef(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!, null, null),
+        );
+      }
+      yield;
+    } while (cursor[0] !== 0 && containers.length < MAX_CONTAINERS);
+    return containers.slice(0, MAX_CONTAINERS);
   }
 
   heapSteps(parts: number): Generator<void, HeapMap> {
@@ -65,8 +87,19 @@ export class ServerAccess {
     return new ObjectRef(slot, a, b, c, d, null, null);
   }
 
+  /** Returns what each process is currently waiting for, by pid. Omits processes that are not waiting. */
   waits(): Map<number, Wait[]> {
-    return waitsOf(this.#segment);
+    const words = new Uint32Array((MAX_WAIT_ROWS * WaitRow.size) / 4);
+    const count = this.#segment.check(this.#segment.core.plasmid_waits(this.#segment.at, words, MAX_WAIT_ROWS));
+    const waits = new Map<number, Wait[]>();
+    for (let at = 0; at < count * WaitRow.size; at += WaitRow.size) {
+      const bits = words[(at + WaitRow.waits) >> 2]!;
+      waits.set(
+        words[(at + WaitRow.pid) >> 2]!,
+        Waits.filter((_, bit) => (bits & (1 << bit)) !== 0),
+      );
+    }
+    return waits;
   }
 
   /** Like `Store.find`, without taking a handle. */

@@ -23,6 +23,6 @@ export function sweepStores(options: { directory?: string; spill?: readonly stri
     if ((removed & 1) !== 0) swept.stores.push(name);
     swept.spillFolders += removed >> 1;
   }
-  for (const folder of options.spill ?? []) swept.spillFolders += core.plasmid_sweep_spill(Buffer.from(`${folder}\0`));
+  for (const path of options.spill ?? []) swept.spillFolders += core.plasmid_sweep_spill(Buffer.from(`${path}\0`));
   return swept;
 }

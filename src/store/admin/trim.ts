@@ -17,6 +17,6 @@ export function trimHeap(segment: Segment, options: TrimOptions | undefined): nu
   throw new InvalidArgumentError(
     `the options of trim are ${shown(options)}`,
     { store: segment.name },
-    'give { unit: "bytes" }',
+    'use { unit: "bytes" }',
   );
 }

@@ -25,14 +25,14 @@ export interface Usage {
   site?: string;
 }
 
-const MINE_KINDS = ["lease", "handle", "draft"] as const;
+const PROCESS_KINDS = ["lease", "handle", "draft"] as const;
 
 /** The usage of a store by process and kind. */
 export function usageOf(rows: readonly HolderRowSummary[]): Usage[] {
   const now = Date.now();
   const usage: Usage[] = [];
   for (const { pid, elsewhere, leased, handled, draft } of rows) {
-    const kinds = pid === 0 ? (["pin", "containment", "cache"] as const) : MINE_KINDS;
+    const kinds = pid === 0 ? (["pin", "containment", "cache"] as const) : PROCESS_KINDS;
     for (const [i, sum] of [leased, handled, draft].entries()) {
       if (sum.count > 0) usage.push({ ...rowOf(pid, kinds[i]!, sum, now), ...(elsewhere && { elsewhere }) });
     }

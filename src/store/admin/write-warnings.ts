@@ -18,26 +18,26 @@ export class WriteWarnings {
   }
 
   /** Emits the pending warnings, one per object. Costs one comparison if there are none. */
-  tell(say = warn): void {
-    if (this.#privatized[0] !== this.#seen) this.tellAll(say);
+  flush(emit = warn): void {
+    if (this.#privatized[0] !== this.#seen) this.flushAll(emit);
   }
 
   /** Like `flush`, but unconditional: another thread may record its write after this one saw the count change. */
-  tellAll(say = warn): void {
+  flushAll(emit = warn): void {
     const { core, at } = this.#segment;
     // Read the count first, so that the next call picks up any warning that arrives in between.
     this.#seen = this.#privatized[0]!;
     const row = new Uint32Array(StrayRow.size / 4);
-    while (core.plasmid_next_write_fault(at, row) === 1) say(this.#sentence(row));
+    while (core.plasmid_next_write_fault(at, row) === 1) emit(this.#message(row));
   }
 
-  #sentence(row: Uint32Array): string {
+  #message(row: Uint32Array): string {
     const store = `of the store ${JSON.stringify(this.#segment.name)}`;
     const more = row[StrayRow.more >> 2]!;
     if (more !== 0) {
       return (
-        `${more} more ${more === 1 ? "object" : "objects"} ${store} were written to through views, too many at once to name each: ` +
-        "the warning before this one says what to do"
+        `${more} more ${more === 1 ? "object" : "objects"} ${store} were written to through views, too many to list: ` +
+        "see the previous warning"
       );
     }
     const name = nameOfBytes(new Uint8Array(row.buffer, StrayRow.name, row[StrayRow.nameBytes >> 2]!));
@@ -45,7 +45,7 @@ export class WriteWarnings {
     const object = name === "" ? id : `${JSON.stringify(name)} (${id})`;
     return (
       `the object ${object} ${store} was written to through a view. A sealed object ` +
-      "never changes: this process has pages of its own there now, and nobody else sees what it wrote. Make a copy with " +
+      "never changes: this process now has private pages there, and no other process sees the write. Make a copy with " +
       ".slice() and write to that"
     );
   }

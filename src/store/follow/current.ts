@@ -40,7 +40,7 @@ export class Current<T = unknown> implements Listener {
   #error: unknown;
   readonly #forget: () => void;
   /** A separate ref for the application, so that disposing it does not affect this object. */
-  #given: ObjectRef<T> | undefined;
+  #publicRef: ObjectRef<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
   constructor(
@@ -65,17 +65,17 @@ export class Current<T = unknown> implements Listener {
       waits.unlisten(self);
       onDropped();
     });
-    this.woken();
+    this.onWake();
   }
 
   /**
    * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
    *
-   * @throws DecodeError if the newest version cannot be decoded; StoreClosedError, StoreDestroyedError; StoreFullError if it is on disk.
+   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
    */
   get value(): T | undefined {
     const { slot, a, b, c, d } = this.#kept;
-    if (this.#core.plasmid_is_bound(this.#at, slot, a, b, c, d) !== 1) this.#renew();
+    if (this.#core.plasmid_is_bound(this.#at, slot, a, b, c, d) !== 1) this.#refresh();
     return this.#value;
   }
 
@@ -83,11 +83,11 @@ export class Current<T = unknown> implements Listener {
   get ref(): ObjectRef<T> | undefined {
     const { slot, a, b, c, d } = this.#kept;
     if (slot === 0) return undefined;
-    if (!this.#given?.handle) {
+    if (!this.#publicRef?.handle) {
       const ref = new ObjectRef<T>(slot, a, b, c, d, null, null);
-      this.#given = this.#refs.bindIfThere(ref) as ObjectRef<T>;
+      this.#publicRef = this.#refs.tryBind(ref) as ObjectRef<T>;
     }
-    return this.#given;
+    return this.#publicRef;
   }
 
   /**
@@ -96,31 +96,31 @@ export class Current<T = unknown> implements Listener {
    * @throws (rejects) as `value`.
    */
   get ready(): Promise<ReadyCurrent<T>> {
-    const look = () => {
-      this.#renew();
+    const poll = () => {
+      this.#refresh();
       return this.#kept !== NONE;
     };
-    return this.#waits.until(look, undefined, nothing).then(() => this as ReadyCurrent<T>);
+    return this.#waits.until(poll, undefined, nothing).then(() => this as ReadyCurrent<T>);
   }
 
   /** @internal */
-  woken(): void {
+  onWake(): void {
     try {
-      this.#renew();
+      this.#refresh();
     } catch {
       // The next read of the value throws the error.
     }
   }
 
   /** @internal */
-  over(): void {
+  onEnd(): void {
     this.#forget();
     this.#keep(NONE, undefined);
     this.#versions.repeat();
   }
 
   // Reads the latest version if it is new, and requests a wake-up for the next one.
-  #renew(): void {
+  #refresh(): void {
     for (let ref = this.#versions.next(); ref !== undefined; ref = this.#versions.next()) {
       try {
         this.#keep(ref, this.#reader.peek(ref) as T);
@@ -144,7 +144,7 @@ export class Current<T = unknown> implements Listener {
     const last = this.#kept;
     this.#kept = ref;
     this.#value = value;
-    this.#given = undefined;
+    this.#publicRef = undefined;
     last[Symbol.dispose]();
   }
 }

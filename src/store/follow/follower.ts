@@ -55,7 +55,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   #found: ObjectRef | undefined;
   #ended = false;
   /** Serializes calls to `next`. It must not retain their values. */
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
 
   /** @internal */
   constructor(
@@ -68,7 +68,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     checkOnlyOptions(options, '{ whenUnbound: "end" }', OPTION_NAMES);
     const { whenUnbound = "wait" } = options ?? {};
     if (whenUnbound !== "wait" && whenUnbound !== "end")
-      throw new InvalidArgumentError(`whenUnbound is ${shown(whenUnbound)}`, { store }, 'give "wait" or "end"');
+      throw new InvalidArgumentError(`whenUnbound is ${shown(whenUnbound)}`, { store }, 'use "wait" or "end"');
     const signal = signalOf(options, store);
     this.#waiting = signal === undefined ? {} : { signal };
     this.#endsUnbound = whenUnbound === "end";
@@ -88,8 +88,8 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
    * ```
    */
   next(): Promise<IteratorResult<T, undefined>> {
-    const next = this.#turn.then(() => this.#next());
-    this.#turn = next.then(nothing, nothing);
+    const next = this.#queue.then(() => this.#next());
+    this.#queue = next.then(nothing, nothing);
     return next;
   }
 
@@ -104,7 +104,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
    */
   async return(): Promise<IteratorResult<T, undefined>> {
     this.#ended = true;
-    this.#waits.look();
+    this.#waits.poll();
     return { done: true, value: undefined };
   }
 
@@ -119,7 +119,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   async #next(): Promise<IteratorResult<T, undefined>> {
     while (!this.#ended) {
       try {
-        await this.#waits.until(() => this.#look(), this.#waiting, nothing);
+        await this.#waits.until(() => this.#poll(), this.#waiting, nothing);
         if (this.#found !== undefined) return { done: false, value: (await this.#take(this.#found)) as T };
       } catch (error) {
         if (ENDS.some(type => error instanceof type)) this.#ended = true;
@@ -130,7 +130,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     return { done: true, value: undefined };
   }
 
-  #look(): boolean {
+  #poll(): boolean {
     if (this.#ended) return true;
     this.#found = this.#versions.next();
     if (this.#endsUnbound && !this.#versions.isBound) this.#ended = true;

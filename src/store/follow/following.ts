@@ -45,11 +45,11 @@ export class Following {
     const known = this.#currents.get(name)?.deref();
     if (known !== undefined) return known;
     const versions = this.#versionsOf(name);
-    const made = new Current(this.#segment, this.#refs, this.#waits, versions, this.#reader, () => {
+    const current = new Current(this.#segment, this.#refs, this.#waits, versions, this.#reader, () => {
       if (this.#currents.get(name)?.deref() === undefined) this.#currents.delete(name);
     });
-    this.#currents.set(name, new WeakRef(made));
-    return made;
+    this.#currents.set(name, new WeakRef(current));
+    return current;
   }
 
   /** @throws StoreClosedError, StoreDestroyedError. */

@@ -42,8 +42,8 @@ export class NameVersions {
       const code = this.#segment.check(core.plasmid_watch_rebound(at, this.#refs.writeName(this.#name), a, b, c, d));
       this.#isBound = code !== UNBOUND;
       if (code !== REBOUND) return undefined;
-      const ref = this.#refs.holdIfThere(words);
-      if (ref === undefined) continue; // It was replaced since, and is gone.
+      const ref = this.#refs.tryHold(words);
+      if (ref === undefined) continue; // Replaced and freed in the meantime.
       this.#old.replacedBy(ref);
       this.#last = [ref.a, ref.b, ref.c, ref.d];
       return ref;

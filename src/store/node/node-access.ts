@@ -1,20 +1,20 @@
+import { startInterval } from "../../base/clock.ts";
 import { Code, ObjectState, ServerChange } from "../../native/code.ts";
 import { Exchange, Home } from "../../native/layout.ts";
-import type { Destination, Transfer } from "../../native/receive.ts";
+import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { Upload } from "../../native/send.ts";
+import { Send, type Upload } from "../../native/send.ts";
 import { ObjectRef, type Origin, type RefHome } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Origins } from "../remote/origins.ts";
 import { RemoteRows } from "../remote/rows.ts";
+import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type ArrivingLayout, ArrivingObject } from "./arriving-object.ts";
-import { download } from "./download.ts";
 import { SmallArrival } from "./small-arrival.ts";
 import { SpilledFile } from "./spilled-file.ts";
-import { upload } from "./upload.ts";
 
 /** Rows read or written per native call. */
 const ROWS = 1024;
@@ -78,13 +78,13 @@ export class NodeAccess {
     const { core, at } = this.#segment;
     const rows = this.#requested;
     let count = 0;
-    const look = () => {
+    const poll = () => {
       // Watch first, so that no request between the two calls is missed.
       this.#segment.check(core.plasmid_watch_requests(at));
       count = this.#segment.check(core.plasmid_requests(at, rows.words, ROWS));
       return count > 0;
     };
-    await this.#waits.until(look, { signal }, () => undefined);
+    await this.#waits.until(poll, { signal }, () => undefined);
     return Array.from({ length: count }, (_, i) => {
       const remote = new Uint32Array(7);
       rows.get(i, remote, 0);
@@ -117,7 +117,7 @@ export class NodeAccess {
         for (let i = 0; i < count; i++) {
           const code = rows.status(i);
           const hasEnded = code === Code.FREED || code === Code.LOST;
-          const [found, at] = hasEnded ? [this.#promiseOther(), 0] : [rows, i];
+          const [found, at] = hasEnded ? [this.#promisePlaceholder(), 0] : [rows, i];
           const [token, words] = [found.field(at, "token"), found.ref(at)];
           if (token !== 0) tokens.push(token);
           refs.push(this.refOf(words));
@@ -154,22 +154,22 @@ export class NodeAccess {
     core.plasmid_node(at, home);
     const [low, high] = [home[0]!, home[1]!];
     for (const [i, { slot, a, b, c, d }] of references.entries()) {
-      const isMadeHere = core.plasmid_home_of(at, slot, a, b, c, d, home) < 0 || (home[0] === 0 && home[1] === 0);
+      const isLocal = core.plasmid_home_of(at, slot, a, b, c, d, home) < 0 || (home[0] === 0 && home[1] === 0);
       const row = i * 7;
-      words[row] = isMadeHere ? slot : home[Home.slot >> 2]!;
+      words[row] = isLocal ? slot : home[Home.slot >> 2]!;
       words[row + 1] = a;
       words[row + 2] = b;
       words[row + 3] = c;
       words[row + 4] = d;
-      words[row + 5] = isMadeHere ? low : home[0]!;
-      words[row + 6] = isMadeHere ? high : home[1]!;
+      words[row + 5] = isLocal ? low : home[0]!;
+      words[row + 6] = isLocal ? high : home[1]!;
     }
     return words;
   }
 
   /** See `SmallArrival.fulfil`. */
   fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
-    return this.#small.make(refs, lengths, payload);
+    return this.#small.fulfil(refs, lengths, payload);
   }
 
   /** Creates the draft of a promised object, waiting for space. @throws StoreFullError, FreedError, ObjectLostError */
@@ -186,8 +186,23 @@ export class NodeAccess {
   }
 
   /** Receives a payload in place. Returns the number of bytes received and verified. @throws AbortedError */
-  download(transfer: Transfer & { readonly offset: number }, signal: AbortSignal): Promise<number> {
-    return download(this.#segment, this.#waits, transfer, signal);
+  async download(transfer: Transfer & { readonly offset: number }, signal: AbortSignal): Promise<number> {
+    const receive = new Receive(this.#segment);
+    let started = false;
+    let code: number | undefined;
+    const poll = () => {
+      // If too many transfers are running, `begin` fails and the core wakes this store when one finishes.
+      started ||= receive.begin(transfer);
+      if (started) code = receive.poll();
+      return code !== undefined;
+    };
+    try {
+      await this.#waits.until(poll, { signal }, () => undefined);
+    } finally {
+      receive.end();
+    }
+    if (code === Code.SYSTEM) this.#segment.check(code);
+    return Math.max(transfer.offset, receive.bytes);
   }
 
   /**
@@ -196,8 +211,26 @@ export class NodeAccess {
    *
    * @throws AbortedError; NodeUnavailableError if the peer stops reading.
    */
-  upload(transfer: Upload, signal: AbortSignal, progress: (bytes: number) => void): Promise<boolean> {
-    return upload(this.#segment, this.#waits, transfer, signal, progress);
+  async upload(transfer: Upload, signal: AbortSignal, progress: (bytes: number) => void): Promise<boolean> {
+    const send = new Send(this.#segment);
+    if (!send.begin(transfer)) return false;
+    let code: number | undefined;
+    let reported = transfer.offset;
+    const poll = () => {
+      code = send.poll();
+      if (send.bytes > reported) progress(send.bytes - reported);
+      reported = Math.max(reported, send.bytes);
+      return code !== undefined;
+    };
+    const timer = startInterval(poll, UPLOAD_PROGRESS_INTERVAL_MS);
+    try {
+      await this.#waits.until(poll, { signal }, () => undefined);
+    } finally {
+      timer.cancel();
+      send.end();
+    }
+    this.#segment.check(code!);
+    return true;
   }
 
   /** Returns a view on a draft's memory. The caller must keep the draft alive. */
@@ -287,8 +320,8 @@ export class NodeAccess {
   }
 
   /** See `SpaceReclaimer.onNeed`. */
-  onNeedOfSpace(react: () => void): void {
-    this.#reclaimer.onNeed(react);
+  onNeedOfSpace(callback: () => void): void {
+    this.#reclaimer.onNeed(callback);
   }
 
   /** See `SpaceReclaimer.collectAll`. */
@@ -339,7 +372,7 @@ export class NodeAccess {
   }
 
   // Promises a placeholder object with a random id.
-  #promiseOther(): RemoteRows {
+  #promisePlaceholder(): RemoteRows {
     const { core, at } = this.#segment;
     const rows = new RemoteRows(1);
     const id = crypto.getRandomValues(new Uint32Array(4));

@@ -16,20 +16,20 @@ export class SmallArrival {
    * `refs` has five words per object, and `payload` their concatenated bytes; a negative length skips an object.
    * Returns a code for each: 0, or the reason why it was not stored.
    */
-  make(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
+  fulfil(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
     const { core, at } = this.#segment;
     const codes = new Int32Array(lengths.length).fill(Code.NOT_SEALED);
     if (payload.length === 0) return codes;
     core.plasmid_fulfil_many(at, refs, lengths, payload, lengths.length, codes);
     for (let i = 0, from = 0; i < lengths.length; from += Math.max(0, lengths[i++]!)) {
       if (codes[i] !== Code.INVALID) continue;
-      codes[i] = this.#makeByDraft(refs.subarray(i * 5, i * 5 + 5), payload.subarray(from, from + lengths[i]!));
+      codes[i] = this.#fulfilViaDraft(refs.subarray(i * 5, i * 5 + 5), payload.subarray(from, from + lengths[i]!));
     }
     return codes;
   }
 
   // Larger objects go through a draft, so that the core copies them without holding its lock.
-  #makeByDraft(words: Uint32Array, payload: Uint8Array): number {
+  #fulfilViaDraft(words: Uint32Array, payload: Uint8Array): number {
     const { core, at } = this.#segment;
     const item = this.#item;
     setU64(item, Item.inband, ptr(payload));

@@ -4,12 +4,12 @@ import type { Segment } from "../../native/segment.ts";
 import { ObjectRef } from "../../object/ref.ts";
 
 /** The core copies the refs under its lock, so an object with more than this is restored instead. */
-const MOST_REFS = 4096;
+const MAX_REFS = 4096;
 
 /** Each buffer costs a system call, so an object with more than this is restored instead. */
-const MOST_BUFFERS = 4096;
+const MAX_BUFFERS = 4096;
 
-const refWords = new Int32Array((MOST_REFS * Ref.size) / 4);
+const refWords = new Int32Array((MAX_REFS * Ref.size) / 4);
 
 /** A byte range of the payload. */
 interface Part {
@@ -38,8 +38,8 @@ export class SpilledFile {
   /** Returns undefined if the object is not on disk or cannot be read directly. A restore then reports any error. */
   static async open(segment: Segment, { slot, a, b, c, d }: ObjectRef): Promise<SpilledFile | undefined> {
     const place = new Uint32Array(DiskPlace.size / 4);
-    const isThere = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MOST_REFS) === 1;
-    if (!isThere || place[DiskPlace.buffers >> 2]! > MOST_BUFFERS) return undefined;
+    const isOnDisk = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MAX_REFS) === 1;
+    if (!isOnDisk || place[DiskPlace.buffers >> 2]! > MAX_BUFFERS) return undefined;
     const references = Array.from({ length: place[DiskPlace.references >> 2]! }, (_, i) => {
       const words = refWords.subarray((i * Ref.size) / 4);
       return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
@@ -121,7 +121,7 @@ export class SpilledFile {
     const start = u64(this.#place, DiskPlace.offset) + at;
     for (let done = 0; done < to.length; ) {
       const { bytesRead } = await this.#file.read(to, done, to.length - done, start + done);
-      if (bytesRead === 0) throw new RangeError("the spill file is shorter than it was");
+      if (bytesRead === 0) throw new RangeError("the spill file was truncated");
       done += bytesRead;
     }
   }

@@ -66,7 +66,11 @@ export class Lease<T = unknown> implements Disposable {
   use<R>(work: (value: T) => R | PromiseLike<R>): R | Promise<R> {
     this.#check();
     if (typeof work !== "function") {
-      throw new InvalidArgumentError(`the work is ${shown(work)}`, { store: this.#segment.name }, "give a function");
+      throw new InvalidArgumentError(
+        `the callback is ${shown(work)}`,
+        { store: this.#segment.name },
+        "pass a function",
+      );
     }
     this.#uses++;
     let result: R | PromiseLike<R>;
@@ -128,7 +132,7 @@ export class Lease<T = unknown> implements Disposable {
 
   #check(): void {
     if (!this.#ended) return;
-    throw new InvalidArgumentError("the lease has ended", { store: this.#segment.name }, "take another");
+    throw new InvalidArgumentError("the lease has been released", { store: this.#segment.name }, "take a new lease");
   }
 
   #leave(done: boolean): void {
@@ -141,16 +145,16 @@ export class Lease<T = unknown> implements Disposable {
 
   #detach(): void {
     const segment = this.#segment;
-    let given = false;
+    let released = false;
     for (const [i, buffer] of this.#buffers.entries()) {
       if (buffer.detached) continue;
       if (this.#escaped) segment.detach(buffer, this.#contexts[i]!);
-      else given = segment.detachAndRelease(buffer) || given;
+      else released = segment.detachAndRelease(buffer) || released;
     }
     this.#buffers = [];
     this.#value = undefined;
     // If the drain fails, a later call or the notifier thread retries it.
-    if (given) segment.core.plasmid_drain(segment.at);
+    if (released) segment.core.plasmid_drain(segment.at);
   }
 }
 

@@ -16,10 +16,10 @@ import { type Absent, type Found, ReadMode, type Resolver, type Spilled } from "
 import { Restore } from "./restore.ts";
 
 /** Number of event loop iterations for which a get retries in a full store before it fails. */
-const FULL_TURNS = 5;
+const MAX_FULL_RETRIES = 5;
 
 /** Maximum targets of a list watched at once, because each wake-up checks them all. The rest are read in order. */
-const MOST_WATCHED = 1024;
+const MAX_WATCHED = 1024;
 
 const NO_CODES = new Int32Array();
 
@@ -36,7 +36,7 @@ interface PendingRead {
   /** The value of `#completed` when the object last failed to fit in the store; initially -1. */
   completedWhenFull: number;
   /** Number of event loop iterations in which the object did not fit. */
-  fullTurns: number;
+  fullRetries: number;
   /** Whether `#readAhead` has already read the value. */
   isDone: boolean;
 }
@@ -48,7 +48,7 @@ export class PendingReads {
   readonly #readiness: Readiness;
   readonly #waits: WaitQueue;
   readonly #gc: GcTrigger;
-  #retriesInNextTurn = false;
+  #retryScheduled = false;
   /** Number of pending reads that have completed. */
   #completed = 0;
 
@@ -65,13 +65,13 @@ export class PendingReads {
     const values: unknown[] = [];
     const read = this.#pendingRead(target, 0);
     const interest: Interest = { groups: ALL_GROUPS };
-    const look = () => {
+    const poll = () => {
       if (this.#attempt(read, values)) return true;
       interest.groups = this.#groupsOf([read]);
       return false;
     };
     try {
-      await this.#waits.until(look, options, () => this.#timedOut(read.target), undefined, interest);
+      await this.#waits.until(poll, options, () => this.#timedOut(read.target), undefined, interest);
     } finally {
       read.restore.end();
     }
@@ -105,7 +105,7 @@ export class PendingReads {
   ): Promise<{ ready: R[]; pending: R[] }> {
     if (!Array.isArray(list)) {
       const what = `the targets are ${shown(list)}`;
-      throw new InvalidArgumentError(what, { store: this.#segment.name }, "give an array of refs and names");
+      throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass an array of refs and names");
     }
     // Copy the list, because the caller may modify it during the wait.
     const targets: readonly R[] = list.slice();
@@ -122,13 +122,13 @@ export class PendingReads {
     const watched = areRefs(given) ? given : targets.map(target => targetOf(target));
     let pending = this.#readiness.pendingOf(watched);
     if (targets.length - pending.length >= count || timeoutMs === 0) return splitAt(targets, watched, pending);
-    const look = () => {
+    const poll = () => {
       const codes = this.#readiness.watchMany(pending);
       pending = pending.filter((target, i) => codes[i] === 1 || !this.#readiness.watch(target));
       return targets.length - pending.length >= count;
     };
     await this.#waits.until(
-      look,
+      poll,
       options,
       () => undefined,
       () => pending.length,
@@ -146,7 +146,7 @@ export class PendingReads {
       restore: new Restore(this.#segment),
       spilled: undefined,
       completedWhenFull: -1,
-      fullTurns: 0,
+      fullRetries: 0,
       isDone: false,
     };
   }
@@ -156,15 +156,15 @@ export class PendingReads {
     let next = 0;
     let pending: PendingRead[] = [];
     // Names beyond the watch window are read early: unlike a ref, a name does not retain its object.
-    const namesAhead = new Set(reads.filter(({ target }, i) => i >= MOST_WATCHED && typeof target === "string"));
+    const namesAhead = new Set(reads.filter(({ target }, i) => i >= MAX_WATCHED && typeof target === "string"));
     const interest: Interest = { groups: ALL_GROUPS };
-    const look = () => {
+    const poll = () => {
       // One native call finds the reads that can make progress.
       const codes = pending.length > 0 ? this.#readiness.watchMany(pending.map(({ target }) => target)) : NO_CODES;
       pending = pending.filter(
-        (read, i) => (codes[i] === 1 && !read.restore.isUnderWay) || !this.#attempt(read, values),
+        (read, i) => (codes[i] === 1 && !read.restore.isRunning) || !this.#attempt(read, values),
       );
-      while (pending.length < MOST_WATCHED && next < reads.length) {
+      while (pending.length < MAX_WATCHED && next < reads.length) {
         const read = reads[next++]!;
         namesAhead.delete(read);
         if (!read.isDone && !this.#attempt(read, values)) pending.push(read);
@@ -175,7 +175,7 @@ export class PendingReads {
     };
     try {
       await this.#waits.until(
-        look,
+        poll,
         options,
         () => this.#timedOut(pending[0]!.target),
         () => pending.length + namesAhead.size,
@@ -198,7 +198,7 @@ export class PendingReads {
   // With thousands of pending gets, groups let a change to one name wake only a few of them.
   #groupsOf(pending: readonly PendingRead[]): number {
     const [read] = pending;
-    if (pending.length !== 1 || read!.restore.isUnderWay) return ALL_GROUPS;
+    if (pending.length !== 1 || read!.restore.isRunning) return ALL_GROUPS;
     if (read!.group === 0) read!.group = this.#readiness.groupOf(read!.target);
     return read!.group;
   }
@@ -207,7 +207,7 @@ export class PendingReads {
   #attempt(read: PendingRead, values: unknown[]): boolean {
     const { target, restore } = read;
     // Poll first, because only the restore knows why an object could not be read.
-    let code = restore.isUnderWay ? restore.poll() : 0;
+    let code = restore.isRunning ? restore.poll() : 0;
     while (code !== undefined) {
       // The name may have been rebound in the meantime.
       if (code === Code.LOST && read.spilled !== undefined && this.#resolver.isRebound(target, read.spilled)) code = 0;
@@ -216,14 +216,14 @@ export class PendingReads {
         throw this.#segment.failure(code, targetText(target), true);
       }
       // Other reads have completed since the last try. Yield, so that the caller can consume and drop their values.
-      if (isFull && read.completedWhenFull !== this.#completed) return this.#retryInNextTurn(read);
+      if (isFull && read.completedWhenFull !== this.#completed) return this.#scheduleRetry(read);
       let found: Found | Absent | Spilled;
       try {
         found = this.#resolver.resolve(target, isFull ? ReadMode.BLOCKING : ReadMode.NON_BLOCKING);
       } catch (error) {
         // The current stack may still reference dead values, so retry from a fresh one.
-        if (!isFull || !(error instanceof StoreFullError) || ++read.fullTurns === FULL_TURNS) throw error;
-        return this.#retryInNextTurn(read);
+        if (!isFull || !(error instanceof StoreFullError) || ++read.fullRetries === MAX_FULL_RETRIES) throw error;
+        return this.#scheduleRetry(read);
       }
       if ("spilled" in found) {
         read.spilled = found.ref;
@@ -242,16 +242,16 @@ export class PendingReads {
     return false;
   }
 
-  #retryInNextTurn(read: PendingRead): false {
+  #scheduleRetry(read: PendingRead): false {
     read.completedWhenFull = this.#completed;
-    if (!this.#retriesInNextTurn) startTimeout(() => this.#retry(), 0);
-    this.#retriesInNextTurn = true;
+    if (!this.#retryScheduled) startTimeout(() => this.#retry(), 0);
+    this.#retryScheduled = true;
     return false;
   }
 
   #retry(): void {
-    this.#retriesInNextTurn = false;
-    this.#waits.look();
+    this.#retryScheduled = false;
+    this.#waits.poll();
   }
 
   // Serves GC requests while blocking: another process may need space for the very object that is awaited here.
@@ -260,7 +260,7 @@ export class PendingReads {
     try {
       for (;;) {
         if (now() >= deadline) throw this.#timedOut(target);
-        this.#gc.answer();
+        this.#gc.serveRequest();
         this.#readiness.block(target, Math.max(0, deadline - now()));
         const found = this.#resolver.resolve(target, ReadMode.BLOCKING);
         if (!("absent" in found)) return found.value;
@@ -272,13 +272,16 @@ export class PendingReads {
 
   // An in-process store has no other thread that could put the object.
   #unreachable(target: Target): TimedOutError {
-    const what = "it is not there, and nobody can put it while getSync blocks the only thread that has this store";
+    const what = "the object does not exist, and cannot be put while getSync blocks the store's only thread";
     const context = { store: this.#segment.name, object: targetText(target) };
-    return new TimedOutError(what, context, "Write `await store.get(…)`, or put it before.");
+    return new TimedOutError(what, context, "Use `await store.get(…)`, or put the object first.");
   }
 
   #timedOut(target: Target): TimedOutError {
-    return new TimedOutError("the time given ran out", { store: this.#segment.name, object: targetText(target) });
+    return new TimedOutError("timed out waiting for the object", {
+      store: this.#segment.name,
+      object: targetText(target),
+    });
   }
 }
 

@@ -96,14 +96,14 @@ export class Resolver {
     const code = this.#copyOut(target);
     return code >= 0 && mode !== ReadMode.LEASE
       ? { value: this.#codec.peeked(code) }
-      : this.#resolveElse(code, target, mode);
+      : this.#resolveSlow(code, target, mode);
   }
 
   /** Like `resolve` in BLOCKING mode, but returns the bare value, which saves 3% of instructions on small objects. */
   peek(target: Target): unknown {
     if (this.#codec.busy) return this.#resolveReentrant(target, ReadMode.BLOCKING).value;
     const code = this.#copyOut(target);
-    return code >= 0 ? this.#codec.peeked(code) : this.#resolveElse(code, target, ReadMode.BLOCKING).value;
+    return code >= 0 ? this.#codec.peeked(code) : this.#resolveSlow(code, target, ReadMode.BLOCKING).value;
   }
 
   /** Copies a small object to the exchange buffer. Returns its size or a negative `Code` (BAD_NAME for ref strings). */
@@ -117,7 +117,7 @@ export class Resolver {
   }
 
   // Handles leases and everything but small objects. `peeked` is the result of `#copyOut`.
-  #resolveElse(peeked: number, target: Target, mode: ReadMode): Found | Absent | Spilled {
+  #resolveSlow(peeked: number, target: Target, mode: ReadMode): Found | Absent | Spilled {
     if (typeof target === "string") {
       return peeked === Code.BAD_NAME
         ? this.resolve(targetOf(target, this.#home), mode)
@@ -191,8 +191,8 @@ export class Resolver {
       if (cached !== undefined) return { value: cached };
     }
     if (code === Code.LARGE || isLease) {
-      this.#warnings.tell();
-      this.#gc.answer();
+      this.#warnings.flush();
+      this.#gc.serveRequest();
       code = this.#lease(target, mode);
       if (code >= 0 && mode === ReadMode.COPY) return { value: this.#codec.leasedCopy() };
       if (code >= 0)
@@ -238,13 +238,13 @@ export class Resolver {
   #fromCache(ref: ObjectRef | null): unknown {
     const views = this.#cache.find(this.#segment.words);
     if (views === null) return undefined;
-    if (ref !== null) keepViews(ref, views);
+    if (ref !== null) cacheOnRef(ref, views);
     return this.#codec.cached(views);
   }
 
   #remember(views: CachedViews, ref: ObjectRef | null): void {
     this.#cache.add(views);
-    if (ref !== null) keepViews(ref, views);
+    if (ref !== null) cacheOnRef(ref, views);
   }
 
   #refInExchange(): ObjectRef {
@@ -253,7 +253,7 @@ export class Resolver {
   }
 
   // Calls `onValue` with each value that the core copied out, and `miss` for all other refs.
-  #peekRefs(refs: readonly ObjectRef[], give: (i: number, value: unknown) => void, miss: (i: number) => void): void {
+  #peekRefs(refs: readonly ObjectRef[], onValue: (i: number, value: unknown) => void, miss: (i: number) => void): void {
     const lengths = new Int32Array(refs.length);
     const shapes = new Uint32Array(refs.length * 2);
     const words = refWords(refs);
@@ -273,7 +273,7 @@ export class Resolver {
       for (let i = from; i < from + done; i++) {
         const length = lengths[i]!;
         if (length < 0) continue;
-        give(i, this.#codec.copied(at, shapes[2 * i]!, shapes[2 * i + 1]!));
+        onValue(i, this.#codec.copied(at, shapes[2 * i]!, shapes[2 * i + 1]!));
         at = (at + length + 7) & ~7;
       }
       for (let i = from; i < from + done; i++) {
@@ -285,6 +285,6 @@ export class Resolver {
 }
 
 /** `Reflect.set` doesn't throw on a frozen ref, whose reads fall back to the view cache. */
-function keepViews(ref: ObjectRef, views: CachedViews): void {
+function cacheOnRef(ref: ObjectRef, views: CachedViews): void {
   Reflect.set(ref, "cachedViews", views);
 }

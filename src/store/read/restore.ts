@@ -2,12 +2,12 @@ import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 
 /** Returned by `plasmid_restore_poll` while the restore is running. */
-const UNDER_WAY = 1;
+const RUNNING = 1;
 
 /** Restores one spilled object on the core's background thread, so that the event loop is not blocked. */
 export class Restore {
   readonly #segment: Segment;
-  #order = 0;
+  #request = 0;
   #ended = false;
 
   constructor(segment: Segment) {
@@ -15,17 +15,17 @@ export class Restore {
   }
 
   /** True from `begin` until `poll` observes completion. */
-  get isUnderWay(): boolean {
-    return this.#order !== 0 && !this.#ended;
+  get isRunning(): boolean {
+    return this.#request !== 0 && !this.#ended;
   }
 
   /** Starts restoring the object, ending any earlier restore. Returns the same as `poll`. */
   begin(ref: ObjectRef): number | undefined {
     this.end();
     const { core, at } = this.#segment;
-    const order = core.plasmid_restore_begin(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
-    if (order <= 0) return order === 0 ? undefined : order;
-    this.#order = order;
+    const request = core.plasmid_restore_begin(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+    if (request <= 0) return request === 0 ? undefined : request;
+    this.#request = request;
     return this.poll();
   }
 
@@ -35,16 +35,16 @@ export class Restore {
    */
   poll(): number | undefined {
     const { core, at } = this.#segment;
-    const code = core.plasmid_restore_poll(at, this.#order);
-    if (code === UNDER_WAY) return undefined;
+    const code = core.plasmid_restore_poll(at, this.#request);
+    if (code === RUNNING) return undefined;
     this.#ended = true;
     return code;
   }
 
   /** Releases the object. */
   end(): void {
-    if (this.#order !== 0) this.#segment.core.plasmid_restore_end(this.#segment.at, this.#order);
-    this.#order = 0;
+    if (this.#request !== 0) this.#segment.core.plasmid_restore_end(this.#segment.at, this.#request);
+    this.#request = 0;
     this.#ended = false;
   }
 }

@@ -8,7 +8,7 @@ import { MAX_BLOCKING_CALL_MS, OBJECT_RESTORE_TIMEOUT_MS } from "../timeouts.ts"
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
 /** Bytes of private copies after which a garbage collection is forced. */
-const COPIED_MOST = 64 << 20;
+const COPIED_BYTES_PER_GC = 64 << 20;
 
 /** Synchronously restores spilled objects, or copies them to private memory. `Restore` is the async counterpart. */
 export class SpilledObjects {
@@ -37,7 +37,7 @@ export class SpilledObjects {
   /** Collects garbage and retries. Returns `code` unchanged if a collection is unlikely to help. */
   collect(attempt: () => number, code: number): number {
     // The GC doesn't account for private copies, so force a collection once enough have accumulated.
-    const isDue = this.#copied >= COPIED_MOST;
+    const isDue = this.#copied >= COPIED_BYTES_PER_GC;
     if (isDue) this.#copied = 0;
     return this.#reclaimer.collect(attempt, code, isDue);
   }

@@ -29,8 +29,8 @@ export class Origins {
     if (node === undefined) return undefined;
     const { core, at } = this.#segment;
     const words = this.#words;
-    const isMadeHere = core.plasmid_home_of(at, slot, a, b, c, d, words) < 0 || u64(words, Home.node) === 0;
-    if (isMadeHere) return { node, slot: slot >>> 0, isHere: true };
+    const isLocal = core.plasmid_home_of(at, slot, a, b, c, d, words) < 0 || u64(words, Home.node) === 0;
+    if (isLocal) return { node, slot: slot >>> 0, isHere: true };
     return { node: nodeText(words[0]!, words[1]!), slot: words[Home.slot >> 2]! };
   }
 }

@@ -11,7 +11,7 @@ const ROW_BYTES = 48;
 const GROUP = 64;
 const HEADER_BYTES = 64;
 
-const MOST_LISTED = 4096;
+const MAX_LISTED = 4096;
 
 /** Returns the size of a claims structure. Keys are spread over `groups` groups of 64 rows. */
 export function claimBytes(groups = 1): number {
@@ -62,7 +62,7 @@ export class Claims {
   pid = 0;
   /** Whether the last attempt failed because no row was free. */
   isFull = false;
-  /** After a failed `ask`, the row of the waiting claim; 0 if no row was free. */
+  /** After a failed `acquireOrEnqueue`, the row of the waiting claim; 0 if no row was free. */
   waiting = 0;
 
   constructor(structures: SharedStructures, structure: SharedStructure) {
@@ -82,19 +82,19 @@ export class Claims {
   async take(
     request: ClaimRequest,
     options: WaitOptions | undefined,
-    late: () => unknown,
+    onTimeout: () => unknown,
     isOver?: undefined,
   ): Promise<Claim>;
   async take(
     request: ClaimRequest,
     options: WaitOptions | undefined,
-    late: () => unknown,
+    onTimeout: () => unknown,
     isOver: () => boolean,
   ): Promise<Claim | undefined>;
   async take(
     request: ClaimRequest,
     options: WaitOptions | undefined,
-    late: () => unknown,
+    onTimeout: () => unknown,
     isOver = () => false,
   ): Promise<Claim | undefined> {
     let row = 0;
@@ -104,7 +104,7 @@ export class Claims {
       if (over) this.end(row);
       return over;
     };
-    const look = () => {
+    const poll = () => {
       // Check first, so that threads woken together don't each have to acquire the permits in turn.
       if (row !== 0 && endIfOver()) return true;
       claim = this.ask(row, request);
@@ -114,7 +114,7 @@ export class Claims {
       return endIfOver();
     };
     try {
-      await this.#structures.until(look, options, late);
+      await this.#structures.until(poll, options, onTimeout);
       return claim;
     } catch (error) {
       if (claim !== undefined) this.end(claim.row, request.permits);
@@ -139,8 +139,8 @@ export class Claims {
   /** Lists the claims of all threads. Empty if the store is closed. */
   list(): ClaimInfo[] {
     const { segment } = this.#structures;
-    const rows = new Uint32Array((MOST_LISTED * ClaimRow.size) / 4);
-    const count = Math.max(0, segment.core.plasmid_claims(segment.at, this.#structure.token, rows, MOST_LISTED));
+    const rows = new Uint32Array((MAX_LISTED * ClaimRow.size) / 4);
+    const count = Math.max(0, segment.core.plasmid_claims(segment.at, this.#structure.token, rows, MAX_LISTED));
     return Array.from({ length: count }, (_, i) => {
       const at = i * ClaimRow.size;
       const word = (field: number) => rows[(at + field) / 4]!;

@@ -6,7 +6,7 @@ import { StructureKind } from "../structure-name.ts";
 /** The version of every kind of structure that this release reads and writes. */
 export const STRUCTURE_VERSION = 1;
 
-/** The byte offset of each kind's 32-bit version word. It holds the version minus 1, because version 1 left these bytes zero. */
+/** Byte offset of each kind's 32-bit version word. It holds the version minus 1, because version 1 left it zero. */
 const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.lock]: 0,
   [StructureKind.semaphore]: 0,
@@ -27,6 +27,6 @@ export function laterFormatError(what: string, found: number, supported: number,
   return new VersionError(
     `${what} has format version ${found}, but this release reads version ${supported}`,
     { store },
-    "A later release of plasmid-store wrote it. Upgrade this program.",
+    "A later release of plasmid-store wrote it. Upgrade plasmid-store.",
   );
 }

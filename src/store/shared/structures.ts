@@ -47,7 +47,7 @@ export class SharedStructures {
   readonly #waits: WaitQueue;
   readonly #reclaimer: SpaceReclaimer;
   readonly #row = new Uint32Array(Structure.size / 4);
-  #looksLater = false;
+  #pollScheduled = false;
   #waiting = 0;
 
   constructor(segment: Segment, codec: ObjectCodec, refs: Refs, waits: WaitQueue, reclaimer: SpaceReclaimer) {
@@ -103,9 +103,7 @@ export class SharedStructures {
     };
   }
 
-  /**
-   * False if the structure was freed; the next `open` creates a new one. @throws StoreClosedError, StoreDestroyedError.
-   */
+  /** False if the structure was freed; the next `open` creates a new one. @throws if the store is unusable. */
   isThere({ ref }: SharedStructure): boolean {
     const { core, at } = this.segment;
     return this.segment.check(core.plasmid_is_bound(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!)) === 1;
@@ -141,30 +139,30 @@ export class SharedStructures {
 
   /** Polls all pending waits. */
   look(): void {
-    this.#waits.look();
+    this.#waits.poll();
   }
 
   /** Like `WaitQueue.until`, but also polls every `STRUCTURE_POLL_MS`. */
-  async until(look: () => boolean, options: WaitOptions | undefined, late: () => unknown): Promise<void> {
+  async until(poll: () => boolean, options: WaitOptions | undefined, onTimeout: () => unknown): Promise<void> {
     this.#waiting++;
-    this.#lookLater();
+    this.#schedulePoll();
     try {
-      await this.#waits.until(look, options, late);
+      await this.#waits.until(poll, options, onTimeout);
     } finally {
       this.#waiting--;
     }
   }
 
   // All waits share one timer. It is unref'd, because the waits themselves keep the process alive.
-  #lookLater(): void {
-    if (this.#looksLater) return;
-    this.#looksLater = true;
-    const look = () => {
-      this.#looksLater = false;
+  #schedulePoll(): void {
+    if (this.#pollScheduled) return;
+    this.#pollScheduled = true;
+    const poll = () => {
+      this.#pollScheduled = false;
       if (this.#waiting === 0) return;
-      this.#waits.look();
-      this.#lookLater();
+      this.#waits.poll();
+      this.#schedulePoll();
     };
-    startTimeout(look, STRUCTURE_POLL_MS).unref();
+    startTimeout(poll, STRUCTURE_POLL_MS).unref();
   }
 }

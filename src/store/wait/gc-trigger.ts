@@ -1,50 +1,18 @@
-import { edenGC, heapSize, numberOfDFGCompiles } from "bun:jsc";
+import { edenGC, heapSize } from "bun:jsc";
 import { now } from "../../base/clock.ts";
-import { makeCode } from "../../codec/jit/code.ts";
+import { awaitCompiler, installCompiledCode } from "../../engine/jit-roots.ts";
 import type { Segment } from "../../native/segment.ts";
 
 /** Every Nth collection is a full one, because survivors of young collections are promoted to the old generation. */
 const FULL_EVERY = 16;
 
-/**
- * A full collection is cheap enough for the event loop if the heap is smaller than this, or the last one was shorter.
- */
-const SMALL_HEAP = 2 ** 25;
-const SHORT_MS = 10;
-const PATIENCE_MS = 100;
+/** A full collection counts as fast if the last one took under FAST_GC_MS or, before the first, the heap is small. */
+const SMALL_HEAP_BYTES = 2 ** 25;
+const FAST_GC_MS = 10;
+const SLOW_GC_DELAY_MS = 100;
 
 /** Rate limit: after a collection, wait this many times its duration before the next one. */
-const PAUSE_FACTOR = 10;
-
-/** The longest wait for the engine's compiler, and the number of looks before the thread sleeps between them. */
-const COMPILER_MS = 100;
-const COMPILER_SPINS = 20;
-
-let texts = 0;
-
-/**
- * Releases the arguments that the engine's compiler keeps. While another thread compiles a function, the engine keeps the arguments of the call
- * that started it, refs and views among them, until it installs the code. It does that when other code becomes hot, and a program that only
- * waits for space may have none. Functions that are still being compiled keep their arguments.
- */
-function installCompiledCode(): (() => number) | null {
-  // A new text each time, because the engine caches the code of known ones.
-  const text = `return () => { let sum = ${texts++}; for (let i = 0; i < 4000; i++) sum += i; return sum; }`;
-  const hot = makeCode<() => number>({}, text);
-  hot?.();
-  return hot;
-}
-
-/** As `installCompiledCode`, but first waits for all functions that are being compiled: new code is compiled after them. */
-function awaitCompiler(): void {
-  const hot = installCompiledCode();
-  if (hot === null) return;
-  const deadline = now() + COMPILER_MS;
-  for (let looks = 0; numberOfDFGCompiles(hot) === 0 && now() < deadline; looks++) {
-    if (looks >= COMPILER_SPINS) Bun.sleepSync(1);
-    hot();
-  }
-}
+const COOLDOWN_FACTOR = 10;
 
 /**
  * Triggers garbage collections in this thread, because uncollected refs and views retain store objects. Other processes
@@ -54,20 +22,20 @@ function awaitCompiler(): void {
 export class GcTrigger {
   readonly #segment: Segment;
   #at = -Infinity;
-  #turn = 0;
+  #retries = 0;
   #youngHelps = true;
   /** Whether the last `collectBriefly` was a young collection only. */
-  #answeredYoung = false;
+  #lastWasYoung = false;
   /** Earliest time for the next rate-limited full collection. */
-  #fullFrom = -Infinity;
+  #nextFullAt = -Infinity;
   #fullMs = Number.NaN;
   /** Earliest time for the next collection on behalf of a waiting put. */
-  #briefFrom = -Infinity;
+  #nextBriefAt = -Infinity;
   /** Earliest time at which this thread may wait for the JIT compiler again. */
-  #compilerFrom = -Infinity;
+  #nextCompilerWaitAt = -Infinity;
 
   /** Called when another process requests a collection. */
-  onAsked: () => void = () => undefined;
+  onRequest: () => void = () => undefined;
 
   constructor(segment: Segment) {
     this.#segment = segment;
@@ -90,7 +58,7 @@ export class GcTrigger {
     const code = this.#collectBy(() => Bun.gc(true));
     const end = now();
     this.#fullMs = end - begin;
-    this.#fullFrom = end + PAUSE_FACTOR * this.#fullMs;
+    this.#nextFullAt = end + COOLDOWN_FACTOR * this.#fullMs;
     return code;
   }
 
@@ -100,8 +68,8 @@ export class GcTrigger {
    * fails to help, the following ones are full.
    */
   retry(attempt: () => number): number {
-    this.#turn = (this.#turn + 1) % FULL_EVERY;
-    if (this.#turn === 0) {
+    this.#retries = (this.#retries + 1) % FULL_EVERY;
+    if (this.#retries === 0) {
       this.#youngHelps = true;
     } else if (this.#youngHelps) {
       this.#segment.check(this.#collectBy(edenGC));
@@ -119,12 +87,12 @@ export class GcTrigger {
    */
   retryCompiled(attempt: () => number, code: number): number {
     const begin = now();
-    if (begin < this.#compilerFrom) return code;
+    if (begin < this.#nextCompilerWaitAt) return code;
     awaitCompiler();
     this.#segment.check(this.collect());
     const last = attempt();
     const end = now();
-    if (last < 0) this.#compilerFrom = end + PAUSE_FACTOR * (end - begin);
+    if (last < 0) this.#nextCompilerWaitAt = end + COOLDOWN_FACTOR * (end - begin);
     return last;
   }
 
@@ -141,18 +109,18 @@ export class GcTrigger {
    */
   retryBriefly(attempt: () => number, last: number, since: number): number {
     const begin = now();
-    if (begin < this.#briefFrom) return last;
+    if (begin < this.#nextBriefAt) return last;
     const code = this.retryYoung(attempt);
     const time = now();
-    if (code < 0) this.#briefFrom = time + PAUSE_FACTOR * (time - begin);
-    const isShort = Number.isNaN(this.#fullMs) ? heapSize() < SMALL_HEAP : this.#fullMs < SHORT_MS;
-    if (code >= 0 || time < this.#fullFrom || (!isShort && time - since < PATIENCE_MS)) return code;
+    if (code < 0) this.#nextBriefAt = time + COOLDOWN_FACTOR * (time - begin);
+    const isFast = Number.isNaN(this.#fullMs) ? heapSize() < SMALL_HEAP_BYTES : this.#fullMs < FAST_GC_MS;
+    if (code >= 0 || time < this.#nextFullAt || (!isFast && time - since < SLOW_GC_DELAY_MS)) return code;
     this.#segment.check(this.collect());
     return attempt();
   }
 
   /** Asks all other processes to collect garbage, unless a recent request freed nothing. */
-  ask(): void {
+  requestFromOthers(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_due(at) !== 1) return;
     core.plasmid_request_collection(at);
@@ -160,10 +128,10 @@ export class GcTrigger {
   }
 
   /** Runs `collectBriefly` if another process or thread has requested a collection. */
-  answer(): void {
+  serveRequest(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) !== 1) return;
-    this.onAsked();
+    this.onRequest();
     if (this.collectBriefly()) core.plasmid_collection_helped(at);
   }
 
@@ -176,9 +144,9 @@ export class GcTrigger {
     const before = core.plasmid_tokens(at);
     if (before <= 0) return false;
     this.#collectBy(edenGC);
-    const young = core.plasmid_tokens(at) < before && !this.#answeredYoung;
-    this.#answeredYoung = young;
-    if (!young && now() >= this.#fullFrom) this.collect();
+    const young = core.plasmid_tokens(at) < before && !this.#lastWasYoung;
+    this.#lastWasYoung = young;
+    if (!young && now() >= this.#nextFullAt) this.collect();
     return core.plasmid_tokens(at) < before;
   }
 

@@ -40,8 +40,8 @@ export class SpaceReclaimer {
   #spillFailure: StoreError | undefined;
   /** The core's detail message for that failure. */
   #spillReason = "";
-  #looksNext = false;
-  #looksLater = false;
+  #immediatePollScheduled = false;
+  #pollScheduled = false;
 
   /** `privateViews` is the maximum number of bytes that may be moved to private memory. */
   constructor(segment: Segment, waits: WaitQueue, gc: GcTrigger, fullTimeoutMs: number, privateViews: number) {
@@ -59,15 +59,15 @@ export class SpaceReclaimer {
   }
 
   /** Registers a callback for when another process needs space and requests a garbage collection. */
-  onNeed(react: () => void): void {
-    this.#gc.onAsked = react;
+  onNeed(callback: () => void): void {
+    this.#gc.onRequest = callback;
   }
 
   /** Asks all processes, including this one, to collect garbage because another node needs space. */
   collectAll(): void {
     const { core, at } = this.#segment;
     core.plasmid_request_collection(at);
-    this.#gc.answer();
+    this.#gc.serveRequest();
   }
 
   /**
@@ -93,7 +93,7 @@ export class SpaceReclaimer {
     try {
       return this.#awaitOthers(() => this.#queue.attempt(ticket, attempt), needed, bytes);
     } finally {
-      if (this.#queue.leave(ticket)) this.#lookInNextTurn();
+      if (this.#queue.leave(ticket)) this.#pollSoon();
     }
   }
 
@@ -103,15 +103,15 @@ export class SpaceReclaimer {
     const begin = now();
     const deadline = begin + this.#fullTimeoutMs;
     for (;;) {
-      this.#gc.ask();
+      this.#gc.requestFromOthers();
       // Wait even if no time is left, because a wait that times out reaps dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
       const waited = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS));
       let code = this.#spillOrPrivatize(attempt, attempt(), needed);
-      const isLate = waited < 0 && now() >= deadline;
-      if (isLate || now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(attempt, code, needed);
+      const timedOut = waited < 0 && now() >= deadline;
+      if (timedOut || now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(attempt, code, needed);
       if (!SpaceReclaimer.isOutOfSpace(code)) return code;
-      if (isLate) throw this.#full(code, bytes);
+      if (timedOut) throw this.#full(code, bytes);
     }
   }
 
@@ -124,43 +124,47 @@ export class SpaceReclaimer {
     const needed = this.#spaceNeeded(bytes, bytes);
     const begin = now();
     const ticket = this.#queue.join(bytes);
-    const inTurn = () => this.#queue.attempt(ticket, attempt);
+    const queuedAttempt = () => this.#queue.attempt(ticket, attempt);
     let code = 0;
-    let looks = 0;
-    const look = () => {
+    let polls = 0;
+    const poll = () => {
       // Watch before the attempt, so that no release between the two is missed.
       this.#segment.check(core.plasmid_watch_space(at));
       if (!this.#queue.mayFit(ticket, bytes)) return false;
-      code = inTurn();
+      code = queuedAttempt();
       if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code);
-      if (SpaceReclaimer.isOutOfSpace(code) && looks++ === 0) {
+      if (SpaceReclaimer.isOutOfSpace(code) && polls++ === 0) {
         // The current stack may still reference garbage, so defer the expensive steps to the next loop iteration.
-        code = this.#gc.retryYoung(inTurn);
-        if (SpaceReclaimer.isOutOfSpace(code)) this.#lookInNextTurn();
+        code = this.#gc.retryYoung(queuedAttempt);
+        if (SpaceReclaimer.isOutOfSpace(code)) this.#pollSoon();
       } else if (SpaceReclaimer.isOutOfSpace(code)) {
-        const isDue = looks === 2 || now() - this.#gc.at >= SPACE_POLL_MS;
-        code = this.#spillOrPrivatize(inTurn, isDue ? this.#gc.retryBriefly(inTurn, code, begin) : code, needed);
+        const isDue = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS;
+        code = this.#spillOrPrivatize(
+          queuedAttempt,
+          isDue ? this.#gc.retryBriefly(queuedAttempt, code, begin) : code,
+          needed,
+        );
         // By then other processes have had time to collect their garbage.
-        if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(inTurn, code, needed);
+        if (now() - begin >= SPACE_POLL_MS) code = this.#endWeakPins(queuedAttempt, code, needed);
       }
       if (!SpaceReclaimer.isOutOfSpace(code)) return true;
-      this.#gc.ask();
+      this.#gc.requestFromOthers();
       // Keep retrying: the core treats an idle head of the queue as stopped, and serves the next waiter.
-      this.#lookLater();
+      this.#schedulePoll();
       return false;
     };
-    const late = () => {
+    const onTimeout = () => {
       core.plasmid_reap(at);
-      code = inTurn();
-      if (SpaceReclaimer.isOutOfSpace(code)) code = this.#gc.retryBriefly(inTurn, code, begin);
-      code = this.#endWeakPins(inTurn, code, needed);
+      code = queuedAttempt();
+      if (SpaceReclaimer.isOutOfSpace(code)) code = this.#gc.retryBriefly(queuedAttempt, code, begin);
+      code = this.#endWeakPins(queuedAttempt, code, needed);
       return SpaceReclaimer.isOutOfSpace(code) ? this.#full(code, bytes) : undefined;
     };
     try {
-      await this.#waits.until(look, options, late);
+      await this.#waits.until(poll, options, onTimeout);
       return code;
     } finally {
-      if (this.#queue.leave(ticket)) this.#lookInNextTurn();
+      if (this.#queue.leave(ticket)) this.#pollSoon();
     }
   }
 
@@ -180,25 +184,25 @@ export class SpaceReclaimer {
   }
 
   // Polls from a fresh stack, which references no garbage, or for the next waiter. All waiters share one timer.
-  #lookInNextTurn(): void {
-    if (this.#looksNext) return;
-    this.#looksNext = true;
-    const look = () => {
-      this.#looksNext = false;
-      this.#waits.look();
+  #pollSoon(): void {
+    if (this.#immediatePollScheduled) return;
+    this.#immediatePollScheduled = true;
+    const poll = () => {
+      this.#immediatePollScheduled = false;
+      this.#waits.poll();
     };
-    startTimeout(look, 0);
+    startTimeout(poll, 0);
   }
 
   // All waiters share one timer. It is unref'd, because the waiters themselves keep the process alive.
-  #lookLater(): void {
-    if (this.#looksLater) return;
-    this.#looksLater = true;
-    const look = () => {
-      this.#looksLater = false;
-      this.#waits.look();
+  #schedulePoll(): void {
+    if (this.#pollScheduled) return;
+    this.#pollScheduled = true;
+    const poll = () => {
+      this.#pollScheduled = false;
+      this.#waits.poll();
     };
-    startTimeout(look, SPACE_POLL_MS).unref();
+    startTimeout(poll, SPACE_POLL_MS).unref();
   }
 
   // Returns the heap space needed, which is 0 for an object that goes straight to disk.
@@ -250,9 +254,9 @@ export class SpaceReclaimer {
     let last = code;
     this.#privateLimit = "";
     while (last === Code.STORE_FULL || last === Code.NO_SPACE) {
-      const gone = core.plasmid_privatize(at, this.#privateViews);
-      if (gone === Code.NO_MEMORY) this.#privateLimit = String(core.plasmid_detail());
-      if (gone <= 0) return last;
+      const freed = core.plasmid_privatize(at, this.#privateViews);
+      if (freed === Code.NO_MEMORY) this.#privateLimit = String(core.plasmid_detail());
+      if (freed <= 0) return last;
       last = attempt();
     }
     return last;
@@ -263,11 +267,11 @@ export class SpaceReclaimer {
     const { core, at } = this.#segment;
     let last = code;
     while (last === Code.STORE_FULL || last === Code.NO_SPACE) {
-      const gone = core.plasmid_spill(at, needed);
-      this.#spillCode = gone;
-      this.#spillReason = gone < 0 ? String(core.plasmid_detail()) : "";
-      this.#spillFailure = gone < 0 ? this.#segment.failure(gone) : undefined;
-      if (gone <= 0) return last;
+      const freed = core.plasmid_spill(at, needed);
+      this.#spillCode = freed;
+      this.#spillReason = freed < 0 ? String(core.plasmid_detail()) : "";
+      this.#spillFailure = freed < 0 ? this.#segment.failure(freed) : undefined;
+      if (freed <= 0) return last;
       last = attempt();
     }
     return last;
@@ -280,14 +284,14 @@ export class SpaceReclaimer {
     const { name } = this.#segment;
     const holders = holdersOf(holderRows(this.#segment));
     if (code === Code.TABLE_FULL) {
-      return new TableFullError("the store holds as many objects as its table can hold", { store: name }, holders);
+      return new TableFullError("the store's object table is full", { store: name }, holders);
     }
     const { largest, quota, charged } = statsOf(this.#segment);
     // With a quota or a full disk, only the core's detail message says which limit was hit.
     const detailed = quota > 0 || code === Code.SPILL_LIMIT;
-    const said = detailed ? String(this.#segment.core.plasmid_detail()) : "the store is full";
+    const reason = detailed ? String(this.#segment.core.plasmid_detail()) : "the store is full";
     const spilled = failed === undefined ? "" : `, and nothing more can be spilled (${this.#spillReason})`;
-    const what = `${said}${spilled}${this.#privateLimit && `; ${this.#privateLimit} (option privateViews)`}`;
+    const what = `${reason}${spilled}${this.#privateLimit && `; ${this.#privateLimit} (option privateViews)`}`;
     const share = quota > 0 ? { quota, charged } : undefined;
     return new StoreFullError(what, { store: name }, bytes, largest, holders, share);
   }

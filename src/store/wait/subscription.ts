@@ -8,8 +8,8 @@ import { signalOf } from "./wait-options.ts";
 import type { Listener, WaitQueue } from "./wait-queue.ts";
 
 const ROWS = 64;
-const BUFFER = 4096;
-const LARGEST_BUFFER = 2 ** 24;
+const DEFAULT_BUFFER = 4096;
+const MAX_BUFFER = 2 ** 24;
 
 /**
  * Options for `store.subscribe`.
@@ -48,7 +48,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #number: number;
-  readonly #most: number;
+  readonly #maxBuffered: number;
   readonly #rows = Buffer.from(new ArrayBuffer(ROWS * EventRow.size));
   readonly #words = new Uint32Array(this.#rows.buffer);
   /** The core ends the subscription when this buffer is collected. */
@@ -65,7 +65,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   constructor(segment: Segment, waiting: WaitQueue, options: SubscribeOptions) {
     this.#segment = segment;
     this.#waits = waiting;
-    this.#most = bufferOf(options);
+    this.#maxBuffered = bufferOf(options);
     const signal = signalOf(options, segment.name);
     const kinds = kindsOf(options);
     const { core, at } = segment;
@@ -73,7 +73,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
     this.#handle = segment.handle(segment.check(core.plasmid_subscription_token(at, this.#number)));
     // The store and the signal must not keep the subscription alive.
     const self = new WeakRef(this);
-    const onAbort = () => self.deref()?.over();
+    const onAbort = () => self.deref()?.onEnd();
     this.#forget = () => {
       signal?.removeEventListener("abort", onAbort);
       waiting.unlisten(self);
@@ -98,7 +98,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   async next(): Promise<IteratorResult<StoreEvent, undefined>> {
     while (this.#left === 0 && !this.#ended) {
       await this.#waits.until(
-        () => this.#look(),
+        () => this.#poll(),
         undefined,
         () => undefined,
       );
@@ -133,13 +133,13 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 
   /** @internal */
-  woken(): void {
+  onWake(): void {
     this.#watched = false;
     this.#fill();
   }
 
   /** @internal */
-  over(error?: PlasmidError): void {
+  onEnd(error?: PlasmidError): void {
     this.#error = error;
     this.#end();
   }
@@ -148,7 +148,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
     return this.#queue.length - this.#at;
   }
 
-  #look(): boolean {
+  #poll(): boolean {
     // A stopped process holds the lock. The pending `next` rejects, and the caller may retry.
     if (this.#left === 0 && this.#fill() === Code.LOCK_TIMEOUT) throw this.#segment.failure(Code.LOCK_TIMEOUT);
     return this.#left > 0 || this.#ended;
@@ -161,15 +161,20 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
       this.#at = 0;
     }
     // Events in the store may be overwritten, so fetch them early.
-    if (!this.#watched && this.#left <= this.#most / 2) this.#fill();
+    if (!this.#watched && this.#left <= this.#maxBuffered / 2) this.#fill();
     return event;
   }
 
   // Fetches the available events, up to the buffer's limit. Returns 0, or the code of a failed call.
   #fill(): number {
     const { core, at } = this.#segment;
-    while (!this.#ended && !this.#watched && this.#left < this.#most) {
-      const count = core.plasmid_next_events(at, this.#number, this.#rows, Math.min(ROWS, this.#most - this.#left));
+    while (!this.#ended && !this.#watched && this.#left < this.#maxBuffered) {
+      const count = core.plasmid_next_events(
+        at,
+        this.#number,
+        this.#rows,
+        Math.min(ROWS, this.#maxBuffered - this.#left),
+      );
       if (count < 0) {
         if (count !== Code.LOCK_TIMEOUT) this.#end();
         return count;
@@ -189,19 +194,20 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 }
 
-function bufferOf({ buffer = BUFFER }: SubscribeOptions): number {
-  return checkInteger(buffer, "buffer", 1, LARGEST_BUFFER);
+function bufferOf({ buffer = DEFAULT_BUFFER }: SubscribeOptions): number {
+  return checkInteger(buffer, "buffer", 1, MAX_BUFFER);
 }
 
 function kindsOf({ kinds }: SubscribeOptions): number {
-  const asked: readonly unknown[] = kinds ?? EventKind.slice(2);
-  if (!Array.isArray(asked)) throw new InvalidArgumentError(`kinds is ${shown(kinds)}`, {}, "give a list of kinds");
+  const requested: readonly unknown[] = kinds ?? EventKind.slice(2);
+  if (!Array.isArray(requested))
+    throw new InvalidArgumentError(`kinds is ${shown(kinds)}`, {}, "pass an array of event kinds");
   let bits = 0;
-  for (const kind of asked) {
+  for (const kind of requested) {
     const bit = EventKind.indexOf(kind);
     if (bit < 2) {
       const all = EventKind.slice(2).join(", ");
-      throw new InvalidArgumentError(`there is no kind of event ${shown(kind)}`, {}, `there are ${all}`);
+      throw new InvalidArgumentError(`unknown event kind ${shown(kind)}`, {}, `use one of ${all}`);
     }
     bits |= 1 << bit;
   }

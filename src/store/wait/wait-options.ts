@@ -17,10 +17,10 @@ export interface WaitOptions {
 }
 
 /** @throws InvalidArgumentError if `timeoutMs` is not a non-negative number. */
-export function timeoutOf(options: { timeoutMs?: number } | undefined, otherwise = Infinity): number {
-  const timeoutMs = options?.timeoutMs ?? otherwise;
+export function timeoutOf(options: { timeoutMs?: number } | undefined, fallback = Infinity): number {
+  const timeoutMs = options?.timeoutMs ?? fallback;
   if (isTimeout(timeoutMs)) return timeoutMs;
-  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give milliseconds, 0 or more");
+  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "use a non-negative number of milliseconds");
 }
 
 function isTimeout(timeoutMs: unknown): boolean {
@@ -31,7 +31,7 @@ function isTimeout(timeoutMs: unknown): boolean {
 export function checkTimeout(options: WaitOptions | null): void {
   const timeoutMs = options?.timeoutMs ?? 0;
   if (isTimeout(timeoutMs)) return;
-  const advice = "A get that has to wait will fail. Give milliseconds, 0 or more.";
+  const advice = "A get that has to wait will fail. Use a non-negative number of milliseconds.";
   warnOnce("timeoutMs", () => `timeoutMs is ${shown(timeoutMs)}. ${advice}`);
 }
 
@@ -48,7 +48,7 @@ export function checkWaitOptions(options: unknown, list: unknown, names: OptionN
 export function signalOf(options: { signal?: AbortSignal } | undefined, store: string): AbortSignal | undefined {
   const signal = options?.signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
-  throw new InvalidArgumentError(`signal is ${shown(signal)}`, { store }, "give an AbortSignal");
+  throw new InvalidArgumentError(`signal is ${shown(signal)}`, { store }, "pass an AbortSignal");
 }
 
 /** Like `signalOf`, but throws AbortedError if the signal is already aborted. */
@@ -75,7 +75,7 @@ export function within<T>(
   return race(work, {
     timeoutMs: Math.ceil(deadline - now()),
     onTimeout: (): never => {
-      throw new TimedOutError(`${what} takes longer than timeoutMs`, { store });
+      throw new TimedOutError(`${what} took longer than timeoutMs`, { store });
     },
     signal,
     onAbort: (signal): never => {

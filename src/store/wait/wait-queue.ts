@@ -5,7 +5,7 @@ import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-option
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";
 
 /** Up to this many awaited objects are polled without a pause. */
-const FEW = 256;
+const MAX_UNTHROTTLED = 256;
 
 /** Beyond that, pause 1 ms per this many objects, which limits polling to a fifth of the thread's time. */
 const OBJECTS_PER_MS = 500;
@@ -23,7 +23,7 @@ export interface Interest {
 const EVERYTHING: Interest = { groups: ALL_GROUPS };
 
 interface PendingWait {
-  look(): boolean;
+  poll(): boolean;
   /** The number of objects being awaited. */
   count(): number;
   readonly interest: Interest;
@@ -32,9 +32,9 @@ interface PendingWait {
 
 /** Receives every wake-up, whether or not a wait is pending. The queue holds it weakly. */
 export interface Listener {
-  woken(): void;
+  onWake(): void;
   /** Called when the store is closed or destroyed, or with an error if this thread can no longer be woken. */
-  over(error?: PlasmidError): void;
+  onEnd(error?: PlasmidError): void;
 }
 
 /** A store's pending waits. Each settles once: on success, error, timeout, abort, or when the store closes. */
@@ -71,16 +71,16 @@ export class WaitQueue implements WakeHandler {
    * the error to reject with, or returns undefined to resolve. `count` returns the number of awaited objects.
    */
   until(
-    look: () => boolean,
+    poll: () => boolean,
     options: WaitOptions | undefined,
-    late: () => unknown,
+    onTimeout: () => unknown,
     count: () => number = one,
     interest = EVERYTHING,
   ): Promise<void> {
     return new Promise((resolve, reject) => {
       const timeoutMs = timeoutOf(options);
       const signal = checkSignal(options, this.#store);
-      if (look()) {
+      if (poll()) {
         this.#wakeLoop.rest();
         resolve();
         return;
@@ -89,7 +89,7 @@ export class WaitQueue implements WakeHandler {
       let timer: Timeout | undefined;
       let forgetSignal: (() => void) | undefined;
       const pending: PendingWait = {
-        look,
+        poll,
         count,
         interest,
         finish: error => {
@@ -103,7 +103,7 @@ export class WaitQueue implements WakeHandler {
       };
       this.#pending.add(pending);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
-      if (timeoutMs <= MAX_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(late)), timeoutMs);
+      if (timeoutMs <= MAX_TIMER_MS) timer = startUserTimeout(() => pending.finish(outcome(onTimeout)), timeoutMs);
     });
   }
 
@@ -117,27 +117,27 @@ export class WaitQueue implements WakeHandler {
   unlisten(listener: WeakRef<Listener>): void {
     if (!this.#listeners.delete(listener)) return;
     this.#wakeLoop.unlisten();
-    this.look();
+    this.poll();
   }
 
-  look(groups = ALL_GROUPS): void {
-    for (const listener of [...this.#listeners]) listener.deref()?.woken();
+  poll(groups = ALL_GROUPS): void {
+    for (const listener of [...this.#listeners]) listener.deref()?.onWake();
     let count = 0;
     for (const pending of this.#pending) {
       if (groups !== ALL_GROUPS && (pending.interest.groups & groups) === 0) continue;
       try {
-        if (pending.look()) pending.finish();
+        if (pending.poll()) pending.finish();
         else count += pending.count();
       } catch (error) {
         pending.finish(error);
       }
     }
-    this.#pauseMs = count > FEW ? count / OBJECTS_PER_MS : 0;
+    this.#pauseMs = count > MAX_UNTHROTTLED ? count / OBJECTS_PER_MS : 0;
   }
 
   /** Stops all listeners before the store closes. */
-  silence(): void {
-    for (const listener of [...this.#listeners]) listener.deref()?.over();
+  stopListeners(): void {
+    for (const listener of [...this.#listeners]) listener.deref()?.onEnd();
   }
 
   destroyed(): void {
@@ -149,20 +149,20 @@ export class WaitQueue implements WakeHandler {
   }
 
   failed(error: PlasmidError): void {
-    for (const listener of [...this.#listeners]) listener.deref()?.over(error);
+    for (const listener of [...this.#listeners]) listener.deref()?.onEnd(error);
     for (const pending of [...this.#pending]) pending.finish(error);
   }
 
   #end(closed: boolean): void {
-    this.silence();
+    this.stopListeners();
     for (const pending of [...this.#pending]) pending.finish(this.#ended(closed));
   }
 }
 
 // Nothing would catch an error thrown in a timer, and the promise would never settle.
-function outcome(late: () => unknown): unknown {
+function outcome(onTimeout: () => unknown): unknown {
   try {
-    return late();
+    return onTimeout();
   } catch (error) {
     return error;
   }

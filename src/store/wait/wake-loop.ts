@@ -8,7 +8,7 @@ import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
 export interface WakeHandler {
   /** Called when something awaited in these wake-up groups may be ready; see `plasmid_woken`. */
-  look(groups: number): void;
+  poll(groups: number): void;
   /** Minimum delay between polls. */
   readonly pauseMs: number;
   /** The store was destroyed. */
@@ -29,8 +29,8 @@ export class WakeLoop implements WakeTarget {
   #listeners = 0;
   #closed = false;
   /** Earliest time for the next poll; 0 if there is no delay. */
-  #nextLook = 0;
-  #looksLater = false;
+  #nextPollAt = 0;
+  #pollScheduled = false;
   #error: PlasmidError | undefined;
 
   /** `onExit` runs if the process exits with the store open. `last` is true if no application code runs after it. */
@@ -86,23 +86,23 @@ export class WakeLoop implements WakeTarget {
   wake(): void {
     const { core, at } = this.segment;
     const events = core.plasmid_events(at);
-    if ((events & Event.COLLECT) !== 0) this.#gc.answer();
-    if ((events & Event.STRAY) !== 0) this.#warnings.tellAll();
+    if ((events & Event.COLLECT) !== 0) this.#gc.serveRequest();
+    if ((events & Event.STRAY) !== 0) this.#warnings.flushAll();
     if ((events & Event.DESTROYED) !== 0) this.#handler.destroyed();
-    if ((events & Event.WAKE) === 0 || this.#looksLater) return;
-    const pause = this.#nextLook - (this.#nextLook === 0 ? 0 : now());
-    this.#looksLater = pause > 0;
-    if (this.#looksLater) startTimeout(() => this.#look(), pause);
-    else this.#look();
+    if ((events & Event.WAKE) === 0 || this.#pollScheduled) return;
+    const pause = this.#nextPollAt - (this.#nextPollAt === 0 ? 0 : now());
+    this.#pollScheduled = pause > 0;
+    if (this.#pollScheduled) startTimeout(() => this.#poll(), pause);
+    else this.#poll();
   }
 
-  #look(): void {
-    this.#looksLater = false;
+  #poll(): void {
+    this.#pollScheduled = false;
     if (this.#closed) return;
-    this.#handler.look(this.segment.core.plasmid_woken(this.segment.at));
+    this.#handler.poll(this.segment.core.plasmid_woken(this.segment.at));
     this.segment.core.plasmid_lookup_done(this.segment.at);
     const { pauseMs } = this.#handler;
-    this.#nextLook = pauseMs === 0 ? 0 : now() + pauseMs;
+    this.#nextPollAt = pauseMs === 0 ? 0 : now() + pauseMs;
   }
 
   exiting(last: boolean): void {

@@ -4,7 +4,7 @@ import { startTimeout } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
-/** The interface through which a wake socket notifies a Store. */
+/** How a wake socket notifies a Store. Other copies of this package call these members, so keep their names. */
 export interface WakeTarget {
   readonly segment: Segment;
   /** The core woke this thread, perhaps for another of its Stores. */
@@ -64,8 +64,8 @@ export class WakeSocket {
   readonly #listeners = new Map<number, Listener>();
   #socket: Socket | undefined;
   #holds = 0;
-  #over = false;
-  #checksLater = false;
+  #closed = false;
+  #checkScheduled = false;
 
   private constructor(fd: number, core: Segment["core"]) {
     this.#core = core;
@@ -77,7 +77,7 @@ export class WakeSocket {
     this.#identity = identityOf(fd);
     wakeSockets().set(fd, this);
     if (this.#core.host !== undefined) {
-      this.#opened(this.#core.host.connect(fd, () => this.#woken()) as Socket);
+      this.#opened(this.#core.host.connect(fd, () => this.#wakeAll()) as Socket);
       return;
     }
     // Ignore close and error events from a descriptor that has been replaced.
@@ -88,7 +88,7 @@ export class WakeSocket {
       fd,
       socket: {
         open: (socket: Socket) => this.#opened(socket),
-        data: () => this.#woken(),
+        data: () => this.#wakeAll(),
         close: ifCurrent(() => this.#gone()),
         error: (_: Socket, error: Error) => ifCurrent(() => this.#gone(error))(),
       },
@@ -132,7 +132,7 @@ export class WakeSocket {
   hold(): void {
     if (this.#holds++ !== 0) return;
     this.#socket?.ref();
-    this.#checkLater();
+    this.#scheduleCheck();
   }
 
   release(): void {
@@ -152,7 +152,7 @@ export class WakeSocket {
     for (const { weak } of [...this.#listeners.values()]) weak.deref()?.exiting(last);
   }
 
-  #woken(): void {
+  #wakeAll(): void {
     for (const { weak } of [...this.#listeners.values()]) weak.deref()?.wake();
   }
 
@@ -167,14 +167,14 @@ export class WakeSocket {
   }
 
   // Other code may close the descriptor by mistake. The event loop would not notice, and would wait forever.
-  #checkLater(): void {
-    if (this.#checksLater) return;
-    this.#checksLater = true;
+  #scheduleCheck(): void {
+    if (this.#checkScheduled) return;
+    this.#checkScheduled = true;
     const check = () => {
-      this.#checksLater = false;
-      if (this.#over || this.#holds === 0) return;
+      this.#checkScheduled = false;
+      if (this.#closed || this.#holds === 0) return;
       this.replaceIfLost();
-      this.#checkLater();
+      this.#scheduleCheck();
     };
     startTimeout(check, WAKE_SOCKET_POLL_MS).unref();
   }
@@ -195,12 +195,12 @@ export class WakeSocket {
     }
     this.#connect(fd);
     // Handle any events that were missed while the descriptor was closed.
-    this.#woken();
+    this.#wakeAll();
     return true;
   }
 
   #opened(socket: Socket): void {
-    if (this.#over) {
+    if (this.#closed) {
       socket.terminate();
       return;
     }
@@ -214,8 +214,8 @@ export class WakeSocket {
   }
 
   #end(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#closed) return;
+    this.#closed = true;
     wakeSockets().delete(this.#fd);
     this.#core.plasmid_wake_fd_close(this.#fd);
     if (this.#isLost()) this.#abandon();
@@ -225,7 +225,7 @@ export class WakeSocket {
 
   // Fails pending and future waits, which could never be woken.
   #gone(cause?: unknown): void {
-    if (this.#over) return;
+    if (this.#closed) return;
     this.#socket = undefined;
     this.#end();
     for (const { weak } of [...this.#listeners.values()]) weak.deref()?.gone(cause);

@@ -25,7 +25,7 @@ export class CachedObjects {
    */
   put(value: unknown, name: string, ttlMs: number, condition?: PutCondition): void {
     const { core, at } = this.#segment;
-    const [slot, a, b, c, d] = this.#writer.putUnkept(value, { name, replace: true }, condition);
+    const [slot, a, b, c, d] = this.#writer.putEvictable(value, { name, replace: true }, condition);
     // Ignore the result: the object may already have been evicted.
     if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot!, a!, b!, c!, d!, Math.max(0, ttlMs));
   }

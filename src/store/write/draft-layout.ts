@@ -2,7 +2,7 @@ import { shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { kindOfPrototype, TYPED_ARRAYS } from "../../codec/buffers/typed-array.ts";
 import { isSerialized } from "../../codec/classes/serializers.ts";
-import type { View, ViewConstructor, ViewMaker, Views } from "./draft.ts";
+import type { View, ViewConstructor, ViewFactory, Views } from "./draft.ts";
 
 /**
  * Describes a draft's arrays as `[type, length]` pairs by name. Objects may be nested.
@@ -28,7 +28,7 @@ export type ViewsOf<L extends DraftLayout> = {
 
 /** A layout presented as a single byte array type of `length` bytes. */
 export interface LaidOut {
-  readonly type: ViewMaker<Views>;
+  readonly type: ViewFactory<Views>;
   readonly length: number;
 }
 
@@ -36,30 +36,30 @@ export interface LaidOut {
 const ALIGNMENT = 64;
 const MAX_DEPTH = 64;
 
-interface Place {
+interface Placement {
   readonly type: ViewConstructor;
   readonly offset: number;
   readonly length: number;
 }
 
-type Places = [name: string, place: Place | Places][];
+type Placements = [name: string, place: Placement | Placements][];
 
 /** The most recent layout. Successive drafts often repeat it, and reusing the type avoids encoding it again. */
 let last: (LaidOut & { readonly text: string }) | undefined;
 
 /** Assigns an offset to each array of a layout. @throws InvalidArgumentError if the layout is malformed. */
 export function layOut(layout: DraftLayout): LaidOut {
-  const places: Places = [];
+  const places: Placements = [];
   let length = 0;
   let text = "";
-  const add = (from: DraftLayout, to: Places, path: string, depth: number) => {
+  const add = (from: DraftLayout, to: Placements, path: string, depth: number) => {
     if (!isPlain(from) || depth > MAX_DEPTH) throw invalid(path, from);
     text += "{";
     for (const [name, part] of Object.entries(from)) {
       const at = path === "" ? name : `${path}.${name}`;
       text += JSON.stringify(name);
       if (!Array.isArray(part)) {
-        const nested: Places = [];
+        const nested: Placements = [];
         add(part as DraftLayout, nested, at, depth + 1);
         to.push([name, nested]);
         continue;
@@ -79,15 +79,15 @@ export function layOut(layout: DraftLayout): LaidOut {
   };
   add(layout, places, "", 0);
   if (places.length === 0) throw invalid("", layout);
-  if (last?.text !== text) last = { text, length, type: makerOf(places) };
+  if (last?.text !== text) last = { text, length, type: factoryOf(places) };
   return last;
 }
 
 /** Returns a constructor that builds all views over one buffer, and is called like a typed array constructor. */
-function makerOf(places: Places): ViewMaker<Views> {
-  const make = (places: Places, buffer: ArrayBuffer): Views => {
+function factoryOf(places: Placements): ViewFactory<Views> {
+  const build = (places: Placements, buffer: ArrayBuffer): Views => {
     const views = places.map(([name, place]) => {
-      if (Array.isArray(place)) return [name, make(place, buffer)];
+      if (Array.isArray(place)) return [name, build(place, buffer)];
       // A sealed or aborted draft has an empty buffer.
       const { type, offset, length } = place;
       return [name, buffer.byteLength === 0 ? new type(buffer) : new type(buffer, offset, length)];
@@ -95,10 +95,10 @@ function makerOf(places: Places): ViewMaker<Views> {
     return Object.fromEntries(views) as Views;
   };
   function Layout(source: ArrayBuffer | number): Views {
-    return make(places, typeof source === "number" ? new ArrayBuffer(source) : source);
+    return build(places, typeof source === "number" ? new ArrayBuffer(source) : source);
   }
   Object.defineProperty(Layout, "name", { value: `{ ${places.map(([name]) => name).join(", ")} }` });
-  return Object.assign(Layout, { BYTES_PER_ELEMENT: 1 }) as unknown as ViewMaker<Views>;
+  return Object.assign(Layout, { BYTES_PER_ELEMENT: 1 }) as unknown as ViewFactory<Views>;
 }
 
 function isPlain(value: unknown): boolean {
@@ -112,7 +112,7 @@ function invalid(path: string, value: unknown): InvalidArgumentError {
   return new InvalidArgumentError(
     `${place} is ${Array.isArray(value) ? `[${value.map(nameOf).join(", ")}]` : nameOf(value)}`,
     {},
-    "Give a typed array's constructor and a length for each name: { x: [Float64Array, 1000] }.",
+    "Pass a typed array constructor and a length for each name: { x: [Float64Array, 1000] }.",
   );
 }
 

@@ -48,7 +48,7 @@ export interface Views {
 }
 
 /** Constructs a draft's view over its buffer. */
-export interface ViewMaker<V extends View | Views = View | Views> {
+export interface ViewFactory<V extends View | Views = View | Views> {
   readonly name: string;
   readonly BYTES_PER_ELEMENT: number;
   new (buffer: ArrayBuffer): V;
@@ -86,7 +86,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   /** @internal Returns the condition under which the seal rebinds the name. */
   condition: (() => PutCondition) | undefined;
   readonly #words: Int32Array;
-  readonly #type: ViewMaker<V>;
+  readonly #type: ViewFactory<V>;
   /** The view's buffer. The core aborts the draft when this buffer, or its replacement after a detach, is collected. */
   #buffer: ArrayBuffer | null;
   #state: "open" | "sealed" | "aborted" = "open";
@@ -102,7 +102,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     home: DraftHome,
     token: number,
     words: Int32Array,
-    type: ViewMaker<V>,
+    type: ViewFactory<V>,
     buffer: ArrayBuffer,
     view: V = new type(buffer),
   ) {
@@ -163,7 +163,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
    */
   seal(): ObjectRef<V> {
     const { segment } = this.#home;
-    if (this.#state === "sealed") throw new AlreadySealedError("the draft was sealed already", this.#context());
+    if (this.#state === "sealed") throw new AlreadySealedError("the draft is already sealed", this.#context());
     if (this.#state === "aborted") throw new NotDraftError("the draft was aborted", this.#context());
     if (this.#escaped) this.#detach();
     setCondition(segment, this.condition?.());
@@ -188,10 +188,10 @@ export class Draft<V extends View | Views = View> implements Disposable {
    * ```
    */
   abort(): void {
-    if (this.#state === "sealed") throw new AlreadySealedError("the draft was sealed already", this.#context());
+    if (this.#state === "sealed") throw new AlreadySealedError("the draft is already sealed", this.#context());
     if (this.#state === "aborted") return;
     // A transferred buffer cannot be detached from here, so the draft is aborted when that buffer is collected.
-    if (this.#escaped && !this.#detached && this.#buffer!.detached) this.#leave();
+    if (this.#escaped && !this.#detached && this.#buffer!.detached) this.#abandon();
     else {
       if (this.#escaped) this.#detach();
       this.#abort();
@@ -204,14 +204,14 @@ export class Draft<V extends View | Views = View> implements Disposable {
     try {
       if (this.#escaped) this.#detach();
     } catch {
-      this.#leave();
+      this.#abandon();
       return;
     }
     this.#abort();
   }
 
   /** Leaves the abort to the garbage collector, because the view may still be written to. */
-  #leave(): void {
+  #abandon(): void {
     this.#state = "aborted";
     this.#buffer = null;
     this.#home.ended(this.token);
@@ -252,7 +252,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     if (this.#detached) return;
     const buffer = this.#buffer!;
     const { segment } = this.#home;
-    if (buffer.detached) throw new DraftBusyError("the draft's buffer was moved away", this.#context());
+    if (buffer.detached) throw new DraftBusyError("the draft's buffer was transferred", this.#context());
     this.#detached = segment.detach(buffer, segment.contextOf(this.token));
     if (!this.#detached) throw new DraftBusyError("the draft's view is in use", this.#context());
   }

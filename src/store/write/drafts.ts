@@ -13,11 +13,11 @@ import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { GcTrigger } from "../wait/gc-trigger.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
-import { Draft, type DraftHome, type View, type ViewMaker, type Views } from "./draft.ts";
+import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "./draft.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
 
 /** Maximum length of an ArrayBuffer. */
-const LARGEST_VIEW_BYTES = 2 ** 32;
+const MAX_VIEW_BYTES = 2 ** 32;
 
 /** An encoded value whose buffer contents are supplied later. */
 export interface MessageLayout {
@@ -50,12 +50,17 @@ export class Drafts implements DraftHome {
     this.#draftItem = new DraftItem(segment);
   }
 
-  allocate<V extends View | Views>(type: ViewMaker<V>, length: number, zero: boolean, options?: PutOptions): Draft<V> {
+  allocate<V extends View | Views>(
+    type: ViewFactory<V>,
+    length: number,
+    zero: boolean,
+    options?: PutOptions,
+  ): Draft<V> {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.allocate(type, length, zero, options));
-    this.#gc.answer();
+    this.#gc.serveRequest();
     const bytes = this.#viewBytes(type, length);
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
-    if (bytes === 0) return this.#allocateNothing(type, flags, options);
+    if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
     item.set(type, bytes, options?.name === undefined ? 0 : this.#refs.writeName(options.name), flags);
     const token = this.#begin(this.#core.plasmid_create(this.#at, item.at), item.at, bytes, options);
@@ -63,7 +68,7 @@ export class Drafts implements DraftHome {
   }
 
   // `plasmid_create` has written the draft's address into the item.
-  #draftOfItem<V extends View | Views>(token: number, type: ViewMaker<V>, bytes: number): Draft<V> {
+  #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number): Draft<V> {
     const item = this.#draftItem;
     const buffer = this.segment.view(item.address, bytes, item.context);
     return this.#draft(new Draft(this, token, item.refWords(), type, buffer));
@@ -71,7 +76,7 @@ export class Drafts implements DraftHome {
 
   /** Like `allocate`, but waits asynchronously for space. `wait` is only called if the store is full. */
   async allocateWhenFits<V extends View | Views>(
-    type: ViewMaker<V>,
+    type: ViewFactory<V>,
     length: number,
     zero: boolean,
     options: PutOptions,
@@ -100,13 +105,13 @@ export class Drafts implements DraftHome {
     options: PutOptions,
     wait: () => WaitOptions = () => ({}),
   ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
-    const inTime = () => ({ timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
-    return this.allocateWhenFits(Uint8Array, length, false, options, inTime);
+    const withTimeout = () => ({ timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
+    return this.allocateWhenFits(Uint8Array, length, false, options, withTimeout);
   }
 
   /** Allocates a draft whose view spans all buffers of the message, each 64-byte aligned: 1 byte to 4 GiB in total. */
   allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
-    this.#gc.answer();
+    this.#gc.serveRequest();
     const bytes = messageBytes(message);
     const items = messageItems(message, options);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, bytes, options);
@@ -157,7 +162,7 @@ export class Drafts implements DraftHome {
     this.#drafts.delete(token);
   }
 
-  #allocateNothing<V extends View | Views>(type: ViewMaker<V>, flags: number, options?: PutOptions): Draft<V> {
+  #allocateEmpty<V extends View | Views>(type: ViewFactory<V>, flags: number, options?: PutOptions): Draft<V> {
     const items = new Items([this.#codec.encode(new type(0), flags, nameOf(options))]);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
     // An empty view has no memory whose collection could abort the draft, so attach a one-byte buffer instead.
@@ -181,15 +186,15 @@ export class Drafts implements DraftHome {
     return draft;
   }
 
-  #viewBytes(type: ViewMaker, length: number): number {
+  #viewBytes(type: ViewFactory, length: number): number {
     if (typeof type === "function" && Number.isSafeInteger(length) && length >= 0) {
       const bytes = length * type.BYTES_PER_ELEMENT;
-      if (bytes <= LARGEST_VIEW_BYTES) return bytes;
+      if (bytes <= MAX_VIEW_BYTES) return bytes;
     }
     throw new InvalidArgumentError(
-      `no array can be made of ${shown(length)} elements of ${type?.name ?? typeof type}`,
+      `cannot allocate ${shown(length)} elements of ${type?.name ?? typeof type}`,
       { store: this.segment.name },
-      "give a typed array's constructor and a length of at most 4 GiB; make more objects of more",
+      "pass a typed array constructor and a length of at most 4 GiB; split larger data into several objects",
     );
   }
 }

@@ -7,7 +7,7 @@ import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
-const LONGEST_TTL_MS = 2 ** 32 - 1;
+const MAX_TTL_MS = 2 ** 32 - 1;
 
 /** Creates and adopts the pins that retain an object while its ref is exported as a string. */
 export class Exports {
@@ -28,9 +28,9 @@ export class Exports {
   /** See `ObjectRef.export`. */
   pin(target: ObjectRef, options: ExportOptions): PinName {
     const { ttlMs = 0, owner } = options;
-    if (options.ttlMs !== undefined) checkInteger(ttlMs, "ttlMs", 1, LONGEST_TTL_MS);
+    if (options.ttlMs !== undefined) checkInteger(ttlMs, "ttlMs", 1, MAX_TTL_MS);
     if (owner !== undefined && owner !== "process") {
-      throw new InvalidArgumentError(`owner is ${shown(owner)}`, {}, 'give "process", or leave it out');
+      throw new InvalidArgumentError(`owner is ${shown(owner)}`, {}, 'use "process", or omit it');
     }
     this.#pin(target, owner === undefined ? 0 : ExportFlag.OWNED, ttlMs);
     const { words } = this.#segment;
@@ -66,7 +66,7 @@ export class Exports {
     throw new InvalidArgumentError(
       `the pin of ${ref} is on another node`,
       { store: this.#segment.name },
-      "parse the text without `adopt`; the pin ends by its ttlMs, or by unpin() on that node",
+      "parse it without `adopt`; the pin lasts until its ttlMs expires or unpin() is called on that node",
     );
   }
 

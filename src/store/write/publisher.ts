@@ -9,7 +9,7 @@ export type Publisher = (name: string, ref: ObjectRef, replace: boolean) => Prom
 /** Publishes the name of one object after its put. */
 interface Publication {
   /** Publishes in the background. A synchronous put can only report failure as a warning. */
-  later(ref: ObjectRef): void;
+  inBackground(ref: ObjectRef): void;
   now<R extends ObjectRef>(ref: R): Promise<R>;
 }
 
@@ -20,13 +20,13 @@ export function publisherOf(
 ): Publication {
   const { publisher, name: store } = home;
   if (name === undefined)
-    throw new InvalidArgumentError("an object without a name is put with `anywhere`", { store }, "give it a name");
+    throw new InvalidArgumentError("`anywhere` requires a name", { store }, "pass the `name` option");
   if (publisher === undefined) {
     const advice = 'use the store of connect(), from "plasmid-store/cluster"';
     throw new InvalidArgumentError("only a node of a cluster can publish names", { store }, advice);
   }
   return {
-    later(ref) {
+    inBackground(ref) {
       publisher(name, ref, replace).catch(error =>
         process.emitWarning(`the name ${JSON.stringify(name)} is only known on this node: ${error.message}`, {
           code: "PLASMID_NOT_PUBLISHED",

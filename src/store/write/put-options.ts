@@ -14,8 +14,8 @@ export function flagsOf(options: PutOptions | undefined): number {
 function pinFlagOf({ pin, name }: PutOptions): number {
   if (pin === "name" && name !== undefined) return ItemFlag.PIN_NAME;
   if (pin !== true) {
-    const advice = 'Give true, or "name" for an object with a name.';
-    warnOnce("pin", () => `pin is ${shown(pin)}, and counts as true: the object stays until unpin(). ${advice}`);
+    const advice = 'Use true, or "name" for a named object.';
+    warnOnce("pin", () => `pin is ${shown(pin)}, which is treated as true: the object stays until unpin(). ${advice}`);
   }
   return ItemFlag.PIN;
 }

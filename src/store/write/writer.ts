@@ -28,7 +28,7 @@ export interface MeasuredObject {
   readonly bytes: number;
 }
 
-export interface PatientPut extends WaitOptions {
+export interface PutWhenFitsOptions extends WaitOptions {
   /** Allows a `BareRef` to be returned for a small object, as `putBare` does. */
   readonly isBare?: boolean;
 }
@@ -59,7 +59,7 @@ export class Writer {
   put(value: unknown, options?: PutOptions): ObjectRef {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
-    // Check the name before encoding. #putSmallWith writes it again, because encoding may call the store with other names.
+    // Validate the name early. #putSmallWith writes it again, because encoding may re-enter the store.
     if (options?.name !== undefined) this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value);
     if (typeof bytes !== "number") return this.#putLarge(bytes, options);
@@ -83,18 +83,18 @@ export class Writer {
    *
    * @throws NameTakenError if the condition fails.
    */
-  putUnkept(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): Int32Array {
+  putEvictable(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): Int32Array {
     const codec = this.codec;
-    if (codec.busy) return codec.reentrant(() => this.putUnkept(value, options, condition));
+    if (codec.busy) return codec.reentrant(() => this.putEvictable(value, options, condition));
     this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value);
     if (typeof bytes !== "number") {
       const object = { ...bytes, flags: flagsOf(options), name: nameOf(options) };
-      const items = this.#makeObjects([object], options.name, condition);
+      const items = this.#createObjects([object], options.name, condition);
       this.#core.plasmid_forget(this.#at, items.token(0));
       return items.signed.subarray(items.refAt(0), items.refAt(0) + 5);
     }
-    const item = this.#makeSmall(bytes, options, condition);
+    const item = this.#createSmall(bytes, options, condition);
     this.#core.plasmid_forget(this.#at, item.token);
     return item.words.subarray(SmallItem.refAt, SmallItem.refAt + 5);
   }
@@ -105,7 +105,7 @@ export class Writer {
    * @throws EncodeError, StoreFullError, and the errors of contained refs
    */
   fulfil(ref: ObjectRef, value: unknown): boolean {
-    const done = this.#beginToFulfil(ref, value);
+    const done = this.#beginFulfil(ref, value);
     if (typeof done === "boolean") return done;
     const { object, attempt } = done;
     return this.#sealPromised(ref, this.#reclaim(attempt(), attempt, [object]));
@@ -113,7 +113,7 @@ export class Writer {
 
   /** Like `fulfil`, but waits asynchronously for space. */
   fulfilAsync(ref: ObjectRef, value: unknown, options: WaitOptions): boolean | Promise<boolean> {
-    const done = this.#beginToFulfil(ref, value);
+    const done = this.#beginFulfil(ref, value);
     if (typeof done === "boolean") return done;
     const { object, attempt } = done;
     const code = attempt();
@@ -125,12 +125,12 @@ export class Writer {
     const again = () => this.#core.plasmid_create(this.#at, items.words);
     return this.#reclaimer
       .reclaimAsync(again, payloadBytes(object), options)
-      .then(made => this.#sealPromised(ref, made));
+      .then(draft => this.#sealPromised(ref, draft));
   }
 
   // Fulfils a small object immediately. Otherwise returns the encoded object and a function that creates its draft.
-  #beginToFulfil(ref: ObjectRef, value: unknown): boolean | { object: EncodedObject; attempt: () => number } {
-    if (this.codec.busy) return this.codec.reentrant(() => this.#beginToFulfil(ref, value));
+  #beginFulfil(ref: ObjectRef, value: unknown): boolean | { object: EncodedObject; attempt: () => number } {
+    if (this.codec.busy) return this.codec.reentrant(() => this.#beginFulfil(ref, value));
     const encoded = this.codec.encodeSmall(value);
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
       const code = this.#core.plasmid_fulfil(this.#at, ref.slot, ref.a, ref.b, ref.c, ref.d, encoded);
@@ -148,10 +148,10 @@ export class Writer {
   }
 
   // `draft` is the draft's token or an error code.
-  #sealPromised(ref: ObjectRef, made: number): boolean {
-    if (!this.#isFulfilled(ref, made)) return false;
-    const token = this.#core.plasmid_seal(this.#at, made);
-    if (token < 0) this.#core.plasmid_abort(this.#at, made);
+  #sealPromised(ref: ObjectRef, draft: number): boolean {
+    if (!this.#isFulfilled(ref, draft)) return false;
+    const token = this.#core.plasmid_seal(this.#at, draft);
+    if (token < 0) this.#core.plasmid_abort(this.#at, draft);
     if (!this.#isFulfilled(ref, token)) return false;
     this.#core.plasmid_forget(this.#at, token);
     return true;
@@ -173,10 +173,10 @@ export class Writer {
     if (this.codec.busy) return this.codec.reentrant(() => this.putMany(values, names, options));
     if (!Array.isArray(values)) {
       const what = `the values are ${shown(values)}`;
-      throw new InvalidArgumentError(what, { store: this.segment.name }, "give an array");
+      throw new InvalidArgumentError(what, { store: this.segment.name }, "pass an array");
     }
     if (values.length === 0) return [];
-    if (values.length === 1) return [this.#putOnly(values[0], { ...options, name: names[0] })];
+    if (values.length === 1) return [this.#putSingle(values[0], { ...options, name: names[0] })];
     const keep: Keep = message => this.#memory.copy(message);
     const encode = (value: unknown, i: number) => {
       try {
@@ -189,7 +189,7 @@ export class Writer {
   }
 
   // `putMany` with a single value.
-  #putOnly(value: unknown, options: PutOptions): ObjectRef {
+  #putSingle(value: unknown, options: PutOptions): ObjectRef {
     try {
       return this.put(value, options);
     } catch (error) {
@@ -206,7 +206,7 @@ export class Writer {
     const deadline = now() + timeoutOf(options);
     checkSignal(options, this.segment.name);
     const put = async (object: EncodedObject) => {
-      return { ref: await this.#putInTime(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
+      return { ref: await this.#putByDeadline(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
     // Without Blobs, the encoding is in scratch memory that the next call reuses, so don't await before the first try.
@@ -217,7 +217,7 @@ export class Writer {
    * Like `put`, but returns a promise and waits for space if the store is full. The caller may modify the value as soon
    * as the call returns.
    */
-  putWhenFits(value: unknown, options: PatientPut): ObjectRef | Promise<ObjectRef> {
+  putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
     const codec = this.codec;
     if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options));
     const encoded = codec.encodeSmall(value);
@@ -229,15 +229,15 @@ export class Writer {
   }
 
   /** Like `putWhenFits`, for a freshly encoded value. A number is the length of a message in the exchange buffer. */
-  putEncoded(encoded: number | EncodedValue, options: PatientPut): ObjectRef | Promise<ObjectRef> {
+  putEncoded(encoded: number | EncodedValue, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
     const object = this.#objectOf(encoded, 0);
     const items = new Items([object]);
     const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#adoptFirst(items, code);
-    return this.#putInTime(object, options, now() + timeoutOf(options), false);
+    return this.#putByDeadline(object, options, now() + timeoutOf(options), false);
   }
 
-  async #putInTime(
+  async #putByDeadline(
     object: EncodedObject,
     options: ConditionalPutOptions & WaitOptions,
     deadline: number,
@@ -247,7 +247,7 @@ export class Writer {
     let items!: Items;
     // Take the addresses again on each attempt, because the caller may change its arrays in between.
     const attempt = () => {
-      if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw this.#movedAway();
+      if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw this.#bufferChangedError();
       items = new Items([object]);
       setCondition(this.segment, options[CONDITION]?.());
       return this.#core.plasmid_put_many(this.#at, items.words, 1);
@@ -293,12 +293,12 @@ export class Writer {
   }
 
   #putObjects(objects: readonly EncodedObject[], name?: string): ObjectRef[] {
-    const items = this.#makeObjects(objects, name);
+    const items = this.#createObjects(objects, name);
     return objects.map((_, i) => this.#refs.adopt(items.token(i), items.signed, items.refAt(i)));
   }
 
-  #makeObjects(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
-    this.#gc.answer();
+  #createObjects(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
+    this.#gc.serveRequest();
     const items = new Items(objects);
     const attempt = () => {
       setCondition(this.segment, condition);
@@ -315,11 +315,11 @@ export class Writer {
   }
 
   #putSmallWith(bytes: number, options: PutOptions): ObjectRef {
-    const item = this.#makeSmall(bytes, options);
+    const item = this.#createSmall(bytes, options);
     return this.#refs.adopt(item.token, item.words, SmallItem.refAt);
   }
 
-  #makeSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
+  #createSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
     const item = this.#smallItem;
     item.set(bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flagsOf(options));
     setCondition(this.segment, condition);
@@ -359,11 +359,11 @@ export class Writer {
     );
   }
 
-  #movedAway(): Error {
+  #bufferChangedError(): Error {
     return new InvalidArgumentError(
-      "a buffer of the value was moved away or resized while putAsync waited for space",
+      "a buffer of the value was transferred or resized while putAsync waited for space",
       { store: this.segment.name },
-      "leave the value alone until the promise settles",
+      "do not modify the value until the promise settles",
     );
   }
 }

@@ -1,13 +1,13 @@
 import { checkOptions } from "../../base/arguments.ts";
 import { PUT_OPTION_NAMES, type PutOptions } from "../options.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
-import type { Draft, ViewConstructor, ViewMaker } from "./draft.ts";
+import type { Draft, ViewConstructor, ViewFactory } from "./draft.ts";
 import { type DraftLayout, layOut } from "./draft-layout.ts";
 import { publisherOf } from "./publisher.ts";
 
 /** The parsed arguments of `Store.allocate`. */
-export interface AskedDraft {
-  readonly type: ViewMaker<never>;
+export interface DraftRequest {
+  readonly type: ViewFactory<never>;
   readonly length: number;
   readonly options: PutOptions & WaitOptions;
   /** With the `anywhere` option, makes `draft.seal()` publish the name. */
@@ -15,19 +15,19 @@ export interface AskedDraft {
 }
 
 /** Parses `(type, length, options)` or `(layout, options)`. @throws InvalidArgumentError */
-export function askedDraft(
+export function parseDraftRequest(
   home: Parameters<typeof publisherOf>[0],
   type: ViewConstructor | DraftLayout,
   length: number | PutOptions | undefined,
   options: PutOptions | undefined,
-): AskedDraft {
+): DraftRequest {
   const isLayout = typeof type === "object" && type !== null;
   const given = ((isLayout ? length : options) ?? {}) as PutOptions & WaitOptions;
   checkOptions(given, '{ name: "rows" }', PUT_OPTION_NAMES);
   const laidOut = isLayout ? layOut(type) : { type, length: length as number };
   const publication = given.anywhere ? publisherOf(home, given) : undefined;
   return {
-    type: laidOut.type as ViewMaker<never>,
+    type: laidOut.type as ViewFactory<never>,
     length: laidOut.length,
     options: given,
     complete(draft) {
@@ -35,7 +35,7 @@ export function askedDraft(
       const seal = draft.seal.bind(draft);
       draft.seal = () => {
         const ref = seal();
-        publication.later(ref);
+        publication.inBackground(ref);
         return ref;
       };
       return draft;

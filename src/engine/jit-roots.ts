@@ -1,0 +1,36 @@
+// JavaScriptCore compiles hot functions on a background thread, and treats the arguments of the call that triggered a
+// compilation as GC roots until the code is installed. Installation only happens when some code becomes hot, so in a
+// thread that just waits for store space, dead refs and views could retain their objects forever. The canary
+// reproduces this on Bun 1.4 but not on 1.5.
+
+import { numberOfDFGCompiles } from "bun:jsc";
+import { now } from "../base/clock.ts";
+
+const COMPILER_TIMEOUT_MS = 100;
+const SPINS_BEFORE_SLEEP = 20;
+
+let serial = 0;
+
+/** Runs a new hot loop, which installs all finished compilations. Returns the loop, or null if eval is forbidden. */
+export function installCompiledCode(): (() => number) | null {
+  try {
+    // The source must be unique, because JavaScriptCore caches compiled code by source text.
+    const source = `return () => { let sum = ${serial++}; for (let i = 0; i < 4000; i++) sum += i; return sum; }`;
+    const hot = new Function(source)() as () => number;
+    hot();
+    return hot;
+  } catch {
+    return null;
+  }
+}
+
+/** Also installs compilations still in progress, by waiting for a new loop that is queued after them. */
+export function awaitCompiler(): void {
+  const hot = installCompiledCode();
+  if (hot === null) return;
+  const deadline = now() + COMPILER_TIMEOUT_MS;
+  for (let spins = 0; numberOfDFGCompiles(hot) === 0 && now() < deadline; spins++) {
+    if (spins >= SPINS_BEFORE_SLEEP) Bun.sleepSync(1);
+    hot();
+  }
+}
