@@ -82,6 +82,8 @@ export class StoreInternals implements RefHome {
       if (last) this.close();
     });
     waits.attach(this.#wakeLoop);
+    // Every ref points here, and structured clone of a ref must not traverse these parts.
+    for (const key of Object.keys(this)) Object.defineProperty(this, key, { enumerable: false });
   }
 
   /** Operations for `plasmid serve`. */
