@@ -1,13 +1,5 @@
 import { expect, test } from "bun:test";
-import {
-  type Draft,
-  FreedError,
-  NameTakenError,
-  NotPinnedError,
-  NotSealedError,
-  type ObjectRef,
-  type Store,
-} from "../../src/index.ts";
+import { type Draft, FreedError, NameTakenError, NotPinnedError, type ObjectRef, type Store } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, freshStore, repetitions } from "./fresh.ts";
@@ -147,10 +139,6 @@ const commands = [
   nameOf.map(name =>
     step(`free "${name}"`, (model, store) => {
       const truth = model.names.get(name);
-      if (truth === undefined && model.reserved(name)) {
-        expect(() => store.free(name)).toThrow(NotSealedError);
-        return;
-      }
       expect(store.free(name)).toBe(truth !== undefined);
       if (truth !== undefined) truth.freed = true;
       model.names.delete(name);
