@@ -18,15 +18,15 @@ const MAX_DEFAULT_PRIVATE_BYTES = 2 ** 30;
  * @example `const spill: SpillOptions = { directories: ["/var/tmp/spill"], limit: "10GiB" };`
  */
 export interface SpillOptions {
-  /** One to eight absolute paths of at most 255 bytes; required. The store creates a private subdirectory in each. */
+  /** One to eight absolute paths of at most 255 bytes; no default. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
   /** @deprecated Use `directories`. This alias remains supported. */
   folders?: string | readonly string[];
-  /** Maximum total size of the spill files, such as `"10GiB"`. 1/16 is reserved for compaction. Default: no limit. */
+  /** Maximum total size of the spill files, in bytes or as a string. 1/16 is reserved for compaction. Default: none. */
   limit?: Size;
   /**
-   * Size of each spill file: at least 64 KiB, at most the capacity and 1/16 of `limit`. A larger object gets its own
-   * file. Default: 64 MiB.
+   * Size of each spill file, in bytes or as a string: at least 64 KiB, at most the capacity and 1/16 of `limit`. A
+   * larger object gets its own file. Default: 64 MiB.
    */
   fileBytes?: Size;
 }
@@ -39,8 +39,8 @@ export interface SpillOptions {
  */
 export interface OpenOptions {
   /**
-   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 128 GiB. Defaults to the existing capacity, or
-   * for a new store to the smallest of 1 GiB, half the file system and half this process's memory limit.
+   * Space for objects, in bytes or as a string like `"2GiB"`: 1 MiB to 128 GiB. Default: the existing capacity, or for
+   * a new store the smallest of 1 GiB, half the file system and half this process's memory limit.
    */
   capacity?: Size;
   /** Maximum object count, 16 to 2^30. Default: capacity / 256, clamped to 4,096..67,108,864. Fixed at creation. */
@@ -69,9 +69,9 @@ export interface OpenOptions {
   /** How long a synchronous put may block for space, in milliseconds. Default: 100. */
   fullTimeoutMs?: number;
   /**
-   * Maximum total size of this process's objects, such as `"256MiB"`. A put that exceeds it first evicts this process's
-   * unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that a process opens on the
-   * store.
+   * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
+   * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
+   * a process opens on the store.
    */
   quota?: Size;
   /**
@@ -96,9 +96,9 @@ export interface OpenOptions {
    */
   readonly?: "copy" | "trap";
   /**
-   * Maximum private memory for this Store's views, such as `"256MiB"`; 0 disables it. When the store is full, objects
-   * held only by this process's views are moved to private memory. Default: 1/8 of the process's memory limit, at most
-   * 1 GiB.
+   * Maximum private memory for this Store's views, in bytes or as a string like `"256MiB"`; 0 disables it. When the
+   * store is full, objects held only by this process's views are moved to private memory. Default: 1/8 of the process's
+   * memory limit, at most 1 GiB.
    */
   privateViews?: Size;
   /**

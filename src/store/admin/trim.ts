@@ -4,7 +4,7 @@ import type { Segment } from "../../native/segment.ts";
 
 /** Options for `Store.trim`. */
 export interface TrimOptions {
-  /** The unit of the return value. */
+  /** The unit of the return value; no default. */
   unit: "bytes";
 }
 
