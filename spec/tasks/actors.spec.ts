@@ -111,7 +111,7 @@ test("every later call reports why its actor has ended", async () => {
 test("a call fails after its actor's `using` block has exited", async () => {
   const counter = await Counter.create();
   await counter[Symbol.asyncDispose]();
-  await expect(counter.add(1)).rejects.toThrow(/"Counter.add" is gone: its block, /);
+  await expect(counter.add(1)).rejects.toThrow(/"Counter.add" is gone: it was disposed, /);
 });
 
 test("a stopping actor finishes a short call, but does not wait for an endless one", async () => {
@@ -123,13 +123,13 @@ test("a stopping actor finishes a short call, but does not wait for an endless o
   expect(await endless).toContain('"Counter.wait" is gone: ');
 });
 
-test("a call of a generator method fails with the advice to return a list", async () => {
+test("a call of a generator method fails with the advice to return an array", async () => {
   await using counter = await Counter.create();
-  await expect(counter.each()).rejects.toThrow(/method "each" of the actor is a generator/);
+  await expect(counter.each()).rejects.toThrow(/actor method "each" is a generator/);
   const loop = async () => {
     for await (const _ of counter.each() as never as AsyncIterable<number>);
   };
-  await expect(loop()).rejects.toThrow(/Return a list/);
+  await expect(loop()).rejects.toThrow(/Return an array/);
 });
 
 test("actors stop when their last proxy is released, even one in an argument or a result", async () => {

@@ -18,7 +18,7 @@ test("a message to a process that has closed its channel is dropped", async () =
     () => undefined,
   );
   try {
-    for (const end = performance.now() + 10_000; !child.lastWords.includes("closed"); await Bun.sleep(1)) {
+    for (const end = performance.now() + 10_000; !child.exitSummary.includes("closed"); await Bun.sleep(1)) {
       expect(performance.now()).toBeLessThan(end);
     }
     // The event loop notices the closed channel later.

@@ -189,7 +189,7 @@ describe.each([1, 0])("a pool with %d workers", workers => {
   });
 
   test.each([
-    ["take more than 256 KiB", new Uint8Array(300_000), new Uint8Array(1)],
+    ["exceed 256 KiB", new Uint8Array(300_000), new Uint8Array(1)],
     ["can no longer be encoded", [], new WeakMap()],
   ])("a task with `code` warns once if its variables %s", async (reason, first, later) => {
     using warn = spyOn(process, "emitWarning").mockImplementation(() => {});

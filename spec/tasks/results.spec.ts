@@ -30,7 +30,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     const [first, rest] = tasks.split.submit("abc");
     expect(await pool.get(rest)).toBe("bc");
     expect(await pool.get(first)).toBe("a");
-    for (const ref of tasks.wrongCount.submit()) await expect(pool.get(ref)).rejects.toThrow(/a list of 2 values/);
+    for (const ref of tasks.wrongCount.submit()) await expect(pool.get(ref)).rejects.toThrow(/an array of 2 values/);
   });
 
   test("unwraps the returned list if the task has `returns: 1`", async () => {
@@ -115,10 +115,10 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     const list = pool.store.put([stream]);
     const [first, second] = await Promise.allSettled([read(stream), read(stream)]);
     expect(first).toEqual({ status: "fulfilled", value: [0, 1, 2] });
-    expect(second).toMatchObject({ reason: { message: expect.stringMatching(/Another reader has values/) } });
+    expect(second).toMatchObject({ reason: { message: expect.stringMatching(/This stream already has a reader/) } });
     expect(await read(stream)).toEqual([]);
     const [copy] = await pool.get(list);
-    await expect(read(copy!)).rejects.toThrow(/Another reader has values/);
+    await expect(read(copy!)).rejects.toThrow(/This stream already has a reader/);
   });
 
   test("throws after the last value of a cancelled generator", async () => {

@@ -9,16 +9,15 @@ import { directoryOf } from "../store/admin/directory.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { ActorId, ActorOptions, ActorPool } from "./client/actor.ts";
-import { beforeBlocking } from "./client/before-blocking.ts";
-import { PoolClient } from "./client/client.ts";
+import { beforeBlocking, PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar, progressOf } from "./client/progress.ts";
 import { checkResources } from "./client/submit-options.ts";
 import { InlineRunner } from "./host/inline-runner.ts";
-import { notePool } from "./host/reloads.ts";
+import { registerPool } from "./host/reloads.ts";
 import { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import { checkProgram, POOL_CLIENTS, WORKER_VARIABLE } from "./process/child.ts";
+import { checkWorkerScript, POOL_CLIENTS, WORKER_VARIABLE } from "./process/child.ts";
 import { TaskQueueFullError } from "./protocol/errors.ts";
 import type { ActorAddress } from "./protocol/messages.ts";
 import { checkRef } from "./protocol/ref-words.ts";
@@ -79,7 +78,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly #inline: InlineRunner | undefined;
   readonly #bar: ProgressBar | undefined;
   readonly #leave: () => void;
-  readonly #forget: () => void;
+  readonly #unregister: () => void;
   #isClosed = false;
 
   private constructor(store: Store, workers: number, directory: string, options: PoolOptions) {
@@ -106,12 +105,12 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     if (options.progress && process.stderr.isTTY) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     beforeBlocking(store, missing => {
       if (missing.some(ref => this.#inline?.isWaiting(ref) ?? this.#host.scheduler.isWaiting(ref))) {
-        const what = "the task has no worker yet, and gets none while getSync blocks this thread";
+        const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";
         throw new InvalidArgumentError(what, { store: store.name }, "write await pool.get(ref)");
       }
     });
     this.#leave = enterPool(this);
-    this.#forget = notePool(join(directory, store.name), () => this.#host.scheduler.rest());
+    this.#unregister = registerPool(join(directory, store.name), () => this.#host.scheduler.rest());
   }
 
   /**
@@ -133,25 +132,30 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
     checkOnlyOptions(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
     const {
-      workers: asked = availableParallelism(),
+      workers: requested = availableParallelism(),
       queue,
       resources,
       maxTasksPerWorker,
       maxMemory,
       progress,
-      ...opening
+      ...storeOptions
     } = options;
-    checkMain(name);
-    checkInteger(asked, "workers", 0, 1000, { store: name });
+    checkNotWorker(name);
+    checkInteger(requested, "workers", 0, 1000, { store: name });
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
     if (resources !== undefined) checkResources(resources);
     for (const [resource, amount] of Object.entries(resources ?? {}))
       if (!(Number.isFinite(amount) && amount >= 0))
-        throw new InvalidArgumentError(`there is ${amount} of "${resource}"`, { store: name }, "give a number");
+        throw new InvalidArgumentError(`the amount of "${resource}" is ${amount}`, { store: name }, "use 0 or more");
     // If other processes cannot open the store, the same application still works, one task at a time.
-    const workers = isInProcess() ? 0 : asked;
-    if (workers > 0) checkProgram(name);
-    return new Pool(Store.open(name, { maxClients: POOL_CLIENTS, ...opening }), workers, directoryOf(opening), options);
+    const workers = isInProcess() ? 0 : requested;
+    if (workers > 0) checkWorkerScript(name);
+    return new Pool(
+      Store.open(name, { maxClients: POOL_CLIENTS, ...storeOptions }),
+      workers,
+      directoryOf(storeOptions),
+      options,
+    );
   }
 
   /**
@@ -164,7 +168,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * ```
    */
   static async connect(name: string, options: ConnectOptions = {}): Promise<ConnectedPool> {
-    checkMain(name);
+    checkNotWorker(name);
     checkShared("Pool.connect");
     checkOnlyOptions(options, "{ queue: 1000 }");
     checkLimits(name, { queue: options.queue });
@@ -212,7 +216,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal See `Actor.create`. */
   async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
     this.checkOpen();
-    if (!isInProcess()) checkProgram(this.store.name);
+    if (!isInProcess()) checkWorkerScript(this.store.name);
     const { args = [], ...rules } = options;
     return await this.#host.createActor({ module, type }, rules, await this.putForActor(args), SELF);
   }
@@ -245,7 +249,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#leave();
-    this.#forget();
+    this.#unregister();
     this.#bar?.end();
     this.#inline?.close();
     try {
@@ -261,7 +265,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal The scheduler creates a full ref only when a call becomes a job. */
-  protected override get takesBareRefs(): boolean {
+  protected override get acceptsBareRefs(): boolean {
     return this.#inline === undefined;
   }
 
@@ -292,8 +296,8 @@ function checkLimits(store: string, limits: Readonly<Record<string, number | und
     if (value !== undefined) checkInteger(value, option, 1, Infinity, { store });
 }
 
-function checkMain(store: string): void {
+function checkNotWorker(store: string): void {
   if (process.env[WORKER_VARIABLE] === undefined) return;
-  const what = "a worker has imported a module that opens a pool";
+  const what = "a worker imported a module that opens a pool";
   throw new InvalidArgumentError(what, { store }, "open it only `if (import.meta.main)`");
 }

@@ -6,7 +6,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
 import type { ActorAddress } from "../protocol/messages.ts";
 import type { PoolClient } from "./client.ts";
-import { currentPool, poolWith } from "./current.ts";
+import { currentPool, findPool } from "./current.ts";
 import type { Submitted } from "./task.ts";
 
 /**
@@ -94,7 +94,7 @@ export interface ActorPool extends PoolClient {
 
 const actorPool = () => currentPool() as unknown as ActorPool;
 
-const poolOf = ({ store, token }: ActorId) => poolWith(store, token) as unknown as ActorPool;
+const poolOf = ({ store, token }: ActorId) => findPool(store, token) as unknown as ActorPool;
 
 const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
 
@@ -115,36 +115,36 @@ class Reference {
 }
 
 // Replaces the generic "not iterable" error of a `for await` over a method's result.
-function refuseLoop(this: Promise<unknown>): never {
+function rejectIteration(this: Promise<unknown>): never {
   this.catch(() => undefined);
-  const advice = "return a list, or write a task that is a generator";
-  throw new InvalidArgumentError("a method of an actor cannot be a generator", {}, advice);
+  const advice = "return an array, or use a generator task";
+  throw new InvalidArgumentError("an actor method cannot be a generator", {}, advice);
 }
 
 /** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
-export const proxyCounts = { made: 0, living: 0 };
+export const proxyCounts = { created: 0, live: 0 };
 
-const dropped = new FinalizationRegistry(() => proxyCounts.living--);
+const dropped = new FinalizationRegistry(() => proxyCounts.live--);
 
 /** @internal Creates or deserializes an actor proxy. Encoded data refers to this function by name. */
 export function actorProxy(actor: ActorId): object {
   const pool = poolOf(actor);
-  const callOf =
+  const refMethod =
     (method: string) =>
     (...args: readonly unknown[]) =>
       pool.callActor(addressOf(actor), method, args, actor.token);
-  const methodOf =
+  const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) =>
-      Object.assign(pool.get(callOf(method)(...args)), { [Symbol.asyncIterator]: refuseLoop });
+      Object.assign(pool.get(refMethod(method)(...args)), { [Symbol.asyncIterator]: rejectIteration });
   // `call` is callable too, because the class may have a method named `call`.
-  const calls = new Proxy(methodOf("call"), {
-    get: (_, name) => (typeof name === "string" ? callOf(name) : undefined),
+  const calls = new Proxy(promiseMethod("call"), {
+    get: (_, name) => (typeof name === "string" ? refMethod(name) : undefined),
   });
   const reference = new Reference(actor);
   if (actor.token !== undefined) {
-    proxyCounts.made++;
-    proxyCounts.living++;
+    proxyCounts.created++;
+    proxyCounts.live++;
     dropped.register(reference, undefined);
   }
   return new Proxy(reference, {
@@ -153,7 +153,7 @@ export function actorProxy(actor: ActorId): object {
       if (typeof name !== "string") return Reflect.get(target, name);
       // Every other name is a remote method. These must not be, or `await` and JSON.stringify would call them.
       if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
-      return methodOf(name);
+      return promiseMethod(name);
     },
   });
 }
@@ -197,7 +197,7 @@ export class Actor<C extends ActorType> {
   async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
     checkOnlyOptions(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     if (!Array.isArray(options.args ?? []))
-      throw new InvalidArgumentError("args is no list", {}, "write create({ args: [first, second] })");
+      throw new InvalidArgumentError("args is not an array", {}, "write create({ args: [first, second] })");
     const actor = await actorPool().createActor(this.module, this.identity.key, options);
     return actorProxy(actor) as ActorProxy<InstanceType<C>>;
   }
@@ -209,10 +209,10 @@ export class Actor<C extends ActorType> {
    * @example `const again = await Counter.lookup("counter");`
    */
   async lookup(name: string): Promise<ActorProxy<InstanceType<C>>> {
-    if (typeof name !== "string") throw new InvalidArgumentError(`the actor's name is ${name}`, {}, "give a text");
+    if (typeof name !== "string") throw new InvalidArgumentError(`the actor's name is ${name}`, {}, "pass a string");
     const found = await actorPool().findActor(name);
     if (found === undefined)
-      throw new InvalidArgumentError(`no actor has the name ${JSON.stringify(name)}`, {}, "create it first");
+      throw new InvalidArgumentError(`no actor is named ${JSON.stringify(name)}`, {}, "create it first");
     return actorProxy(found) as ActorProxy<InstanceType<C>>;
   }
 }
@@ -255,7 +255,7 @@ export function actor<C extends ActorType>(meta: ImportMeta, name: string, type:
 export function sentActor(module: string, key: string): Actor<ActorType> {
   const known = actors.find(module, key);
   if (known !== undefined) return known;
-  const refuse = (): never => {
+  const fail = (): never => {
     const what = `the class of actor "${withoutFingerprints(key)}" is not defined in this process`;
     throw new InvalidArgumentError(what, {}, `import ${module} to use it here, or create an actor`);
   };
@@ -264,7 +264,7 @@ export function sentActor(module: string, key: string): Actor<ActorType> {
     { key },
     class {
       constructor() {
-        refuse();
+        fail();
       }
     },
   );

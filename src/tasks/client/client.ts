@@ -2,9 +2,9 @@ import { now, sleep } from "../../base/clock.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
 import type { ActorAddress } from "../protocol/messages.ts";
-import { freeParameters } from "../protocol/parameters.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -12,19 +12,18 @@ import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { SentFunctions } from "./sent-functions.ts";
 import { Signals } from "./signals.ts";
-import { openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
+import { cancelWhenDropped, openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { jobOptionsOf } from "./submit-options.ts";
 import { isGenerator, type OrRef, type RefsOfCall, type SubmitOptions, type Task, type TaskPool } from "./task.ts";
-import { endWhenDropped } from "./unread-streams.ts";
 
 /** The state of `asCompleted`. `ready` is in reverse order, so it can be popped. */
-interface Found<T> {
+interface CompletionState<T> {
   ready: ObjectRef<T>[];
   pending: ObjectRef<T>[];
 }
 
 /** `asCompleted` rescans all pending refs per result. Above this count it pauses 1 ms per `REFS_PER_MS` refs. */
-const FEW_REFS = 1000;
+const THROTTLE_ABOVE_REFS = 1000;
 const REFS_PER_MS = 500;
 
 /** A task call whose arguments are not stored yet. */
@@ -78,7 +77,7 @@ export abstract class PoolClient implements TaskPool {
   protected abstract add(call: TaskCall): void;
 
   /** @internal Whether `add` accepts a `BareRef` as the argument list. */
-  protected get takesBareRefs(): boolean {
+  protected get acceptsBareRefs(): boolean {
     return false;
   }
 
@@ -90,7 +89,7 @@ export abstract class PoolClient implements TaskPool {
     this.checkSpace();
     const list = this.#listOf(task)(args);
     const send = this.#prepare({ task, args, list, options, each: false });
-    return send(this.takesBareRefs ? this.store.internals.writer.putBare(list) : this.store.put(list));
+    return send(this.acceptsBareRefs ? this.store.internals.writer.putBare(list) : this.store.put(list));
   }
 
   /** @internal See `Task.submitAsync`. */
@@ -104,15 +103,18 @@ export abstract class PoolClient implements TaskPool {
     const { writer } = this.store.internals;
     if (this.isQueueFull) {
       // Snapshot the arguments instead of storing them: running tasks need that store space to finish.
-      const later = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
-      return this.#whenQueueHasSpace(() => this.#submitWhenFits(later));
+      const snapshotted = { ...call, list: writer.codec.snapshot(call.list), options: { ...call.options } };
+      return this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
     }
     this.checkSpace();
     const send = this.#prepare(call);
     // Store space frees up as other tasks finish.
-    const given = writer.putWhenFits(call.list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, isBare: this.takesBareRefs });
-    if (!(given instanceof Promise)) return send(given);
-    return given.then(stored =>
+    const storedArgs = writer.putWhenFits(call.list, {
+      timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS,
+      isBare: this.acceptsBareRefs,
+    });
+    if (!(storedArgs instanceof Promise)) return send(storedArgs);
+    return storedArgs.then(stored =>
       this.#whenQueueHasSpace(() => {
         this.checkSpace();
         return send(stored);
@@ -145,7 +147,7 @@ export abstract class PoolClient implements TaskPool {
   }
 
   // Creates the promised results, and returns a function that submits the call given its stored argument list.
-  #prepare({ task, args, options, each }: Submission): (given: ObjectRef) => RefsOfCall {
+  #prepare({ task, args, options, each }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
     const { code = false } = task.options;
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
@@ -160,7 +162,7 @@ export abstract class PoolClient implements TaskPool {
     const consumes = args.some(mayFreeSpace);
     const needs = this.isNode || rules.resources !== undefined ? args.filter(isRef) : [];
     const { near, signal } = options;
-    return given => {
+    return storedArgs => {
       this.add({
         module,
         task: name,
@@ -168,7 +170,7 @@ export abstract class PoolClient implements TaskPool {
         ...(each && { each }),
         ...(isStream && { stream: true }),
         ...(consumes && { consumes }),
-        args: given,
+        args: storedArgs,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
         ...(needs.length > 0 && { needs: needs.map(ref => this.store.internals.refs.borrow(wordsOf(ref))) }),
@@ -179,7 +181,7 @@ export abstract class PoolClient implements TaskPool {
       if (returns !== undefined) return results;
       if (!isStream) return first;
       const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
-      endWhenDropped(stream, this, refOf(wordsOf(first)));
+      cancelWhenDropped(stream, this, refOf(wordsOf(first)));
       return stream;
     };
   }
@@ -187,15 +189,15 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Calls an actor's method. `token` keeps the actor alive until the call is sent. */
   callActor(actor: ActorAddress, method: string, args: readonly unknown[], token?: ObjectRef): ObjectRef {
     this.checkOpen();
-    const given = this.putForActor(args);
+    const storedArgs = this.putForActor(args);
     const result = this.store.internals.refs.promise();
     const key = `${actor.number} ${actor.node}`;
-    const before = this.#delayed.get(key);
-    if (before === undefined && !(given instanceof Promise)) {
-      this.sendCall(actor, method, given, result);
+    const previous = this.#delayed.get(key);
+    if (previous === undefined && !(storedArgs instanceof Promise)) {
+      this.sendCall(actor, method, storedArgs, result);
       return result;
     }
-    const sending = this.#callLater({ actor, method, result, token }, given, before).then(() => {
+    const sending = this.#callLater({ actor, method, result, token }, storedArgs, previous).then(() => {
       if (this.#delayed.get(key) === sending) this.#delayed.delete(key);
     });
     this.#delayed.set(key, sending);
@@ -203,15 +205,19 @@ export abstract class PoolClient implements TaskPool {
   }
 
   // A client's calls run in order, so a call that waits for store space also delays the later ones.
-  async #callLater(call: DelayedCall, given: ObjectRef | Promise<ObjectRef>, before?: Promise<void>): Promise<void> {
+  async #callLater(
+    call: DelayedCall,
+    storedArgs: ObjectRef | Promise<ObjectRef>,
+    previous?: Promise<void>,
+  ): Promise<void> {
     this.#unsent.add(call);
-    const [args] = await Promise.allSettled([given, before]);
+    const [args] = await Promise.allSettled([storedArgs, previous]);
     const isWanted = this.#unsent.delete(call);
     const { actor, method, result } = call;
     try {
       if (args.status === "rejected") throw args.reason;
       if (isWanted) this.sendCall(actor, method, args.value, result);
-      else freeParameters(this.store, args.value);
+      else freeArguments(this.store, args.value);
     } catch (error) {
       rejectResults(this.store, [result], failureOf(error, { task: method, pid: process.pid }));
     }
@@ -237,8 +243,8 @@ export abstract class PoolClient implements TaskPool {
   protected checkOpen(): void {}
 
   /** @internal Tells a generator that waits at `gate` to continue or stop. */
-  openGate(gate: ObjectRef, goesOn: boolean): void {
-    openGate(this.store, gate, goesOn);
+  openGate(gate: ObjectRef, shouldContinue: boolean): void {
+    openGate(this.store, gate, shouldContinue);
   }
 
   /** @internal Whether `submitAsync` must wait. False once the pool is closed, so the call fails instead. */
@@ -273,22 +279,22 @@ export abstract class PoolClient implements TaskPool {
     return this.#eachCompleted({ ready: [], pending: [...refs] }, options);
   }
 
-  // JavaScriptCore retains values that a generator's locals once held. Refs therefore live only in `found`, which drops
+  // JavaScriptCore retains values that a generator's locals once held. Refs therefore live only in `state`, which drops
   // each one as it is yielded: all the results together may not fit in the store.
-  async *#eachCompleted<T>(found: Found<T>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
-    while (found.pending.length > 0) {
-      await this.#findCompleted(found, options);
-      if (found.ready.length === 0) return;
-      const end = now() + found.pending.length / REFS_PER_MS;
-      while (found.ready.length > 0) yield found.ready.pop()!;
-      if (found.pending.length > FEW_REFS) await sleep(Math.max(0, end - now()));
+  async *#eachCompleted<T>(state: CompletionState<T>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
+    while (state.pending.length > 0) {
+      await this.#findCompleted(state, options);
+      if (state.ready.length === 0) return;
+      const end = now() + state.pending.length / REFS_PER_MS;
+      while (state.ready.length > 0) yield state.ready.pop()!;
+      if (state.pending.length > THROTTLE_ABOVE_REFS) await sleep(Math.max(0, end - now()));
     }
   }
 
-  async #findCompleted<T>(found: Found<T>, options?: WaitOptions): Promise<void> {
-    const { ready, pending } = await this.store.wait(found.pending, { ...options, count: 1 });
-    found.ready = ready.reverse();
-    found.pending = pending;
+  async #findCompleted<T>(state: CompletionState<T>, options?: WaitOptions): Promise<void> {
+    const { ready, pending } = await this.store.wait(state.pending, { ...options, count: 1 });
+    state.ready = ready.reverse();
+    state.pending = pending;
   }
 
   /**
@@ -321,7 +327,18 @@ export abstract class PoolClient implements TaskPool {
 }
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */
-function mayFreeSpace(parameter: unknown): boolean {
-  const first = Array.isArray(parameter) ? parameter[0] : parameter;
+function mayFreeSpace(argument: unknown): boolean {
+  const first = Array.isArray(argument) ? argument[0] : argument;
   return isRef(first) || first instanceof RefStream;
+}
+
+/** Patches `store.getSync` to call `prepare` with the still pending results before it blocks the thread. */
+export function beforeBlocking(store: Store, prepare: (missing: readonly ObjectRef[]) => void): void {
+  const getSync = store.getSync.bind(store) as (...args: unknown[]) => unknown;
+  store.getSync = ((target: unknown, ...rest: unknown[]) => {
+    const refs = [target].flat().filter(isRef);
+    const missing = refs.filter(ref => store.internals.node.isPromised(wordsOf(ref)));
+    if (missing.length > 0) prepare(missing);
+    return getSync(target, ...rest);
+  }) as Store["getSync"];
 }

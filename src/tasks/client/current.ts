@@ -7,7 +7,7 @@ export interface OpenPool {
   /** The store that holds arguments and results. */
   readonly store: Store;
   /** @internal See `PoolClient.openGate`. */
-  openGate(gate: ObjectRef, goesOn: boolean): void;
+  openGate(gate: ObjectRef, shouldContinue: boolean): void;
 }
 
 const pools: OpenPool[] = [];
@@ -20,7 +20,7 @@ export function currentPool(): OpenPool {
 }
 
 /** Finds the pool that owns `ref`, else the newest pool on the named store, else the current pool. */
-export function poolWith(store: string | undefined, ref?: ObjectRef): OpenPool {
+export function findPool(store: string | undefined, ref?: ObjectRef): OpenPool {
   const own = ref && pools.findLast(pool => pool.store.internals === ref.home);
   return own ?? pools.findLast(pool => pool.store.name === store) ?? currentPool();
 }

@@ -2,10 +2,10 @@ import { checkInteger, checkOnlyOptions, shown } from "../../base/arguments.ts";
 import { now } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
-import { ResultReader } from "./result-reader.ts";
 import { isGenerator, type Task } from "./task.ts";
 
 /**
@@ -27,7 +27,7 @@ const AHEAD_MS = 10;
 /** A generous upper bound on write throughput, so chunks sent ahead use only a small part of the free space. */
 const BYTES_PER_MS = 2 ** 26;
 /** The weight of the newest sample in the moving average of the time per chunk. */
-const NEWEST = 0.1;
+const SMOOTHING = 0.1;
 
 /** The pool operations that `map` needs. */
 export interface MapPool {
@@ -51,10 +51,10 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
   let last = now();
   let meanMs = AHEAD_MS;
   const reader = new ResultReader(store, capacity - used);
-  const take = async () => {
+  const readNext = async () => {
     for (const result of (await reader.read(running.shift()!)) as unknown[]) results.push(result);
     const time = now();
-    meanMs += (time - last - meanMs) * NEWEST;
+    meanMs += (time - last - meanMs) * SMOOTHING;
     last = time;
   };
   const isBusy = () => {
@@ -62,7 +62,7 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
     return running.length >= Math.min(workers * MAX_AHEAD, Math.max(workers * MIN_AHEAD, aheadMs / meanMs));
   };
   const catchUp = async () => {
-    while (isBusy()) await take();
+    while (isBusy()) await readNext();
   };
   const track = (result: ObjectRef) => {
     running.push(result);
@@ -78,7 +78,7 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
   };
   try {
     await sendChunks(items, chunkSize, sink);
-    while (running.length > 0) await take();
+    while (running.length > 0) await readNext();
     return results;
   } finally {
     // Cancel in reverse order, because cancelling a task lets the next one start.
@@ -89,21 +89,43 @@ export async function runMap(pool: MapPool, items: Items, chunkSize: number): Pr
 /** Validates the arguments of `map` and returns the chunk size. @throws InvalidArgumentError */
 export function checkMap(task: unknown, items: unknown, options: MapOptions | undefined): number {
   if (typeof (task as Task | undefined)?.run !== "function")
-    throw new InvalidArgumentError(
-      `map has no task, but ${shown(task)}`,
-      {},
-      'give the result of task(import.meta, "name", function)',
-    );
+    throw new InvalidArgumentError(`map needs a task, but got ${shown(task)}`, {}, "define one with task()");
   if (isGenerator((task as Task).run))
     throw new InvalidArgumentError(
-      `map has the generator "${(task as Task).name}"`,
+      `map cannot run the generator "${(task as Task).name}"`,
       {},
-      "submit it for each item, or return a list",
+      "submit it for each item, or return an array",
     );
   const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
   if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
-    throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "give an array, or another iterable");
+    throw new InvalidArgumentError(`the items are ${shown(items)}`, {}, "pass an array or another iterable");
   checkOnlyOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
   const chunk = options?.chunk ?? 1;
   return chunk === Infinity ? chunk : checkInteger(chunk, "chunk", 1);
+}
+
+/** The fraction of free store space that zero-copy results may hold. */
+const VIEW_SHARE = 0.25;
+
+/** Reads results that the caller holds all at once. Past a budget it copies them, as views would fill the store. */
+class ResultReader {
+  readonly #store: Store;
+  #viewBytesLeft: number;
+
+  constructor(store: Store, freeBytes: number) {
+    this.#store = store;
+    this.#viewBytesLeft = freeBytes * VIEW_SHARE;
+  }
+
+  /** Reads a result and disposes its ref. @throws (rejects) the errors of `Store.get` */
+  async read(ref: ObjectRef): Promise<unknown> {
+    using result = ref;
+    const store = this.#store;
+    if (!store.contains(result)) await store.wait([result]);
+    const bytes = store.internals.server.objectInfo(result)?.bytes ?? 0;
+    if (bytes >= BUFFER_THRESHOLD) this.#viewBytesLeft -= bytes;
+    return bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0
+      ? store.internals.copyOf(result)
+      : await store.get(result);
+  }
 }

@@ -20,7 +20,7 @@ export function progressOf({ waiting, running, done, failed }: Progress): Progre
   return { waiting, running, done, failed };
 }
 
-const EVERY_MS = 100;
+const REDRAW_INTERVAL_MS = 100;
 const WIDTH = 30;
 
 /** A one-line terminal display of how many tasks are done. */
@@ -32,7 +32,7 @@ export class ProgressBar {
   constructor(terminal: Terminal, progress: () => Progress) {
     this.#line = new ProgressLine(terminal);
     this.#progress = progress;
-    this.#timer = startInterval(() => this.#draw(), EVERY_MS);
+    this.#timer = startInterval(() => this.#draw(), REDRAW_INTERVAL_MS);
     this.#timer.unref();
   }
 
@@ -45,9 +45,9 @@ export class ProgressBar {
 
   #draw(): void {
     const { waiting, running, done, failed } = this.#progress();
-    const all = waiting + running + done;
-    if (all === 0) return;
+    const total = waiting + running + done;
+    if (total === 0) return;
     const failures = failed > 0 ? `, ${failed} failed` : "";
-    this.#line.update(`[${progressBar(done, all, WIDTH)}] ${done} of ${all} tasks${failures}`);
+    this.#line.update(`[${progressBar(done, total, WIDTH)}] ${done} of ${total} tasks${failures}`);
   }
 }

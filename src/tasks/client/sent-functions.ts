@@ -12,12 +12,12 @@ export interface TaskFunction {
 }
 
 /** Decoded functions are cached, because compiling one takes longer than a short task. */
-const MOST = 1000;
+const MAX_CACHED_FUNCTIONS = 1000;
 
 const functions = new Map<string, TaskFunction>();
 
 /** A larger function is encoded only once, because re-encoding its captured variables would slow every call. */
-const MAX_CURRENT_BYTES = 256 * 1024;
+const MAX_REENCODED_BYTES = 256 * 1024;
 
 interface SentFunction {
   readonly ref: ObjectRef<Uint8Array>;
@@ -34,8 +34,8 @@ export class SentFunctions {
   put(store: Store, task: Task): ObjectRef<Uint8Array> {
     const last = this.#last.get(task);
     if (last !== undefined && last.bytes === undefined) return last.ref;
-    if (last?.bytes !== undefined && last.bytes.length > MAX_CURRENT_BYTES)
-      return keep(task, last, `they take more than ${MAX_CURRENT_BYTES / 1024} KiB`);
+    if (last?.bytes !== undefined && last.bytes.length > MAX_REENCODED_BYTES)
+      return freeze(task, last, `they exceed ${MAX_REENCODED_BYTES / 1024} KiB`);
     const { retryOn, retries, returns } = task.options;
     let bytes: Uint8Array;
     try {
@@ -43,7 +43,7 @@ export class SentFunctions {
       bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, returns } });
     } catch (error) {
       if (last === undefined) throw error;
-      return keep(task, last, `they can no longer be encoded (${(error as Error).message})`);
+      return freeze(task, last, `they can no longer be encoded (${(error as Error).message})`);
     }
     if (last !== undefined && Buffer.compare(last.bytes!, bytes) === 0) return last.ref;
     const ref = store.put(bytes);
@@ -53,8 +53,8 @@ export class SentFunctions {
 }
 
 /** Warns, and uses the last stored version of the function for all further calls. */
-function keep({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uint8Array> {
-  const text = `task "${name}" will not see changes of its captured variables, because ${reason}. Pass them as arguments or refs.`;
+function freeze({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uint8Array> {
+  const text = `task "${name}" will not see changes to its captured variables, because ${reason}. Pass them as arguments or refs.`;
   process.emitWarning(text, "PlasmidWarning");
   sent.bytes = undefined;
   return sent.ref;
@@ -63,10 +63,10 @@ function keep({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uin
 /** Loads a function that `SentFunctions.put` stored. */
 export async function functionOf(store: Store, ref: ObjectRef<Uint8Array>): Promise<TaskFunction> {
   const key = String(ref);
-  const known = functions.get(key);
-  if (known !== undefined) return known;
+  const cached = functions.get(key);
+  if (cached !== undefined) return cached;
   const sent = decode(await store.get(ref), { code: true }) as TaskFunction;
-  if (functions.size === MOST) functions.clear();
+  if (functions.size === MAX_CACHED_FUNCTIONS) functions.clear();
   functions.set(key, sent);
   return sent;
 }

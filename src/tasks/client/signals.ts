@@ -6,7 +6,7 @@ import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 
 /** Minimum length at which a signal's list is pruned of finished results. */
-const LEAST_LIMIT = 64;
+const MIN_PRUNE_LENGTH = 64;
 
 interface Canceller {
   readonly store: Store;
@@ -35,12 +35,12 @@ export class Signals {
     }
     const watched = this.#watched.get(signal) ?? this.#listen(signal);
     if (watched.results.push(wordsOf(result)) < watched.limit) return;
-    watched.results = this.#open(watched.results);
-    watched.limit = Math.max(LEAST_LIMIT, 2 * watched.results.length);
+    watched.results = this.#pending(watched.results);
+    watched.limit = Math.max(MIN_PRUNE_LENGTH, 2 * watched.results.length);
   }
 
   #listen(signal: AbortSignal): Watched {
-    const watched: Watched = { results: [], limit: LEAST_LIMIT };
+    const watched: Watched = { results: [], limit: MIN_PRUNE_LENGTH };
     this.#watched.set(signal, watched);
     signal.addEventListener("abort", () => this.#cancel(watched.results.splice(0)), { once: true });
     return watched;
@@ -48,14 +48,14 @@ export class Signals {
 
   #cancel(results: readonly RefWords[]): void {
     const cancel = () => {
-      for (const words of this.#open(results)) this.#pool.cancel(refOf(words));
+      for (const words of this.#pending(results)) this.#pool.cancel(refOf(words));
     };
     cancel();
     // The second cancel kills the worker of a task that is still running.
     startTimeout(cancel, ABORT_GRACE_MS).unref();
   }
 
-  #open(results: readonly RefWords[]): RefWords[] {
+  #pending(results: readonly RefWords[]): RefWords[] {
     const { store } = this.#pool;
     return store.closed ? [] : results.filter(words => store.internals.node.isPromised(words));
   }

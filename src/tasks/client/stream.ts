@@ -3,11 +3,10 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
-import { poolWith } from "./current.ts";
-import { keepUnread } from "./unread-streams.ts";
+import { findPool } from "./current.ts";
 
 /** Maximum number of values between two gates. Groups of large values are shorter. */
-export const MOST_IN_GROUP = 16;
+export const MAX_GROUP_LENGTH = 16;
 
 /** A node in the linked list of a stream's values. A null cell ends the list. */
 export interface StreamCell {
@@ -53,15 +52,15 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
    * @throws TaskError or another task error, after the preceding values; InvalidArgumentError for a second reader.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<ObjectRef<T>, void> {
-    if (this.#isBeingRead) throw hasReader();
+    if (this.#isBeingRead) throw secondReaderError();
     this.#isBeingRead = true;
     // Use the pool that the refs belong to, which may no longer be the current pool.
-    const pool = poolWith(this.#end.home?.name, this.#end);
+    const pool = findPool(this.#end.home?.name, this.#end);
     let gate: ObjectRef | undefined;
     let isDone = false;
     try {
       for (;;) {
-        const cell = await this.#take(pool.store);
+        const cell = await this.#readCell(pool.store);
         if (cell === null) break;
         if (cell.gate !== undefined) {
           if (gate !== undefined) pool.openGate(gate, true);
@@ -79,12 +78,13 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
 
   /** @internal */
   [REDUCE](): unknown[] {
-    keepUnread(this);
+    // Another process may read the stream from now on, so dropping this copy must not cancel the task.
+    unread.unregister(this);
     return [refStream, [this.#end, this.#cell]];
   }
 
   // If the worker dies, the next cell is lost, and reading `#end` throws the real cause.
-  async #take(store: Store): Promise<StreamCell | null> {
+  async #readCell(store: Store): Promise<StreamCell | null> {
     const cell = this.#cell;
     try {
       const value = await store.get(cell);
@@ -92,16 +92,16 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
       if (value !== null) store.free(cell);
       return value;
     } catch (error) {
-      if (error instanceof FreedError) throw hasReader();
+      if (error instanceof FreedError) throw secondReaderError();
       if (error instanceof ObjectLostError) await store.get(this.#end);
       throw error;
     }
   }
 }
 
-function hasReader(): Error {
-  const what = "another reader has values of this generator";
-  return new InvalidArgumentError(what, {}, "read it in one place, and send the refs to the others");
+function secondReaderError(): Error {
+  const what = "this stream already has a reader";
+  return new InvalidArgumentError(what, {}, "read it once, and pass its refs to the other consumers");
 }
 
 /** @internal Deserializes a stream. Encoded data refers to this function by name. */
@@ -115,10 +115,23 @@ export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]):
 }
 
 /** Tells the generator waiting at `gate` whether to continue. No-op if its worker has exited. */
-export function openGate(store: Store, gate: ObjectRef, goesOn: boolean): void {
+export function openGate(store: Store, gate: ObjectRef, shouldContinue: boolean): void {
   try {
-    store.internals.writer.fulfil(store.internals.refs.promise(wordsOf(gate)), goesOn);
+    store.internals.writer.fulfil(store.internals.refs.promise(wordsOf(gate)), shouldContinue);
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }
+}
+
+interface Canceller {
+  cancel(result: ObjectRef): void;
+}
+
+const unread = new FinalizationRegistry(
+  ({ pool, end }: { readonly pool: WeakRef<Canceller>; readonly end: ObjectRef }) => pool.deref()?.cancel(end),
+);
+
+/** Cancels a stream's task once the stream is garbage collected. `end` is the task's result, as a non-owning ref. */
+export function cancelWhenDropped(stream: object, pool: Canceller, end: ObjectRef): void {
+  unread.register(stream, { pool: new WeakRef(pool), end }, stream);
 }

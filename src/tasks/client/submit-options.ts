@@ -1,43 +1,43 @@
 import { checkInteger, shown } from "../../base/arguments.ts";
 import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import type { JobOptions } from "../protocol/job-options.ts";
+import type { JobOptions } from "../protocol/messages.ts";
 import { checkRef } from "../protocol/ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskOptions } from "./task.ts";
 
 /** Rounds a timeout up to whole milliseconds; one too long for a timer means none. @throws InvalidArgumentError */
-function limitOf(timeoutMs: number | undefined): number | undefined {
+function normalizeTimeout(timeoutMs: number | undefined): number | undefined {
   if (timeoutMs === undefined || timeoutMs > MAX_TIMER_MS) return undefined;
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return Math.ceil(timeoutMs);
-  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "give a number of milliseconds");
+  throw new InvalidArgumentError(`timeoutMs is ${shown(timeoutMs)}`, {}, "pass a number of milliseconds");
 }
 
 /** @throws InvalidArgumentError unless `resources` is a non-iterable object */
 export function checkResources(resources: unknown): void {
   if (typeof resources === "object" && resources !== null && !(Symbol.iterator in resources)) return;
-  throw new InvalidArgumentError(`resources is ${shown(resources)}`, {}, "give an object, such as { gpu: 1 }");
+  throw new InvalidArgumentError(`resources is ${shown(resources)}`, {}, "pass an object, such as { gpu: 1 }");
 }
 
 /** Shared by all calls with default options, to save an allocation per queued task. */
-const PLAIN: JobOptions = { idempotent: false, retries: 0 };
+const DEFAULT_OPTIONS: JobOptions = { idempotent: false, retries: 0 };
 
 /** @throws InvalidArgumentError */
 export function jobOptionsOf(task: TaskOptions, call: SubmitOptions): JobOptions {
   const { idempotent = false } = task;
   if (call.near !== undefined) checkRef(call.near, "near");
   if (call.signal !== undefined && !(call.signal instanceof AbortSignal))
-    throw new InvalidArgumentError("signal is no AbortSignal", {}, "give the `signal` of an AbortController");
+    throw new InvalidArgumentError("signal is not an AbortSignal", {}, "pass the `signal` of an AbortController");
   const retries = retriesOf(task);
-  const timeoutMs = limitOf(call.timeoutMs);
+  const timeoutMs = normalizeTimeout(call.timeoutMs);
   const cpus = call.cpus ?? task.cpus;
   const resources = call.resources ?? task.resources;
   if (timeoutMs === undefined && cpus === undefined && resources === undefined)
-    return !idempotent && retries === 0 ? PLAIN : { idempotent, retries };
+    return !idempotent && retries === 0 ? DEFAULT_OPTIONS : { idempotent, retries };
   if (cpus !== undefined) checkInteger(cpus, "cpus", 0);
   if (resources !== undefined) checkResources(resources);
   for (const [name, amount] of Object.entries(resources ?? {}))
     if (!(Number.isFinite(amount) && amount > 0))
-      throw new InvalidArgumentError(`the task needs ${amount} of "${name}"`, {}, "give a number above 0");
+      throw new InvalidArgumentError(`the task needs ${amount} of "${name}"`, {}, "pass a positive number");
   return {
     idempotent,
     retries,

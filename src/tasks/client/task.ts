@@ -5,6 +5,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { Definitions, type Identity, withoutFingerprints } from "../protocol/definitions.ts";
+import { MAX_RESULTS } from "../protocol/messages.ts";
 import { currentPool, type OpenPool } from "./current.ts";
 import type { RefStream } from "./stream.ts";
 
@@ -24,14 +25,14 @@ const taskPool = (): TaskPool => currentPool() as TaskPool;
 /**
  * An argument value, or a ref to it.
  *
- * @example `const parameter: OrRef<number> = pool.store.put(1);`
+ * @example `const argument: OrRef<number> = pool.store.put(1);`
  */
 export type OrRef<T> = T | ObjectRef<T>;
 
 /**
  * A task's arguments as `submit` accepts them: each one can be a value or a ref.
  *
- * @example `const parameters: Submitted<[number, string]> = [pool.store.put(1), "a"];`
+ * @example `const args: Submitted<[number, string]> = [pool.store.put(1), "a"];`
  */
 export type Submitted<A extends readonly unknown[]> = { [K in keyof A]: OrRef<A[K]> };
 
@@ -39,13 +40,13 @@ export type Submitted<A extends readonly unknown[]> = { [K in keyof A]: OrRef<A[
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 
 /** Keeps `Repeat` within TypeScript's recursion limit. */
-type MostRefs = 500;
+type MaxTupleLength = 500;
 
 type Repeat<T, N extends number, L extends T[] = []> = number extends N
   ? T[]
   : L["length"] extends N
     ? L
-    : L["length"] extends MostRefs
+    : L["length"] extends MaxTupleLength
       ? T[]
       : Repeat<T, N, [...L, T]>;
 
@@ -231,7 +232,7 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   with(options: SubmitOptions): BoundTask<A, R, N> {
     checkOnlyOptions(options, "{ timeoutMs: 5000 }", SUBMIT_OPTION_NAMES);
     if (options?.pool !== undefined && typeof options.pool?.submit !== "function")
-      throw new InvalidArgumentError(`pool is ${shown(options.pool)}`, {}, "give the result of await Pool.open(name)");
+      throw new InvalidArgumentError(`pool is ${shown(options.pool)}`, {}, "pass the result of await Pool.open(name)");
     const self = this as unknown as Task;
     const pool = () => options?.pool ?? taskPool();
     return {
@@ -241,13 +242,10 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 }
 
-/** Upper bound of `returns`. Each result takes an entry in the store. */
-const MOST_RESULTS = 10_000;
-
 const tasks = new Definitions<Task>();
 
 /** The task functions defined in the current event loop turn, to detect duplicate names. */
-const fresh = new Map<string, unknown>();
+const definedThisTurn = new Map<string, unknown>();
 
 /**
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
@@ -265,54 +263,43 @@ export function task<A extends unknown[], R, N extends number | undefined = unde
   options?: TaskOptions & { returns?: N & LengthOf<Awaited<R>> },
 ): Task<A, R, N>;
 export function task(meta: ImportMeta, name: string, run: (...args: never[]) => unknown, options: TaskOptions = {}) {
+  const usage = 'write task(import.meta, "name", function)';
   if (typeof meta?.path !== "string")
-    throw new InvalidArgumentError("a task needs its module first", {}, 'write task(import.meta, "name", function)');
+    throw new InvalidArgumentError("the first argument must be import.meta", {}, usage);
   if (typeof name !== "string" || name === "" || typeof run !== "function")
-    throw new InvalidArgumentError(
-      "a task needs a name and a function",
-      {},
-      'write task(import.meta, "name", function)',
-    );
+    throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
   checkOnlyOptions(options, "{ retries: 3 }", TASK_OPTION_NAMES);
   if (options.retryOn !== undefined && typeof options.retryOn !== "function")
-    throw new InvalidArgumentError(
-      `retryOn is ${shown(options.retryOn)}`,
-      {},
-      "give a function, such as error => true",
-    );
+    throw new InvalidArgumentError(`retryOn is ${shown(options.retryOn)}`, {}, "pass a function");
   if (options.returns !== undefined && isGenerator(run))
-    throw new InvalidArgumentError(
-      `the generator "${name}" has the option returns`,
-      {},
-      "leave it out, or return a list",
-    );
-  for (const [option, least] of [
+    throw new InvalidArgumentError(`generator "${name}" cannot use returns`, {}, "omit it, or return an array");
+  for (const [option, min] of [
     ["retries", 0],
     ["returns", 1],
     ["cpus", 0],
   ] as const) {
     const value = options[option];
-    if (value !== undefined) checkInteger(value, option, least);
+    if (value !== undefined) checkInteger(value, option, min);
   }
-  if ((options.returns ?? 0) > MOST_RESULTS)
-    throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `give at most ${MOST_RESULTS}`);
+  if ((options.returns ?? 0) > MAX_RESULTS)
+    throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `use at most ${MAX_RESULTS}`);
   const create = (identity: Identity) => new Task(meta.path, identity, run, options);
   // A `code` task is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
   const key = `${meta.path}\n${name}`;
   // Only duplicates within one turn are errors, because --hot re-evaluates modules and redefines their tasks.
-  if (fresh.has(key) && fresh.get(key) !== run)
-    throw new InvalidArgumentError(`two tasks have the name "${name}" in ${meta.path}`, {}, "give each its own name");
-  if (fresh.size === 0) startTimeout(() => fresh.clear(), 0);
-  fresh.set(key, run);
+  if (definedThisTurn.has(key) && definedThisTurn.get(key) !== run)
+    throw new InvalidArgumentError(`two tasks are named "${name}" in ${meta.path}`, {}, "use a unique name for each");
+  if (definedThisTurn.size === 0) startTimeout(() => definedThisTurn.clear(), 0);
+  definedThisTurn.set(key, run);
   return tasks.add(meta, name, run, create);
 }
 
-const RETRIES = 3;
+const DEFAULT_RETRIES = 3;
 
 /** The task's retry limit, with the default applied. */
 export function retriesOf({ retries, idempotent = false, retryOn }: TaskOptions): number {
-  return retries ?? (idempotent || retryOn !== undefined ? RETRIES : 0);
+  return retries ?? (idempotent || retryOn !== undefined ? DEFAULT_RETRIES : 0);
 }
 
 /** The serialized form of a task. */
@@ -335,13 +322,13 @@ export function sentTask({ module, name, options, run, isStream = false }: SentT
 
 /** A throwing placeholder for a task whose module is not imported. Pools check whether it is a generator. */
 function missingFunction(module: string, name: string, isStream: boolean): () => unknown {
-  const refuse = (): never => {
+  const fail = (): never => {
     const advice = `import ${module} to run it here, or submit it`;
     throw new InvalidArgumentError(`task "${name}" is not defined in this process`, {}, advice);
   };
-  if (!isStream) return refuse;
+  if (!isStream) return fail;
   return function* () {
-    yield refuse();
+    yield fail();
   };
 }
 

@@ -5,16 +5,16 @@ import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { cancelledCall, Failure } from "../protocol/failure.ts";
 import type { ActorSource, FromClient, FromWorker, WorkerReports } from "../protocol/messages.ts";
-import { freeParameters } from "../protocol/parameters.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
 
 /** A batch of this size is sent immediately, so the actor can work while the caller submits more. */
-const MOST_UNSENT = 256;
+const MAX_UNSENT = 256;
 
 /** What the host needs to start or restart an actor. */
 export interface ActorSettings extends ActorSource {
@@ -50,11 +50,11 @@ export class ActorHost {
   /** Called when a call has finished. */
   onResult: (result: ObjectRef) => void = () => undefined;
   #child: ActorProcess;
-  #numbers = 0;
+  #lastNumber = 0;
   #restarts: number;
   #hasEnded = false;
   /** The reason reported to calls after the actor has stopped. */
-  #why = "its block, its program or its pool has ended";
+  #why = "it was disposed, its creator exited, or its pool closed";
 
   /** A promised object that is fulfilled when the constructor returns, or rejected if it throws. */
   readonly #made: ObjectRef;
@@ -89,7 +89,7 @@ export class ActorHost {
   }
 
   call(method: string, args: ObjectRef, result: ObjectRef): void {
-    const call = { number: ++this.#numbers, method, args, result, isCancelled: false };
+    const call = { number: ++this.#lastNumber, method, args, result, isCancelled: false };
     if (this.#hasEnded) {
       this.#fail(call, this.#why);
       return;
@@ -98,7 +98,7 @@ export class ActorHost {
     // Batch the calls of one turn into one message.
     const count = this.#unsent.push(call);
     if (count === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
-    else if (count === MOST_UNSENT && this.#child instanceof Child) this.#send(this.#unsent.splice(0));
+    else if (count === MAX_UNSENT && this.#child instanceof Child) this.#send(this.#unsent.splice(0));
   }
 
   /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
@@ -127,12 +127,12 @@ export class ActorHost {
     this.#draining.set(this.#child.hasEnded ? 0 : this.#calls.size);
     await this.#draining.wait(graceMs);
     await this.#child.end();
-    freeParameters(this.#store, this.#settings.args);
+    freeArguments(this.#store, this.#settings.args);
   }
 
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
-    const onExit = () => this.#died(child);
+    const onExit = () => this.#onExit(child);
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
       : new Child(this.#workers, onMessage, onExit);
@@ -173,41 +173,43 @@ export class ActorHost {
     this.#calls.delete(number);
     if (this.#calls.size === 0) this.#draining.set(0);
     if (call === undefined) return;
-    freeParameters(this.#store, call.args);
+    freeArguments(this.#store, call.args);
     this.onResult(call.result);
   }
 
   // Calls start in order, so only the first `concurrency` pending ones can have started. A restart resends the rest.
-  #died(child: ActorProcess): void {
+  #onExit(child: ActorProcess): void {
     this.#draining.set(0);
     if (this.#store.closed) return;
     this.#unsent.length = 0;
-    const isOpen = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
-    const left = [...this.#calls.values()].filter(isOpen);
+    const isPending = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
+    const pending = [...this.#calls.values()].filter(isPending);
     this.#calls.clear();
     const mayRestart = !this.#hasEnded && this.#restarts-- > 0;
     const versionError = mayRestart ? workerVersionError(this.#workers.program) : undefined;
     const why = versionError === undefined ? child.reason : `${child.reason}\n${versionError.message}`;
-    const again = mayRestart && versionError === undefined;
-    if (!again && !this.#hasEnded) this.#why = why;
-    this.#hasEnded ||= !again;
-    const isMade = !isOpen({ result: this.#made });
-    const begun = again ? left.splice(0, this.#settings.concurrency) : left.splice(0);
-    for (const call of begun) this.#fail(call, why);
-    if (!again) {
+    const willRestart = mayRestart && versionError === undefined;
+    if (!willRestart && !this.#hasEnded) this.#why = why;
+    this.#hasEnded ||= !willRestart;
+    const isConstructed = !isPending({ result: this.#made });
+    const started = willRestart ? pending.splice(0, this.#settings.concurrency) : pending.splice(0);
+    for (const call of started) this.#fail(call, why);
+    if (!willRestart) {
       this.onEnd();
-      if (!isMade) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
+      if (!isConstructed) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
       return;
     }
-    this.#child = isMade ? this.#start(this.#store.internals.refs.promise(), true) : this.#start(this.#made, false);
-    for (const call of left) this.#calls.set(call.number, call);
-    for (const call of left) if (call.isCancelled) this.#drop(call);
-    this.#send(left.filter(({ isCancelled }) => !isCancelled));
+    this.#child = isConstructed
+      ? this.#start(this.#store.internals.refs.promise(), true)
+      : this.#start(this.#made, false);
+    for (const call of pending) this.#calls.set(call.number, call);
+    for (const call of pending) if (call.isCancelled) this.#drop(call);
+    this.#send(pending.filter(({ isCancelled }) => !isCancelled));
   }
 
   #fail({ method, args, result }: Call, why: string): void {
     rejectResults(this.#store, [result], actorGone(`${this.#settings.type}.${method}`, why, this.#child.pid));
-    freeParameters(this.#store, args);
+    freeArguments(this.#store, args);
   }
 }
 

@@ -6,23 +6,23 @@ import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../client/actor.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import type { ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
-import { freeParameters } from "../protocol/parameters.ts";
 import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import { ActorHost, type ActorProcess, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
 
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
-const MOST_DEPTH = 5;
+const MAX_DEPTH = 5;
 
 /** Consecutive "unused" replies from other nodes needed to stop an actor, since a proxy may be in transit. */
-const DENIALS = 2;
+const REQUIRED_DENIALS = 2;
 
 /** The number of stopped actors remembered, so late calls can be told why they fail. */
-const MOST_ENDED = 1000;
+const MAX_ENDED = 1000;
 
-interface Row {
+interface Entry {
   readonly host: ActorHost;
   readonly name: string | undefined;
   /** The client whose disconnect stops a named actor; undefined if the actor is detached. */
@@ -32,7 +32,7 @@ interface Row {
   /** The object that proxies hold, as a non-owning ref. Undefined for a named actor, which lives without proxies. */
   readonly token: ObjectRef | undefined;
   /** The object that kept the token alive at the last check: the token itself, or one that contains it. */
-  keeper: ObjectRef | undefined;
+  retainer: ObjectRef | undefined;
   /** Consecutive replies from other nodes that only evictable objects contain the token. */
   denials: number;
   isAsking: boolean;
@@ -79,7 +79,7 @@ export class Actors {
   readonly #store: Store;
   readonly #workers: WorkerSettings;
   readonly #onMessage: ActorListener;
-  readonly #rows = new Map<number, Row>();
+  readonly #entries = new Map<number, Entry>();
   /** Names being claimed in the cluster for new actors. `owner` is as in `Entry`. */
   readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
   /** The most recently stopped actors. */
@@ -87,7 +87,7 @@ export class Actors {
   /** Actors in their shutdown grace period. The store must stay open until these settle. */
   readonly #ending = new Set<Promise<void>>();
   // Start at a random number, so a proxy from an earlier host cannot reach an unrelated actor.
-  #numbers = Math.floor(Math.random() * 2 ** 40);
+  #lastNumber = Math.floor(Math.random() * 2 ** 40);
   #timer: Timeout | undefined;
   /** Undefined outside a cluster. */
   others: OtherNodes | undefined;
@@ -101,17 +101,18 @@ export class Actors {
   }
 
   get reports(): ActorReport[] {
-    return [...this.#living].map(([, { host, name }]) => ({ ...host.report, name }));
+    return [...this.#live].map(([, { host, name }]) => ({ ...host.report, name }));
   }
 
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
   async create(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;
-    if (name !== undefined && typeof name !== "string") throw this.#invalid("the name is no text", "give a text");
+    if (name !== undefined && typeof name !== "string")
+      throw this.#invalid("the name is not a string", "pass a string");
     checkInteger(restarts, "restarts", 0, Infinity, { store: this.#store.name });
     checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
-    if (detached && name === undefined) throw this.#invalid("a detached actor has no name", "give it one");
-    if (name !== undefined && this.#isUsed(name)) throw this.#taken(name);
+    if (detached && name === undefined) throw this.#invalid("a detached actor needs a name", "set the name option");
+    if (name !== undefined && this.#isUsed(name)) throw this.#nameTakenError(name);
     const versionError = workerVersionError(this.#workers.program);
     if (versionError !== undefined) throw versionError;
     const creator = detached ? undefined : owner;
@@ -136,7 +137,7 @@ export class Actors {
   }
 
   #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
-    const number = ++this.#numbers;
+    const number = ++this.#lastNumber;
     const made = this.#store.internals.refs.promise();
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
     host.onEnd = this.#release.bind(this, name);
@@ -144,17 +145,18 @@ export class Actors {
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     // Use a non-owning ref, so the host can detect when the last proxy is gone.
     const held = token && refOf(wordsOf(token));
-    const keepers = { token: held, keeper: held, denials: 0, isAsking: false };
-    const row = { host, name, owner: creator, isOrphan: false, ...keepers };
-    this.#rows.set(number, row);
+    const retention = { token: held, retainer: held, denials: 0, isAsking: false };
+    const entry = { host, name, owner: creator, isOrphan: false, ...retention };
+    this.#entries.set(number, entry);
     return { number, made, token };
   }
 
   async #claim(name: string, owner: number | undefined): Promise<void> {
     const claim = { owner, isAbandoned: false };
     this.#claims.set(name, claim);
-    if (!(await this.others!.claimName(name))) throw this.#taken(name);
-    if (claim.isAbandoned) throw this.#invalid("the actor's program or pool has ended", "create it again");
+    if (!(await this.others!.claimName(name))) throw this.#nameTakenError(name);
+    if (claim.isAbandoned)
+      throw this.#invalid("the actor's creator has exited or its pool has closed", "create it again");
   }
 
   #isUsed(name: string): boolean {
@@ -175,44 +177,44 @@ export class Actors {
   }
 
   find(name: string): ActorId | undefined {
-    for (const [number, row] of this.#living) if (row.name === name) return { number };
+    for (const [number, entry] of this.#live) if (entry.name === name) return { number };
     return undefined;
   }
 
   call(actor: number, method: string, args: ObjectRef, result: ObjectRef): void {
-    const row = this.#rows.get(actor);
-    if (row !== undefined) {
-      row.host.call(method, args, result);
+    const entry = this.#entries.get(actor);
+    if (entry !== undefined) {
+      entry.host.call(method, args, result);
       return;
     }
-    const { type, why, pid } = this.#ended.get(actor) ?? { type: "?", why: "it has ended", pid: 0 };
+    const { type, why, pid } = this.#ended.get(actor) ?? { type: "?", why: "it has stopped", pid: 0 };
     rejectResults(this.#store, [result], actorGone(`${type}.${method}`, why, pid));
-    freeParameters(this.#store, args);
+    freeArguments(this.#store, args);
   }
 
   /** Cancels the call with this result. Returns false if no actor has it. */
   cancel(result: ObjectRef): boolean {
-    return this.#rows.values().some(({ host }) => host.cancel(result));
+    return this.#entries.values().some(({ host }) => host.cancel(result));
   }
 
   /** Stops an actor. `why` overrides the reason reported to later calls. */
   async end(actor: number, why?: string): Promise<void> {
-    const row = this.#rows.get(actor);
-    if (row === undefined) return;
-    this.#rows.delete(actor);
-    const ended = row.host.end(why);
-    this.#ended.set(actor, row.host.endedActor);
-    if (this.#ended.size > MOST_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
+    const entry = this.#entries.get(actor);
+    if (entry === undefined) return;
+    this.#entries.delete(actor);
+    const ended = entry.host.end(why);
+    this.#ended.set(actor, entry.host.endedActor);
+    if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
     this.#ending.add(ended);
-    await Promise.all([ended, this.#release(row.name)]);
+    await Promise.all([ended, this.#release(entry.name)]);
     this.#ending.delete(ended);
   }
 
   /** Stops a disconnected client's named actors. Unnamed ones stay, because other clients may hold proxies to them. */
   async endAllOf(owner: number): Promise<void> {
-    for (const row of this.#rows.values()) if (row.owner === owner) row.isOrphan = true;
+    for (const entry of this.#entries.values()) if (entry.owner === owner) entry.isOrphan = true;
     for (const claim of this.#claims.values()) if (claim.owner === owner) claim.isAbandoned = true;
-    await this.#endWhere(row => row.owner === owner && row.name !== undefined);
+    await this.#endWhere(entry => entry.owner === owner && entry.name !== undefined);
   }
 
   async endAll(): Promise<void> {
@@ -222,48 +224,48 @@ export class Actors {
     await Promise.all(this.#ending);
   }
 
-  get #living(): IterableIterator<[number, Row]> {
-    return this.#rows.entries().filter(([, { host }]) => !host.hasEnded);
+  get #live(): IterableIterator<[number, Entry]> {
+    return this.#entries.entries().filter(([, { host }]) => !host.hasEnded);
   }
 
-  async #endWhere(isMeant: (row: Row) => boolean): Promise<void> {
-    const meant = [...this.#rows].filter(([, row]) => isMeant(row));
-    await Promise.all(meant.map(([number]) => this.end(number)));
+  async #endWhere(matches: (entry: Entry) => boolean): Promise<void> {
+    const matching = [...this.#entries].filter(([, entry]) => matches(entry));
+    await Promise.all(matching.map(([number]) => this.end(number)));
   }
 
   #watch(): void {
-    const look = () => {
+    const poll = () => {
       try {
         this.#endDropped();
       } catch (error) {
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     };
-    this.#timer ??= startInterval(look, UNREACHABLE_ACTOR_POLL_MS);
+    this.#timer ??= startInterval(poll, UNREACHABLE_ACTOR_POLL_MS);
     this.#timer.unref();
   }
 
   #endDropped(): void {
     // The refs of dead processes count until they are reaped.
     this.#store.internals.server.reap();
-    for (const [number, row] of this.#rows) {
-      const { host, token } = row;
+    for (const [number, entry] of this.#entries) {
+      const { host, token } = entry;
       if (host.hasEnded) void this.end(number);
-      if (token === undefined || isKeptByCall(row) || this.#isKept(row.keeper)) continue;
+      if (token === undefined || isRetainedByCall(entry) || this.#isRetained(entry.retainer)) continue;
       const needed: ObjectRef[] = [];
-      row.keeper = this.#keeperOf(token, needed);
-      if (row.keeper !== undefined) row.denials = 0;
+      entry.retainer = this.#findRetainer(token, needed);
+      if (entry.retainer !== undefined) entry.denials = 0;
       else if (needed.length === 0) void this.end(number);
-      else if (!row.isAsking) void this.#askOthers(number, row, needed);
+      else if (!entry.isAsking) void this.#askOthers(number, entry, needed);
     }
   }
 
-  async #askOthers(number: number, row: Row, needed: readonly ObjectRef[]): Promise<void> {
-    row.isAsking = true;
-    const isKept = await this.others!.keep(needed).catch(() => true);
-    row.isAsking = false;
-    row.denials = isKept ? 0 : row.denials + 1;
-    if (row.denials >= DENIALS && !isKeptByCall(row)) await this.end(number);
+  async #askOthers(number: number, entry: Entry, needed: readonly ObjectRef[]): Promise<void> {
+    entry.isAsking = true;
+    const isRetained = await this.others!.keep(needed).catch(() => true);
+    entry.isAsking = false;
+    entry.denials = isRetained ? 0 : entry.denials + 1;
+    if (entry.denials >= REQUIRED_DENIALS && !isRetainedByCall(entry)) await this.end(number);
   }
 
   /** Whether this node really uses another node's object, rather than only holding it in evictable objects. */
@@ -271,7 +273,7 @@ export class Actors {
     this.#store.internals.server.reap();
     const here = this.#store.internals.server.localRef(ref);
     const needed: ObjectRef[] = [];
-    return here !== undefined && (this.#keeperOf(here, needed) !== undefined || needed.length > 0);
+    return here !== undefined && (this.#findRetainer(here, needed) !== undefined || needed.length > 0);
   }
 
   #isNeededElsewhere(ref: ObjectRef): boolean {
@@ -279,7 +281,7 @@ export class Actors {
   }
 
   /** Whether a process, a pin or a name keeps an object alive. */
-  #isKept(ref: ObjectRef | undefined): boolean {
+  #isRetained(ref: ObjectRef | undefined): boolean {
     const info = ref && this.#store.internals.server.objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
     // Discount the single pin that is held on behalf of all other nodes.
@@ -291,18 +293,18 @@ export class Actors {
    * Finds what keeps `ref` alive: the object itself or one that contains it. Evictable arguments and results don't
    * count, or they would prolong an actor's life. Visited objects that other nodes hold are added to `needed`.
    */
-  #keeperOf(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
-    if (this.#isKept(ref) || depth === MOST_DEPTH) return ref;
+  #findRetainer(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
+    if (this.#isRetained(ref) || depth === MAX_DEPTH) return ref;
     if (this.#isNeededElsewhere(ref)) needed.push(ref);
     if (!this.#store.internals.server.objectInfo(ref)?.contained) return undefined;
     for (const steps = this.#store.internals.server.containerSteps(ref); ; ) {
       const { done, value } = steps.next();
-      if (done) return value.map(container => this.#keeperOf(container, needed, depth + 1)).find(Boolean);
+      if (done) return value.map(container => this.#findRetainer(container, needed, depth + 1)).find(Boolean);
     }
   }
 
-  #taken(name: string): InvalidArgumentError {
-    return this.#invalid(`the name ${JSON.stringify(name)} belongs to another actor`, "look it up, or end it first");
+  #nameTakenError(name: string): InvalidArgumentError {
+    return this.#invalid(`the name ${JSON.stringify(name)} belongs to another actor`, "use lookup, or another name");
   }
 
   #invalid(what: string, advice: string): InvalidArgumentError {
@@ -311,6 +313,6 @@ export class Actors {
 }
 
 // A pending call keeps its actor alive, even after the calling proxy is dropped.
-function isKeptByCall({ host, isOrphan }: Row): boolean {
+function isRetainedByCall({ host, isOrphan }: Entry): boolean {
   return !isOrphan && host.report.calls > 0;
 }

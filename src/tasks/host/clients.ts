@@ -10,7 +10,7 @@ export interface Client {
   onEnd?(job: Job): void;
 }
 
-interface Row {
+interface Entry {
   readonly client: Client;
   /** Finished jobs not yet reported to the client, and how many of them failed. */
   ended: number;
@@ -21,9 +21,9 @@ interface Row {
 
 /** A host's clients, by number. Reports the progress of their top-level tasks to them. */
 export class Clients {
-  readonly #rows = new Map<number, Row>();
+  readonly #entries = new Map<number, Entry>();
   readonly #jobs: () => ReadonlyMap<number, Job>;
-  #owners = 0;
+  #lastNumber = 0;
   #timer: Timeout | undefined;
 
   /** `jobs` returns the unfinished jobs. */
@@ -32,57 +32,57 @@ export class Clients {
   }
 
   add(client: Client): number {
-    this.#rows.set(++this.#owners, { client, ended: 0, failed: 0, running: 0 });
-    return this.#owners;
+    this.#entries.set(++this.#lastNumber, { client, ended: 0, failed: 0, running: 0 });
+    return this.#lastNumber;
   }
 
   has(owner: number): boolean {
-    return this.#rows.has(owner);
+    return this.#entries.has(owner);
   }
 
   delete(owner: number): void {
-    this.#rows.delete(owner);
+    this.#entries.delete(owner);
   }
 
   /** No-op if the client has disconnected. */
   send(owner: number, message: ToClient): void {
-    this.#rows.get(owner)?.client.send(message);
+    this.#entries.get(owner)?.client.send(message);
   }
 
   /** Reports the running counts periodically until all jobs are done. */
   watch(): void {
-    if (this.#rows.size > 0)
-      this.#timer ??= startTimeout(() => this.#tellRunning(), RUNNING_REPORT_INTERVAL_MS).unref();
+    if (this.#entries.size > 0)
+      this.#timer ??= startTimeout(() => this.#reportRunning(), RUNNING_REPORT_INTERVAL_MS).unref();
   }
 
   ended(job: Job): void {
     if (job.parent !== undefined) return;
-    this.#rows.get(job.owner)?.client.onEnd?.(job);
+    this.#entries.get(job.owner)?.client.onEnd?.(job);
     this.countEnd(job.owner, job.hasFailed);
   }
 
   countEnd(owner: number, hasFailed: boolean): void {
-    const row = this.#rows.get(owner);
-    if (row === undefined) return;
-    if (hasFailed) row.failed++;
-    if (row.ended++ > 0) return;
+    const entry = this.#entries.get(owner);
+    if (entry === undefined) return;
+    if (hasFailed) entry.failed++;
+    if (entry.ended++ > 0) return;
     // Batch the completions of one turn into one message.
     queueMicrotask(() => {
-      row.client.send({ ended: row.ended, ...(row.failed > 0 && { failed: row.failed }) });
-      row.ended = 0;
-      row.failed = 0;
+      entry.client.send({ ended: entry.ended, ...(entry.failed > 0 && { failed: entry.failed }) });
+      entry.ended = 0;
+      entry.failed = 0;
     });
   }
 
-  #tellRunning(): void {
+  #reportRunning(): void {
     this.#timer = undefined;
     const counts = new Map<number, number>();
     for (const { owner, parent, worker, cancelAway } of this.#jobs().values())
       if (parent === undefined && (worker ?? cancelAway) !== undefined) counts.set(owner, (counts.get(owner) ?? 0) + 1);
-    for (const [owner, row] of this.#rows) {
+    for (const [owner, entry] of this.#entries) {
       const running = counts.get(owner) ?? 0;
-      if (running !== row.running) row.client.send({ running });
-      row.running = running;
+      if (running !== entry.running) entry.client.send({ running });
+      entry.running = running;
     }
     if (this.#jobs().size > 0) this.watch();
   }

@@ -7,7 +7,7 @@ import { ActorRunner } from "../worker/actor-runner.ts";
 export class InlineActor {
   readonly pid = process.pid;
   /** See `Child.reason`. */
-  readonly reason = "it ended before the call did";
+  readonly reason = "it stopped before the call finished";
   readonly #store: Store;
   readonly #onMessage: (message: FromWorker) => void;
   readonly #onExit: () => void;

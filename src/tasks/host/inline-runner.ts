@@ -5,29 +5,29 @@ import { taskContext } from "../client/context.ts";
 import type { Progress } from "../client/progress.ts";
 import type { TaskFunction } from "../client/sent-functions.ts";
 import { findTask, taskConflictOf } from "../client/task.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { cancelledMessage, Failure } from "../protocol/failure.ts";
-import { freeParameters } from "../protocol/parameters.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { TIMEOUT_GRACE_MS } from "../timeouts.ts";
 import { type CallOutcome, runCall } from "../worker/run-call.ts";
 
-interface Job {
+interface InlineCall {
   readonly call: TaskCall;
   readonly controller: AbortController;
   /** The signal of the task that submitted this one; undefined for a top-level task. */
   readonly parent: AbortSignal | undefined;
-  hasBegun: boolean;
+  hasStarted: boolean;
   /** The task exceeded its `timeoutMs`. */
-  isLate: boolean;
+  hasTimedOut: boolean;
   /** Resolves when the task has finished or been abandoned, so the next one can start. */
-  readonly left: PromiseWithResolvers<void>;
+  readonly settled: PromiseWithResolvers<void>;
 }
 
 /** Runs tasks in this process, one at a time. */
 export class InlineRunner {
   readonly #store: Store;
-  readonly #jobs = new Set<Job>();
+  readonly #jobs = new Set<InlineCall>();
   #last: Promise<void> = Promise.resolve();
   #doneCount = 0;
   #failedCount = 0;
@@ -44,25 +44,25 @@ export class InlineRunner {
   }
 
   get progress(): Progress {
-    const running = [...this.#jobs].filter(({ hasBegun }) => hasBegun).length;
+    const running = [...this.#jobs].filter(({ hasStarted }) => hasStarted).length;
     return { waiting: this.#jobs.size - running, running, done: this.#doneCount, failed: this.#failedCount };
   }
 
   /** `isNested` marks a call from a task or an actor, which the running task may be waiting for. */
   add(call: TaskCall, isNested = taskContext() !== undefined): void {
-    const left = Promise.withResolvers<void>();
+    const settled = Promise.withResolvers<void>();
     const job = {
       call,
       controller: new AbortController(),
       parent: taskContext()?.signal,
-      hasBegun: false,
-      isLate: false,
-      left,
+      hasStarted: false,
+      hasTimedOut: false,
+      settled,
     };
     this.#jobs.add(job);
     // Subtasks bypass the queue, or they would deadlock with a parent that waits for them.
     if (isNested || call.options.cpus === 0) void this.#run(job);
-    else this.#last = this.#last.then(() => this.#turnOf(job));
+    else this.#last = this.#last.then(() => this.#runInOrder(job));
   }
 
   /** Whether the task with this result is unfinished. */
@@ -75,40 +75,40 @@ export class InlineRunner {
     for (const job of this.#jobs) if (job.call.results.some(ref => ref.equals(result))) this.#cancel(job);
   }
 
-  #cancel(job: Job): void {
-    if (job.hasBegun && !job.controller.signal.aborted) job.controller.abort();
+  #cancel(job: InlineCall): void {
+    if (job.hasStarted && !job.controller.signal.aborted) job.controller.abort();
     else this.#drop(job);
   }
 
   close(): void {
-    for (const job of this.#jobs) if (!job.hasBegun) this.#drop(job);
+    for (const job of this.#jobs) if (!job.hasStarted) this.#drop(job);
   }
 
   // Don't wait for a generator to finish: its reader may be a later task.
-  async #turnOf(job: Job): Promise<void> {
+  async #runInOrder(job: InlineCall): Promise<void> {
     const end = this.#run(job);
-    if (!job.call.stream) await Promise.race([end, job.left.promise]);
+    if (!job.call.stream) await Promise.race([end, job.settled.promise]);
   }
 
-  async #run(job: Job): Promise<void> {
+  async #run(job: InlineCall): Promise<void> {
     if (!this.#jobs.has(job)) return;
-    job.hasBegun = true;
+    job.hasStarted = true;
     const { code = false, options } = job.call;
     const { timeoutMs } = options;
-    const late = () => {
-      job.isLate = true;
+    const onTimeout = () => {
+      job.hasTimedOut = true;
       job.controller.abort();
       timer = startUserTimeout(() => this.#drop(job), TIMEOUT_GRACE_MS);
       timer.unref();
     };
     let timer: Timeout | undefined;
     // As in a worker, each attempt gets the full timeout, counted from when its arguments are ready.
-    const mayBegin = () => {
+    const mayStart = () => {
       timer?.cancel();
-      if (timeoutMs !== undefined) timer = startUserTimeout(late, timeoutMs);
+      if (timeoutMs !== undefined) timer = startUserTimeout(onTimeout, timeoutMs);
       return true;
     };
-    const found = await functionOf(job);
+    const found = await loadFunction(job);
     if (found === undefined) {
       const { module, task, results } = job.call;
       const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
@@ -116,7 +116,7 @@ export class InlineRunner {
       return this.#end(job, true);
     }
     let retries = options.retries;
-    const call = { ...job.call, code, defined: found, mayBegin };
+    const call = { ...job.call, code, defined: found, mayStart };
     let outcome: CallOutcome = "failed";
     try {
       do outcome = await runCall(this.#store, { ...call, mayRetry: retries-- > 0 }, job.controller);
@@ -131,24 +131,24 @@ export class InlineRunner {
   }
 
   // Rejects the results as cancelled without waiting for the function, which may never return.
-  #drop(job: Job): void {
+  #drop(job: InlineCall): void {
     if (!this.#jobs.has(job)) return;
     const { task, results, options } = job.call;
-    const message = cancelledMessage(task, job.isLate ? options.timeoutMs : undefined);
-    const pid = job.hasBegun ? process.pid : 0;
+    const message = cancelledMessage(task, job.hasTimedOut ? options.timeoutMs : undefined);
+    const pid = job.hasStarted ? process.pid : 0;
     rejectResults(this.#store, results, new Failure({ kind: "cancelled", message, task, pid }));
     this.#end(job, true);
-    if (!job.hasBegun) return;
+    if (!job.hasStarted) return;
     const { signal } = job.controller;
     for (const child of this.#jobs)
       if (child.parent === signal && !child.controller.signal.aborted) this.#cancel(child);
   }
 
-  #end(job: Job, hasFailed: boolean): void {
-    job.left.resolve();
+  #end(job: InlineCall, hasFailed: boolean): void {
+    job.settled.resolve();
     // An abandoned task has already been counted.
     if (!this.#jobs.delete(job)) return;
-    freeParameters(this.#store, job.call.args);
+    freeArguments(this.#store, job.call.args);
     this.#doneCount++;
     if (hasFailed) this.#failedCount++;
     this.#onEnd();
@@ -156,7 +156,7 @@ export class InlineRunner {
 }
 
 // An actor may submit tasks of modules that this process has not imported.
-async function functionOf({ call }: Job): Promise<TaskFunction | undefined> {
+async function loadFunction({ call }: InlineCall): Promise<TaskFunction | undefined> {
   // Placeholder: the real function is sent with the arguments.
   if (call.code) return { run: () => undefined, options: {} };
   const found = findTask(call.module, call.task);

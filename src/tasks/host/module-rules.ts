@@ -4,12 +4,12 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 
 /** Restricts which code a server's clients may run. */
 export class ModuleRules {
-  readonly #folders: readonly string[];
+  readonly #directories: readonly string[];
   readonly #allowsCode: boolean;
 
   /** `directories` are those that modules may be loaded from. @throws if one does not exist */
-  constructor(folders: readonly string[], allowsCode: boolean) {
-    this.#folders = folders.map(folder => `${realpathSync(folder)}${sep}`);
+  constructor(directories: readonly string[], allowsCode: boolean) {
+    this.#directories = directories.map(directory => `${realpathSync(directory)}${sep}`);
     this.#allowsCode = allowsCode;
   }
 
@@ -21,13 +21,13 @@ export class ModuleRules {
   check({ module, task, code }: { module: string; task: string; code?: boolean }): void {
     if (code) {
       if (this.#allowsCode) return;
-      const what = `task "${task}" travels as code, which this server does not run`;
+      const what = `task "${task}" is sent as code, which this server does not allow`;
       throw new InvalidArgumentError(what, {}, "start the server with --allow-code, or define the task without `code`");
     }
     const path = realPathOf(module);
-    if (path !== undefined && this.#folders.some(folder => path.startsWith(folder))) return;
-    const what = `this server does not run modules such as ${module}`;
-    throw new InvalidArgumentError(what, {}, "start it with --modules and the folder of the module");
+    if (path !== undefined && this.#directories.some(directory => path.startsWith(directory))) return;
+    const what = `this server does not allow the module ${module}`;
+    throw new InvalidArgumentError(what, {}, "start it with --modules and the module's directory");
   }
 }
 

@@ -16,7 +16,7 @@ const load = {};
  * Registers an open pool until the returned function is called. If a hot reload opens the same store again, `rest` is
  * called to retire this pool's workers.
  */
-export function notePool(store: string, rest: () => void): () => void {
+export function registerPool(store: string, rest: () => void): () => void {
   for (const pool of pools) if (pool.load !== load && pool.store === store) pool.rest();
   const own = { load, store, rest };
   pools.add(own);

@@ -6,7 +6,7 @@ import type { Store } from "../../store/store.ts";
 import type { ActorId } from "../client/actor.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import type { WorkerProgram, WorkerSettings } from "../process/child.ts";
-import { Failure, failureOf, failureOfRequest } from "../protocol/failure.ts";
+import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
 import type {
   ActorAddress,
   ActorRequest,
@@ -32,7 +32,7 @@ import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
 import type { ModuleRules } from "./module-rules.ts";
 
-const MOST_ROWS = 1000;
+const MAX_REPORTED_TASKS = 1000;
 
 export interface HostOptions extends WorkerLimits {
   readonly workers: number;
@@ -104,7 +104,7 @@ export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: Store;
   readonly #rules: ModuleRules | undefined;
-  readonly #editsWith: HostOptions["editsWith"];
+  readonly #countEdits: HostOptions["editsWith"];
   #edits = 0;
   readonly scheduler: Scheduler;
   readonly program: WorkerProgram | undefined;
@@ -138,7 +138,7 @@ export class TaskHost {
     this.#store = store;
     this.#rules = rules;
     this.program = program;
-    this.#editsWith = editsWith;
+    this.#countEdits = editsWith;
     this.welcome = { workers, isNode };
     const settings: WorkerSettings = {
       open: {
@@ -192,8 +192,8 @@ export class TaskHost {
   }
 
   /** Called whenever a job finishes. */
-  set onEnd(react: () => void) {
-    this.#onEnd = react;
+  set onEnd(listener: () => void) {
+    this.#onEnd = listener;
   }
 
   get report(): HostReport {
@@ -217,7 +217,7 @@ export class TaskHost {
         finished,
         rss,
       })),
-      tasks: [...jobs.values().take(MOST_ROWS)].map(({ call: { task }, state, worker }) => ({
+      tasks: [...jobs.values().take(MAX_REPORTED_TASKS)].map(({ call: { task }, state, worker }) => ({
         task,
         state,
         pid: worker?.pid ?? 0,
@@ -296,12 +296,12 @@ export class TaskHost {
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    if (this.#isElsewhere(actor)) this.placement!.callActor(actor, method, args, result);
+    if (this.#isRemote(actor)) this.placement!.callActor(actor, method, args, result);
     else this.#actors.call(actor.number, method, args, result);
   }
 
   async endActor(actor: ActorAddress): Promise<void> {
-    if (this.#isElsewhere(actor)) await this.placement!.endActor(actor);
+    if (this.#isRemote(actor)) await this.placement!.endActor(actor);
     else await this.#actors.end(actor.number);
   }
 
@@ -322,7 +322,7 @@ export class TaskHost {
   /** Handles a request. `owner` is the client's number, or 0 for workers. `bundle` is the requesting actor's bundle. */
   readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
     submit: ({ submit }, from, owner, bundle) => {
-      for (const call of submit) this.#take(call, owner, bundle);
+      for (const call of submit) this.#accept(call, owner, bundle);
       const otherWorkers = this.#placement?.otherWorkers;
       from.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
       this.#clients.watch();
@@ -343,7 +343,7 @@ export class TaskHost {
     endActor: ({ endActor, answer }) => void this.#answer(answer, this.endActor(endActor)),
   });
 
-  #take(
+  #accept(
     { args, results, options, parent, needs, near, ...named }: SubmitMessage,
     owner: number,
     bundle?: string,
@@ -377,7 +377,7 @@ export class TaskHost {
 
   /** Replaces the workers if they may have loaded an outdated version of a module. */
   lookForEdit(module: string): void {
-    const edits = this.#editsWith?.(module) ?? 0;
+    const edits = this.#countEdits?.(module) ?? 0;
     if (edits !== this.#edits) this.scheduler.replaceWorkers();
     this.#edits = edits;
   }
@@ -415,7 +415,7 @@ export class TaskHost {
     return this.placement === undefined ? found : { ...found, node: this.placement.node };
   }
 
-  #isElsewhere({ node }: ActorAddress): boolean {
+  #isRemote({ node }: ActorAddress): boolean {
     return this.placement !== undefined && node !== undefined && node !== this.placement.node;
   }
 
@@ -445,7 +445,7 @@ export class TaskHost {
     try {
       value = (await work) ?? null;
     } catch (error) {
-      value = failureOfRequest(error, { task: "actor", pid: process.pid });
+      value = requestFailure(error, { task: "actor", pid: process.pid });
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
     else if (!this.#isClosed) await Promise.try(fulfilWhenFits, this.#store, answer, value).catch(() => undefined);

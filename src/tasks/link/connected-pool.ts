@@ -7,7 +7,7 @@ import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
-import { beforeBlocking } from "../client/before-blocking.ts";
+import { beforeBlocking } from "../client/client.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";

@@ -44,7 +44,7 @@ export async function openServerLink(
     if (error instanceof LinkError) {
       what = `the server on ${path} refused the connection: ${error.message}`;
       if (error.code === "ERR_PLASMID_VERSION")
-        throw new VersionError(what, { store }, "Use the same release of plasmid-store in the program and the server.");
+        throw new VersionError(what, { store }, "Use the same release of plasmid-store in the client and the server.");
     }
     throw new NodeUnavailableError(what, { store }, "start one: plasmid serve NAME --workers N --modules DIR");
   } finally {

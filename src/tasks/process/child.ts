@@ -14,7 +14,7 @@ export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
 export const POOL_CLIENTS = 256;
 
 /** Lines of a worker's stderr included in the error that reports its death. */
-const LAST_LINES = 20;
+const STDERR_TAIL_LINES = 20;
 
 /** The script that workers run. */
 export interface WorkerProgram {
@@ -41,17 +41,17 @@ const PROGRAM = join(import.meta.dir, "..", "worker", "main.ts");
  *
  * @throws PlatformError if a compiled server finds no copy; VersionError if the only copy has no worker script
  */
-export function findWorkerProgram(folders: readonly string[]): WorkerProgram {
+export function findWorkerProgram(directories: readonly string[]): WorkerProgram {
   const environment: Record<string, string> = IS_COMPILED ? { BUN_BE_BUN: "1" } : {};
-  const file = findInPackage(folders, join("src", "tasks", "worker", "main.ts"));
+  const file = findInPackage(directories, join("src", "tasks", "worker", "main.ts"));
   if (file !== undefined) return { file, environment };
-  const manifest = findInPackage(folders, "package.json");
+  const manifest = findInPackage(directories, "package.json");
   if (manifest !== undefined) {
     const what = `the copy of plasmid-store in ${dirname(manifest)} has no worker program for task protocol ${TASK_PROTOCOL}`;
     throw new VersionError(what, {}, "Install the server's release of plasmid-store there.");
   }
   if (!IS_COMPILED) return { file: PROGRAM, environment };
-  const where = folders.length === 0 ? "in a folder of --modules" : `in ${folders.join(" or ")}`;
+  const where = directories.length === 0 ? "in a --modules directory" : `in ${directories.join(" or ")}`;
   throw new PlatformError(`the workers need the package plasmid-store ${where}`, {}, "Install it there.");
 }
 
@@ -59,32 +59,32 @@ export function findWorkerProgram(folders: readonly string[]): WorkerProgram {
 const PACKAGE_LEVELS = 2;
 
 /** Returns the real path of `path` in the first copy of the package above or below these directories that has it. */
-function findInPackage(folders: readonly string[], path: string): string | undefined {
-  for (const folder of folders.map(given => realpathSync(given))) {
-    const file = findAbove(folder, path) ?? findBelow(folder, path, PACKAGE_LEVELS);
+function findInPackage(directories: readonly string[], path: string): string | undefined {
+  for (const directory of directories.map(given => realpathSync(given))) {
+    const file = findAbove(directory, path) ?? findBelow(directory, path, PACKAGE_LEVELS);
     if (file !== undefined) return realpathSync(file);
   }
   return undefined;
 }
 
 // Checks node_modules directly, because a compiled executable cannot resolve packages on disk.
-function findIn(folder: string, path: string): string | undefined {
-  const file = join(folder, "node_modules", "plasmid-store", path);
+function findIn(directory: string, path: string): string | undefined {
+  const file = join(directory, "node_modules", "plasmid-store", path);
   return existsSync(file) ? file : undefined;
 }
 
-function findAbove(folder: string, path: string): string | undefined {
-  const above = dirname(folder);
-  return findIn(folder, path) ?? (above === folder ? undefined : findAbove(above, path));
+function findAbove(directory: string, path: string): string | undefined {
+  const parent = dirname(directory);
+  return findIn(directory, path) ?? (parent === directory ? undefined : findAbove(parent, path));
 }
 
-function findBelow(folder: string, path: string, levels: number): string | undefined {
+function findBelow(directory: string, path: string, levels: number): string | undefined {
   if (levels === 0) return undefined;
-  const inside = readdirSync(folder, { withFileTypes: true })
+  const children = readdirSync(directory, { withFileTypes: true })
     .filter(entry => entry.isDirectory() && entry.name !== "node_modules")
-    .map(({ name }) => join(folder, name));
-  for (const one of inside) {
-    const file = findIn(one, path) ?? findBelow(one, path, levels - 1);
+    .map(({ name }) => join(directory, name));
+  for (const child of children) {
+    const file = findIn(child, path) ?? findBelow(child, path, levels - 1);
     if (file !== undefined) return file;
   }
   return undefined;
@@ -95,13 +95,13 @@ export function workerProgramFile(program: WorkerProgram | undefined): string {
 }
 
 /** @throws PlatformError if the worker script is missing, as it is in a bundle or a compiled executable */
-export function checkProgram(store: string): void {
+export function checkWorkerScript(store: string): void {
   if (existsSync(PROGRAM)) return;
   throw new PlatformError(
-    `the program of the workers, ${PROGRAM}, is missing`,
+    `the worker script ${PROGRAM} is missing`,
     { store },
     IS_COMPILED
-      ? "Run the program with Bun. A compiled one has no actors, and tasks only with `workers: 0`."
+      ? "Run the application with Bun. A compiled executable cannot use actors, and needs `workers: 0` for tasks."
       : "Bundle with --external plasmid-store, and install the package beside the bundle.",
   );
 }
@@ -111,7 +111,7 @@ const running = new Set<Child>();
 
 // Children must be gone before this process closes the store: only the last process to close a `last-close` store
 // removes it, and a killed worker cannot.
-function endRunning(): void {
+function killRunning(): void {
   for (const child of running) child.kill();
   const end = now() + WORKER_EXIT_TIMEOUT_MS;
   for (const { pid } of running) while (isAlive(pid) && now() < end) Bun.sleepSync(1);
@@ -122,19 +122,19 @@ function isAlive(pid: number): boolean {
   try {
     const [state, ...numbers] = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
     // The main thread can be a zombie while other threads are still running.
-    return state !== "Z" || Number(numbers[THREADS]) > 1;
+    return state !== "Z" || Number(numbers[THREAD_COUNT_FIELD]) > 1;
   } catch {
     return false;
   }
 }
 
 /** Index of the thread count among the fields after the state in `/proc/PID/stat`. */
-const THREADS = 16;
+const THREAD_COUNT_FIELD = 16;
 
 /** A worker or actor process, and the IPC channel to it. */
 export class Child {
   readonly #child: Subprocess<"ignore", "inherit", "pipe">;
-  #errors = "";
+  #stderrTail = "";
   #isEnding = false;
 
   /** `file` is a descriptor that the process inherits as fd 3. */
@@ -156,10 +156,10 @@ export class Child {
         onExit();
       },
     });
-    if (running.size === 0) process.off("exit", endRunning).on("exit", endRunning);
+    if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
     this.send({ open, inherited });
-    void this.#forwardErrors();
+    void this.#forwardStderr();
   }
 
   get pid(): number {
@@ -171,16 +171,16 @@ export class Child {
   }
 
   /** The exit code or signal, followed by the last lines of stderr. */
-  get lastWords(): string {
+  get exitSummary(): string {
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `exit code ${exitCode}` : String(signalCode);
-    const lines = this.#errors.trimEnd().split("\n").slice(-LAST_LINES).join("\n");
+    const lines = this.#stderrTail.trimEnd().split("\n").slice(-STDERR_TAIL_LINES).join("\n");
     return lines === "" ? how : `${how}\n${lines}`;
   }
 
   /** The message for actor calls that fail because this process exited. */
   get reason(): string {
-    return `process ${this.pid} died: ${this.lastWords}`;
+    return `process ${this.pid} died: ${this.exitSummary}`;
   }
 
   /** No-op if the process has exited or is stopping. */
@@ -207,11 +207,11 @@ export class Child {
     timer.cancel();
   }
 
-  async #forwardErrors(): Promise<void> {
+  async #forwardStderr(): Promise<void> {
     const decoder = new TextDecoder();
     for await (const part of this.#child.stderr) {
       process.stderr.write(part);
-      this.#errors = (this.#errors + decoder.decode(part, { stream: true })).slice(-10_000);
+      this.#stderrTail = (this.#stderrTail + decoder.decode(part, { stream: true })).slice(-10_000);
     }
   }
 }

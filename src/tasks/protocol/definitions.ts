@@ -40,7 +40,7 @@ interface Definition<T> extends Identity {
 }
 
 /** The definitions that share a module and name. */
-interface Namesakes<T> {
+interface DefinitionGroup<T> {
   /** Identifies one evaluation of the module. Re-evaluating the module replaces its definitions. */
   readonly evaluation: unknown;
   readonly definitions: Definition<T>[];
@@ -49,14 +49,14 @@ interface Namesakes<T> {
 
 /** A registry of this thread's tasks or actors. */
 export class Definitions<T> {
-  readonly #byName = new Map<string, Namesakes<T>>();
+  readonly #byName = new Map<string, DefinitionGroup<T>>();
 
   /** Registers the value that `create` returns. `code` is its function or class. */
   add(meta: ImportMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
-    const { definitions, countsBySite } = this.#namesakesOf(meta, name);
+    const { definitions, countsBySite } = this.#groupOf(meta, name);
     const text = hash(Function.prototype.toString.call(code));
-    const twins = definitions.filter(other => other.text === text);
-    const same = twins.find(other => other.code === code || isSelfContained(code));
+    const sameSource = definitions.filter(other => other.text === text);
+    const same = sameSource.find(other => other.code === code || isSelfContained(code));
     if (same !== undefined) {
       same.value = create(same);
       return same.value;
@@ -70,7 +70,8 @@ export class Definitions<T> {
     added.value = create(added);
     if (definitions.length === 1) definitions[0]!.key = `${name}${MARK}${definitions[0]!.text}`;
     if (definitions.length > 0) added.key = `${name}${MARK}${text}`;
-    if (twins.length > 0) for (const twin of [twins[0]!, added]) twin.key = `${name}${MARK}${text}${twin.origin}`;
+    if (sameSource.length > 0)
+      for (const twin of [sameSource[0]!, added]) twin.key = `${name}${MARK}${text}${twin.origin}`;
     // Never evict the first definition, which is the most likely to exist in workers.
     if (definitions.push(added) > MAX_DEFINITIONS) definitions.splice(1, 1);
     return added.value;
@@ -95,15 +96,15 @@ export class Definitions<T> {
     return `has several definitions of "${name}", and this process cannot find the one that was called. Give each its own name, and define it at the top of its module. The modules of a bundle count as one`;
   }
 
-  #namesakesOf(meta: ImportMeta, name: string): Namesakes<T> {
+  #groupOf(meta: ImportMeta, name: string): DefinitionGroup<T> {
     // Bundles sent between nodes wrap `import.meta` in a new object for each definition.
     const evaluation: unknown = Object.hasOwn(meta, "path") ? Object.getPrototypeOf(meta) : meta;
     const key = `${meta.path}\n${name}`;
     const known = this.#byName.get(key);
     if (known !== undefined && known.evaluation === evaluation) return known;
-    const namesakes = { evaluation, definitions: [], countsBySite: new Map() };
-    this.#byName.set(key, namesakes);
-    return namesakes;
+    const group = { evaluation, definitions: [], countsBySite: new Map() };
+    this.#byName.set(key, group);
+    return group;
   }
 }
 

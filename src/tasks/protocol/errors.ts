@@ -81,14 +81,14 @@ export class TaskQueueFullError extends PlasmidError {
 
   constructor(limit: number) {
     const advice = "Use submitAsync, which waits, or open the pool with a larger queue.";
-    super("ERR_PLASMID_TASK_QUEUE_FULL", `The pool has ${limit} tasks that are not done. ${advice}`);
+    super("ERR_PLASMID_TASK_QUEUE_FULL", `The pool has ${limit} unfinished tasks. ${advice}`);
   }
 }
 
 /**
  * The task was cancelled or exceeded its `timeoutMs`.
  *
- * @example `if (error instanceof TaskCancelledError) console.log("nobody wants it any more");`
+ * @example `if (error instanceof TaskCancelledError) console.log("cancelled or timed out");`
  */
 export class TaskCancelledError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
@@ -106,7 +106,7 @@ export class TaskCancelledError extends PlasmidError implements TaskPlace {
 /**
  * A worker imported the task's module, but the module does not define the task.
  *
- * @example `if (error instanceof TaskUnknownError) console.error("Define tasks at the top of their module:", error.message);`
+ * @example `if (error instanceof TaskUnknownError) console.error("task not found:", error.message);`
  */
 export class TaskUnknownError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_UNKNOWN";

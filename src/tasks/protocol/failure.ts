@@ -66,7 +66,7 @@ export class Failure {
   /** A copy with no cause and a truncated message, for when the store is too full for the original. */
   get short(): Failure {
     const { cause: _, message, ...data } = this.data;
-    return new Failure({ ...data, message: message.slice(0, MOST_TEXT) });
+    return new Failure({ ...data, message: message.slice(0, MAX_SHORT_MESSAGE_LENGTH) });
   }
 
   /** A copy with the refs removed from its cause. */
@@ -79,9 +79,9 @@ export class Failure {
   }
 }
 
-const MOST_TEXT = 1000;
+const MAX_SHORT_MESSAGE_LENGTH = 1000;
 
-function textOf(thrown: unknown): string {
+function describeThrown(thrown: unknown): string {
   return typeof thrown === "object" ? Bun.inspect(thrown, { depth: 2 }) : String(thrown);
 }
 
@@ -94,7 +94,7 @@ export function failureOf(error: unknown, place: TaskPlace): Failure {
       const { message, task, pid, cause } = error;
       return new Failure({ kind, message, task, pid, ...(cause !== undefined && { cause: encodable(cause) }) });
     }
-    const what = error instanceof Error ? `${error.name}: ${error.message}` : textOf(error);
+    const what = error instanceof Error ? `${error.name}: ${error.message}` : describeThrown(error);
     return new Failure({ kind: "task", message: `${how}: ${what}`, ...place, cause: encodable(error) });
   } catch {
     // The thrown value's own getters or methods threw.
@@ -103,7 +103,7 @@ export function failureOf(error: unknown, place: TaskPlace): Failure {
 }
 
 /** The failure to reply with when the host cannot serve a request. */
-export function failureOfRequest(error: unknown, place: TaskPlace): Failure {
+export function requestFailure(error: unknown, place: TaskPlace): Failure {
   const kind = (Object.keys(REFUSALS) as Refusal[]).find(kind => error instanceof REFUSALS[kind]);
   if (kind === undefined) return failureOf(error, place);
   return new Failure({ kind, message: (error as Error).message, ...place });

@@ -6,7 +6,6 @@
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
-import type { JobOptions } from "./job-options.ts";
 
 /**
  * The version of these messages, of `WorkerState`, and of the values that tasks put into the store. Increment it for
@@ -175,7 +174,7 @@ export type ToClient = Message<HostEvents>;
 export type ToWorker = Message<WorkerCommands> | ToClient;
 
 /** Maximum results per call. Each takes an entry in the store. */
-const MAX_RESULTS = 10_000;
+export const MAX_RESULTS = 10_000;
 
 const isRef = (value: unknown): value is RefWords =>
   Array.isArray(value) && value.length === 5 && value.every(word => word === (word | 0));
@@ -284,4 +283,16 @@ export interface ActorRules {
   readonly restarts?: number;
   readonly concurrency?: number;
   readonly detached?: boolean;
+}
+
+/** How the host schedules and retries one call of a task. */
+export interface JobOptions {
+  readonly idempotent: boolean;
+  /** Maximum number of retries. */
+  readonly retries: number;
+  readonly timeoutMs?: number;
+  /** The number of workers to reserve. Default: 1. */
+  readonly cpus?: number;
+  /** The amounts of named resources to reserve. */
+  readonly resources?: Readonly<Record<string, number>>;
 }

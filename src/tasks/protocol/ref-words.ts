@@ -15,5 +15,5 @@ export function refOf(words: RefWords): ObjectRef {
 export function checkRef(ref: unknown, what: string): asserts ref is ObjectRef {
   if (isRef(ref)) return;
   const found = ref === null || typeof ref !== "object" ? String(ref) : `a ${ref.constructor?.name ?? "object"}`;
-  throw new InvalidArgumentError(`${what} is ${found}`, {}, "give a ref; a stream has one as its `done`");
+  throw new InvalidArgumentError(`${what} is ${found}`, {}, "pass a ref; for a stream, pass its `done`");
 }

@@ -22,7 +22,7 @@ export function rejectResults(store: Store, results: readonly ObjectRef[], failu
       stored = failure.withoutRefs;
       outcome = attempt(store, result, stored);
     }
-    if (outcome === "full") void giveLater(store, result, stored);
+    if (outcome === "full") void retryLater(store, result, stored);
   }
 }
 
@@ -35,7 +35,7 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
   }
 }
 
-async function giveLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
+async function retryLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
   // Snapshot the error, because the next task may reuse one of its buffers.
   const snapshot = store.internals.codec.snapshot(failure);
   let outcome = "full";

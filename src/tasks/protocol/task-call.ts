@@ -1,6 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
-import type { JobOptions } from "./job-options.ts";
-import type { NamedTask } from "./messages.ts";
+import type { JobOptions, NamedTask } from "./messages.ts";
 
 /** A submitted call, as a pool passes it to its host. */
 export interface TaskCall extends NamedTask {

@@ -16,14 +16,14 @@ const Stage = {
   /** The worker is waiting for the job's module or arguments. */
   TAKEN: 2,
   /** The function has started or is about to, so it must not run again. */
-  BEGUN: 3,
+  STARTED: 3,
 } as const;
 
 /** A claim is `sequence * SLOTS + slot`. It is never reused, as a worker may still hold an old message for the job. */
-const PLACES = BYTES / 4;
+const SLOTS = BYTES / 4;
 
-const placeOf = (claim: number) => claim % PLACES;
-const wordOf = (claim: number, stage: (typeof Stage)[keyof typeof Stage]) => (Math.floor(claim / PLACES) << 2) | stage;
+const slotOf = (claim: number) => claim % SLOTS;
+const wordOf = (claim: number, stage: (typeof Stage)[keyof typeof Stage]) => (Math.floor(claim / SLOTS) << 2) | stage;
 
 /**
  * The state of a worker's jobs, in memory shared with its host. Messages could arrive late or die with the worker, yet
@@ -39,7 +39,7 @@ export class WorkerState {
   #claims = 0;
 
   constructor(directory: string) {
-    this.file = openNameless(directory);
+    this.file = openUnnamed(directory);
     try {
       // Allocate the pages now, so a full file system fails here rather than on first access.
       writeSync(this.file, new Uint8Array(BYTES));
@@ -58,32 +58,32 @@ export class WorkerState {
 
   /** Allocates a claim for a job that is about to be sent to the worker. */
   add(): number {
-    const place = this.#free.pop() ?? (this.#end < PLACES ? this.#end++ : 0);
-    if (place === 0) return 0;
-    const claim = ++this.#claims * PLACES + place;
-    Atomics.store(this.#words, place, wordOf(claim, Stage.QUEUED));
+    const slot = this.#free.pop() ?? (this.#end < SLOTS ? this.#end++ : 0);
+    if (slot === 0) return 0;
+    const claim = ++this.#claims * SLOTS + slot;
+    Atomics.store(this.#words, slot, wordOf(claim, Stage.QUEUED));
     return claim;
   }
 
   /** Frees the slot of a job that has left the worker. */
   remove(claim: number): void {
     if (claim === 0) return;
-    Atomics.store(this.#words, placeOf(claim), 0);
-    this.#free.push(placeOf(claim));
+    Atomics.store(this.#words, slotOf(claim), 0);
+    this.#free.push(slotOf(claim));
   }
 
   /** Takes back a queued job. Returns false if the worker has already dequeued it. */
   takeBack(claim: number): boolean {
-    return claim > 0 && this.#change(claim, Stage.QUEUED);
+    return claim > 0 && this.#revoke(claim, Stage.QUEUED);
   }
 
   /** Prevents a dequeued job's function from starting, unless it already has. */
   forbid(claim: number): void {
-    if (claim > 0) this.#change(claim, Stage.TAKEN);
+    if (claim > 0) this.#revoke(claim, Stage.TAKEN);
   }
 
-  hasBegun(claim: number): boolean {
-    return claim === 0 || Atomics.load(this.#words, placeOf(claim)) === wordOf(claim, Stage.BEGUN);
+  hasStarted(claim: number): boolean {
+    return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, Stage.STARTED);
   }
 
   /** Call this once the worker has inherited the file. */
@@ -91,14 +91,14 @@ export class WorkerState {
     closeSync(this.file);
   }
 
-  #change(claim: number, stage: typeof Stage.QUEUED | typeof Stage.TAKEN): boolean {
+  #revoke(claim: number, stage: typeof Stage.QUEUED | typeof Stage.TAKEN): boolean {
     const from = wordOf(claim, stage);
-    return Atomics.compareExchange(this.#words, placeOf(claim), from, 0) === from;
+    return Atomics.compareExchange(this.#words, slotOf(claim), from, 0) === from;
   }
 }
 
 /** The worker's side of a `WorkerState`. */
-export class OwnState {
+export class WorkerStateView {
   readonly #words: Int32Array;
 
   constructor(file: number) {
@@ -116,17 +116,21 @@ export class OwnState {
 
   /** Marks a job's function as started. Returns false if the host has forbidden that. */
   begin(claim: number): boolean {
-    return this.#advance(claim, Stage.TAKEN, Stage.BEGUN);
+    return this.#advance(claim, Stage.TAKEN, Stage.STARTED);
   }
 
-  #advance(claim: number, from: typeof Stage.QUEUED | typeof Stage.TAKEN, to: typeof Stage.TAKEN | typeof Stage.BEGUN) {
+  #advance(
+    claim: number,
+    from: typeof Stage.QUEUED | typeof Stage.TAKEN,
+    to: typeof Stage.TAKEN | typeof Stage.STARTED,
+  ) {
     const word = wordOf(claim, from);
-    return claim === 0 || Atomics.compareExchange(this.#words, placeOf(claim), word, wordOf(claim, to)) === word;
+    return claim === 0 || Atomics.compareExchange(this.#words, slotOf(claim), word, wordOf(claim, to)) === word;
   }
 }
 
 /** Creates an unnamed file, so a crash leaves nothing behind. */
-function openNameless(directory: string): number {
+function openUnnamed(directory: string): number {
   try {
     return openSync(directory, O_TMPFILE | constants.O_RDWR, 0o600);
   } catch {

@@ -6,7 +6,7 @@ import { Lane, type Unpack } from "./lane.ts";
 import { type OwnedCall, PackedCalls } from "./packed-calls.ts";
 
 /** The queue length from which new calls are stored in `PackedCalls`. */
-const PACKED_FROM = 1024;
+const PACK_THRESHOLD = 1024;
 
 /** Jobs waiting for a worker. FIFO among a client's jobs with the same requirements; round-robin across clients. */
 export class JobQueue {
@@ -45,7 +45,7 @@ export class JobQueue {
   /** Queues a top-level call in packed form if its client's backlog is long. On false, the caller must create a job. */
   addPacked(call: TaskCall, owner: number): boolean {
     const list = this.#plain.get(owner)?.others;
-    if (list === undefined || list.length < PACKED_FROM) return false;
+    if (list === undefined || list.length < PACK_THRESHOLD) return false;
     const row = this.#packed.add(call, owner);
     if (row === undefined) return false;
     list.add(row);

@@ -1,4 +1,5 @@
 import type { Timeout } from "../../base/clock.ts";
+import { cancelledMessage, type FailureData } from "../protocol/failure.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /** The worker that a job was sent to: see `WorkerProcess`. */
@@ -35,6 +36,17 @@ export interface Job {
   /** The job was cancelled while it was on another node. */
   isCancelled: boolean;
   /** The job exceeded its `timeoutMs`. */
-  isLate: boolean;
+  hasTimedOut: boolean;
   hasFailed: boolean;
+}
+
+/** A failure that the scheduler stores in place of a job's result. */
+export type JobFailure = Omit<FailureData, "task">;
+
+export function cancelled(message: string): JobFailure {
+  return { kind: "cancelled", message, pid: 0 };
+}
+
+export function cancelledJob({ call: { task, options }, hasTimedOut }: Job): JobFailure {
+  return cancelled(cancelledMessage(task, hasTimedOut ? options.timeoutMs : undefined));
 }

@@ -23,10 +23,10 @@ class JobList {
   }
 
   /** Removes and returns the first job that matches. */
-  takeFirst(passes: (job: Job | number) => boolean): Job | undefined {
+  takeFirst(matches: (job: Job | number) => boolean): Job | undefined {
     for (let i = this.#head; i < this.#jobs.length; i++) {
       const entry = this.#jobs[i];
-      if (entry === undefined || !passes(entry)) continue;
+      if (entry === undefined || !matches(entry)) continue;
       const job = this.#jobAt(i);
       this.#jobs[i] = undefined;
       if (job !== undefined) return job;
@@ -91,8 +91,8 @@ export class Lane {
     return this.#nested.first ?? this.others.first;
   }
 
-  takeFirst(passes: (job: Job | number) => boolean): Job | undefined {
-    return this.#nested.takeFirst(passes) ?? this.others.takeFirst(passes);
+  takeFirst(matches: (job: Job | number) => boolean): Job | undefined {
+    return this.#nested.takeFirst(matches) ?? this.others.takeFirst(matches);
   }
 
   removeFirst(): void {

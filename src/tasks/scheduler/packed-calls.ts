@@ -1,8 +1,7 @@
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { JobOptions } from "../protocol/job-options.ts";
-import type { NamedTask } from "../protocol/messages.ts";
+import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /** The parts of a call that many calls share. */
@@ -16,7 +15,7 @@ const ARGS = 2;
 const RESULT = 8;
 const ROW_WORDS = 14;
 
-const FIRST_ROWS = 1024;
+const INITIAL_ROWS = 1024;
 
 /** The target index of a row whose call has been taken out. */
 const EMPTY = -1;
@@ -34,7 +33,7 @@ export interface OwnedCall {
 export class PackedCalls {
   readonly #store: Store;
   readonly #targets: Target[] = [];
-  #rows = new Int32Array(FIRST_ROWS * ROW_WORDS);
+  #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
   readonly #free: number[] = [];
   /** The first row that has never been used. */
   #end = 0;
@@ -157,7 +156,7 @@ export class PackedCalls {
     this.#found = 0;
     this.#free.length = 0;
     this.#targets.length = 0;
-    if (this.#rows.length > FIRST_ROWS * ROW_WORDS) this.#rows = new Int32Array(FIRST_ROWS * ROW_WORDS);
+    if (this.#rows.length > INITIAL_ROWS * ROW_WORDS) this.#rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
   }
 }
 

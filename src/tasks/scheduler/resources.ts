@@ -3,7 +3,7 @@ import type { TaskCall } from "../protocol/task-call.ts";
 import type { Job } from "./job.ts";
 
 /** Relative tolerance for rounding errors, which accumulate as fractional amounts are acquired and released. */
-const ROUNDING = 1e-9;
+const TOLERANCE = 1e-9;
 
 /** Tracks which jobs hold a host's named resources, and which job is next in line for idle workers. */
 export class Resources {
@@ -43,7 +43,7 @@ export class Resources {
   take(job: Job, idle: number): boolean {
     const { cpus = 1, resources = {} } = job.call.options;
     const needs = Object.entries(resources);
-    if (needs.some(([name, amount]) => amount - this.#free[name]! > this.#totals[name]! * ROUNDING)) return false;
+    if (needs.some(([name, amount]) => amount - this.#free[name]! > this.#totals[name]! * TOLERANCE)) return false;
     if (idle < Math.max(1, cpus)) {
       if (!this.idleWorkersAreClaimed) this.#waiting = job;
       return false;
@@ -55,7 +55,7 @@ export class Resources {
   }
 
   /** Releases a job's resources. Returns false if it held none. */
-  give(job: Job): boolean {
+  release(job: Job): boolean {
     if (!this.#taken.delete(job)) return false;
     for (const [name, amount] of Object.entries(job.call.options.resources ?? {})) this.#free[name]! += amount;
     return true;

@@ -4,15 +4,15 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { WorkerSettings } from "../process/child.ts";
+import { freeArguments, pendingRefs } from "../protocol/arguments.ts";
 import { Failure } from "../protocol/failure.ts";
 import { type FromClient, type FromWorker, LONG_MS, REPORT_WORDS, type WorkerReports } from "../protocol/messages.ts";
-import { freeParameters, futureRefs } from "../protocol/parameters.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { TIMEOUT_GRACE_MS } from "../timeouts.ts";
 import type { Job } from "./job.ts";
-import { cancelled, cancelledJob, type End } from "./job-end.ts";
+import { cancelled, cancelledJob, type JobFailure } from "./job.ts";
 import { JobQueue } from "./job-queue.ts";
 import { Resources } from "./resources.ts";
 import type { TaskHistory } from "./task-history.ts";
@@ -20,10 +20,10 @@ import type { WorkerProcess } from "./worker-process.ts";
 import { type WorkerLimits, WorkerSet } from "./worker-set.ts";
 
 /** Worker crashes tolerated before a task has started. Beyond that, reading its arguments may be the cause. */
-const MOST_DEATHS = 10;
+const MAX_DEATHS = 10;
 
 /** How many times per `timeoutMs` the scheduler checks whether a task has started. */
-const LOOKS = 20;
+const START_CHECKS = 20;
 
 export interface SchedulerEvents {
   /** Called when a task running in a worker sends a request. */
@@ -48,10 +48,10 @@ export class Scheduler {
   /** Jobs held out of the queue until their arguments are ready. */
   readonly #held = new Map<Job, { readonly controller: AbortController; readonly since: number }>();
   #ownCount = 0;
-  #numbers = 0;
+  #lastNumber = 0;
   #isClosed = false;
-  #assigns = false;
-  #watching: Timeout | undefined;
+  #isAssignScheduled = false;
+  #slowTaskTimer: Timeout | undefined;
 
   constructor(
     store: Store,
@@ -157,7 +157,7 @@ export class Scheduler {
   // need, and a worker waiting for remote objects would look idle and attract jobs that idle nodes could run.
   #enqueue(job: Job): void {
     const { needs, options } = job.call;
-    const open = needs && (options.resources || this.#isNode) ? futureRefs(this.#store, needs) : undefined;
+    const open = needs && (options.resources || this.#isNode) ? pendingRefs(this.#store, needs) : undefined;
     if (open === undefined || open.length === 0) this.#queue.add(job);
     else void this.#enqueueAfter(job, open);
   }
@@ -219,10 +219,10 @@ export class Scheduler {
   }
 
   /** Takes back a job that may have started on another node. Returns true if the caller should place it again. */
-  takeBackAway(job: Job, failure: End): boolean {
+  takeBackAway(job: Job, failure: JobFailure): boolean {
     job.cancelAway = undefined;
     if (job.state !== "away") return false;
-    const again = !job.isCancelled && this.#outlivesDeath(job);
+    const again = !job.isCancelled && this.#canRetryAfterCrash(job);
     if (again) job.retries--;
     else this.#end(job, job.isCancelled ? cancelledJob(job) : failure);
     return again;
@@ -231,7 +231,7 @@ export class Scheduler {
   #jobFor(call: TaskCall, owner: number, parent: number | undefined): Job {
     const parentJob = this.#jobs.get(parent ?? 0);
     const job: Job = {
-      number: ++this.#numbers,
+      number: ++this.#lastNumber,
       call,
       owner: parentJob?.owner ?? owner,
       parent,
@@ -244,7 +244,7 @@ export class Scheduler {
       timer: undefined,
       cancelAway: undefined,
       isCancelled: false,
-      isLate: false,
+      hasTimedOut: false,
       hasFailed: false,
     };
     this.#jobs.set(job.number, job);
@@ -294,7 +294,7 @@ export class Scheduler {
   /** Cancels all jobs and stops the workers. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#watching?.cancel();
+    this.#slowTaskTimer?.cancel();
     this.#endAll(({ call }) => cancelled(`the pool of task "${call.task}" was closed`));
     await this.#workers.close();
   }
@@ -355,10 +355,10 @@ export class Scheduler {
 
   // Deferred to a microtask, so calls from the same turn are batched into one message.
   #assignSoon(): void {
-    if (this.#assigns) return;
-    this.#assigns = true;
+    if (this.#isAssignScheduled) return;
+    this.#isAssignScheduled = true;
     queueMicrotask(() => {
-      this.#assigns = false;
+      this.#isAssignScheduled = false;
       this.#assign();
     });
   }
@@ -369,7 +369,7 @@ export class Scheduler {
     this.#queue.offerSpecial(job => this.#startSpecial(job));
     if (this.#queue.plainCount === 0) return;
     for (const worker of this.workers) {
-      while (worker.takesConsumers) {
+      while (worker.acceptsConsumers) {
         const job = this.#queue.takeConsumer();
         if (job === undefined) break;
         this.#run(worker, [job]);
@@ -406,16 +406,16 @@ export class Scheduler {
 
   #run(worker: WorkerProcess, jobs: readonly Job[]): void {
     worker.run(jobs);
-    for (const job of jobs) this.#limitTime(job);
-    if (worker.jobs.size > 1) this.#watchLong();
+    for (const job of jobs) this.#armTimeout(job);
+    if (worker.jobs.size > 1) this.#watchSlowTasks();
   }
 
   // Workers are sent short tasks in advance. If one task turns out slow, reassign those queued after it.
-  #watchLong(): void {
-    this.#watching ??= startTimeout(() => {
-      this.#watching = undefined;
+  #watchSlowTasks(): void {
+    this.#slowTaskTimer ??= startTimeout(() => {
+      this.#slowTaskTimer = undefined;
       for (const worker of this.workers) if (worker.silentMs >= LONG_MS) this.#takeBackWaiting(worker);
-      if ([...this.workers].some(({ jobs }) => jobs.size > 1)) this.#watchLong();
+      if ([...this.workers].some(({ jobs }) => jobs.size > 1)) this.#watchSlowTasks();
     }, LONG_MS);
   }
 
@@ -435,25 +435,25 @@ export class Scheduler {
   #release(job: Job): void {
     job.timer?.cancel();
     job.worker = undefined;
-    if (!this.#resources.give(job)) return;
+    if (!this.#resources.release(job)) return;
     for (const worker of this.workers) if (worker.reservedFor === job) worker.reservedFor = undefined;
   }
 
   // The timeout counts from the task's start, which can be later than its assignment to a worker.
-  #limitTime(job: Job): void {
+  #armTimeout(job: Job): void {
     const { timeoutMs } = job.call.options;
     if (timeoutMs === undefined) return;
-    const look = () => {
-      const hasBegun = job.worker?.isBusyWith(job) === true;
-      job.timer = hasBegun
+    const check = () => {
+      const hasStarted = job.worker?.isBusyWith(job) === true;
+      job.timer = hasStarted
         ? startUserTimeout(() => this.#timedOut(job), timeoutMs)
-        : startUserTimeout(look, timeoutMs / LOOKS);
+        : startUserTimeout(check, timeoutMs / START_CHECKS);
     };
-    look();
+    check();
   }
 
   #timedOut(job: Job): void {
-    job.isLate = true;
+    job.hasTimedOut = true;
     this.#cancelSoon(job);
   }
 
@@ -480,7 +480,7 @@ export class Scheduler {
       retry: ({ retry }, worker) => {
         const job = worker.finished(retry);
         if (job?.state === "cancelled") this.#finish(job);
-        else if (job !== undefined) this.#again(job);
+        else if (job !== undefined) this.#retry(job);
       },
       called: ignore,
     },
@@ -501,13 +501,13 @@ export class Scheduler {
     // The host, not the worker, stores the failure of a cancelled task.
     if (!wasCancelled || this.#isDone(job)) return;
     this.#fail(job, { ...cancelledJob(job), pid });
-    this.#cancelChildren(job, job.isLate);
+    this.#cancelChildren(job, job.hasTimedOut);
   }
 
   #remove(job: Job): void {
     job.state = "done";
     this.#byResult.set(job.call.results[0]!, null);
-    if (!job.call.isGuest) freeParameters(this.#store, job.call.args);
+    if (!job.call.isGuest) freeArguments(this.#store, job.call.args);
     if (this.#jobs.delete(job.number) && job.parent === undefined) this.#ownCount--;
     this.#jobs.get(job.parent ?? 0)?.children?.delete(job);
     this.#events.onEnd(job);
@@ -516,14 +516,14 @@ export class Scheduler {
     this.#awaited.delete(job);
   }
 
-  #again(job: Job): void {
+  #retry(job: Job): void {
     this.#release(job);
     job.retries--;
     job.state = "queued";
     this.#queue.addFirst(job);
   }
 
-  #end(job: Job, failure: End): void {
+  #end(job: Job, failure: JobFailure): void {
     job.hasFailed = true;
     this.#release(job);
     this.#remove(job);
@@ -531,7 +531,7 @@ export class Scheduler {
     this.#fail(job, failure);
   }
 
-  #endAll(failureOf: (job: Job) => End): void {
+  #endAll(failureOf: (job: Job) => JobFailure): void {
     this.#queue.unpackAll();
     for (const job of [...this.#jobs.values()]) {
       if (job.state === "queued") this.#dequeue(job);
@@ -539,7 +539,7 @@ export class Scheduler {
     }
   }
 
-  #endQueued(failure: End): void {
+  #endQueued(failure: JobFailure): void {
     this.#queue.unpackAll();
     for (const job of [...this.#jobs.values()]) {
       if (job.state !== "queued") continue;
@@ -548,7 +548,7 @@ export class Scheduler {
     }
   }
 
-  #fail({ call: { task, results } }: Job, failure: End): void {
+  #fail({ call: { task, results } }: Job, failure: JobFailure): void {
     rejectResults(this.#store, results, new Failure({ ...failure, task }));
   }
 
@@ -559,20 +559,20 @@ export class Scheduler {
   #replace(worker: WorkerProcess): void {
     if (this.#isClosed) return;
     const { importing } = worker;
-    if (importing !== undefined) this.#endImport(importing, worker);
+    if (importing !== undefined) this.#failModuleJobs(importing, worker);
     // Requeue in reverse, so the jobs end up at the front in their original order.
-    for (const job of [...worker.jobs.values()].reverse()) this.#takeBack(job, worker);
+    for (const job of [...worker.jobs.values()].reverse()) this.#recover(job, worker);
     if (this.#workers.replace(worker)) {
       this.#assignSoon();
     } else {
-      const message = `no worker of the pool starts: ${worker.lastWords}`;
+      const message = `the pool's workers fail to start: ${worker.exitSummary}`;
       this.#endAll(() => ({ kind: "died", message, pid: worker.pid }));
     }
   }
 
   // Fail all jobs of a module that crashes on import, or it would kill one worker after another.
-  #endImport(module: string, worker: WorkerProcess): void {
-    const message = `process ${worker.pid} died while it imported ${module}: ${worker.lastWords}`;
+  #failModuleJobs(module: string, worker: WorkerProcess): void {
+    const message = `process ${worker.pid} died while importing ${module}: ${worker.exitSummary}`;
     this.#queue.unpackAll();
     for (const job of [...this.#jobs.values()]) {
       if (job.call.module !== module || job.state === "away" || (job.worker !== undefined && job.worker !== worker))
@@ -585,25 +585,25 @@ export class Scheduler {
 
   // Whether a started job can be retried. Its arguments must be stored (a worker may free them: see `UsedArguments`) or
   // still pending from another node.
-  #outlivesDeath({ call: { args, options }, retries }: Job): boolean {
+  #canRetryAfterCrash({ call: { args, options }, retries }: Job): boolean {
     const hasArgs = () => this.#store.contains(args) || this.#store.internals.node.isPromised(wordsOf(args));
     return options.idempotent && retries > 0 && hasArgs();
   }
 
   // Finishes, retries or fails a job whose worker has exited.
-  #takeBack(job: Job, worker: WorkerProcess): void {
+  #recover(job: Job, worker: WorkerProcess): void {
     if (this.#isDone(job)) {
       this.#finish(job);
     } else if (job.state === "cancelled") {
       this.#end(job, { ...cancelledJob(job), pid: worker.pid });
       this.#cancelChildren(job, true);
-    } else if (!worker.hasBegun(job) && job.deaths++ < MOST_DEATHS) {
+    } else if (!worker.hasStarted(job) && job.deaths++ < MAX_DEATHS) {
       job.retries++;
-      this.#again(job);
-    } else if (this.#outlivesDeath(job)) {
-      this.#again(job);
+      this.#retry(job);
+    } else if (this.#canRetryAfterCrash(job)) {
+      this.#retry(job);
     } else {
-      const message = `process ${worker.pid} died while it ran task "${job.call.task}": ${worker.lastWords}`;
+      const message = `process ${worker.pid} died while it ran task "${job.call.task}": ${worker.exitSummary}`;
       this.#end(job, { kind: "died", message, pid: worker.pid });
     }
   }

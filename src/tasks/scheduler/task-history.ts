@@ -1,7 +1,7 @@
 import type { PackedReports } from "../protocol/messages.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
 
-const MOST = 10_000;
+const MAX_TASKS = 10_000;
 
 /** Counts finished tasks and keeps the most recent ones in a ring buffer. */
 export class TaskHistory {
@@ -31,7 +31,7 @@ export class TaskHistory {
     if (hasFailed) this.#failedCount++;
     const finished = { task, pid, start: reports[at + 1]!, duration: reports[at + 2]!, hasFailed };
     this.#last[this.#next] = finished;
-    this.#next = (this.#next + 1) % MOST;
+    this.#next = (this.#next + 1) % MAX_TASKS;
     return finished;
   }
 

@@ -12,7 +12,7 @@ export interface WorkerEvents {
 }
 
 /** Maximum number of space-freeing tasks sent to a worker while one of its results waits for space. */
-const MOST_CONSUMERS = 4;
+const MAX_CONSUMERS = 4;
 
 /** The host's handle to a worker process. */
 export class WorkerProcess {
@@ -48,8 +48,8 @@ export class WorkerProcess {
   /** The numbers of the task definitions already sent to the worker. */
   readonly #known = new Map<string, number>();
 
-  constructor(settings: WorkerSettings, mostTasks: number, { onMessage, onExit }: WorkerEvents) {
-    this.tasksLeft = mostTasks;
+  constructor(settings: WorkerSettings, maxTasks: number, { onMessage, onExit }: WorkerEvents) {
+    this.tasksLeft = maxTasks;
     this.#state = new WorkerState(settings.open.directory);
     this.#child = new Child(
       settings,
@@ -64,8 +64,8 @@ export class WorkerProcess {
     return this.#child.pid;
   }
 
-  get lastWords(): string {
-    return this.#child.lastWords;
+  get exitSummary(): string {
+    return this.#child.exitSummary;
   }
 
   get #isAvailable(): boolean {
@@ -93,9 +93,9 @@ export class WorkerProcess {
   }
 
   /** Whether the worker is waiting for store space and can accept another task that may free some. */
-  get takesConsumers(): boolean {
+  get acceptsConsumers(): boolean {
     if (!this.isFull || !this.#isAvailable || !this.canRun(undefined)) return false;
-    return [...this.jobs.values()].filter(({ call }) => call.consumes).length < MOST_CONSUMERS;
+    return [...this.jobs.values()].filter(({ call }) => call.consumes).length < MAX_CONSUMERS;
   }
 
   /** Whether the worker is busy with tasks that each take less time than a message. */
@@ -133,8 +133,8 @@ export class WorkerProcess {
       const [result] = results as [Job["call"]["args"]];
       run.push(number, this.#numberOf(call, tasks), args.slot, args.a, args.b, args.c, args.d);
       run.push(result.slot, result.a, result.b, result.c, result.d);
-      const again = retries === 0 ? 0 : RunFlag.RETRY | (call.options.idempotent ? RunFlag.OUTLIVES : 0);
-      run.push(again | (isLight ? RunFlag.LIGHT : 0) | (call.consumes ? RunFlag.CONSUMES : 0), job.claim);
+      const retryFlags = retries === 0 ? 0 : RunFlag.RETRY | (call.options.idempotent ? RunFlag.OUTLIVES : 0);
+      run.push(retryFlags | (isLight ? RunFlag.LIGHT : 0) | (call.consumes ? RunFlag.CONSUMES : 0), job.claim);
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
     }
     this.#child.send({ run, tasks, ...(more.length > 0 && { more }) });
@@ -164,13 +164,13 @@ export class WorkerProcess {
   }
 
   /** False while the job is queued or waiting for its arguments. */
-  hasBegun({ claim }: Job): boolean {
-    return this.#state.hasBegun(claim);
+  hasStarted({ claim }: Job): boolean {
+    return this.#state.hasStarted(claim);
   }
 
   /** Whether the worker is running the job or importing its module. */
   isBusyWith(job: Job): boolean {
-    return this.hasBegun(job) || this.importing === job.call.module;
+    return this.hasStarted(job) || this.importing === job.call.module;
   }
 
   /** The module that the worker is currently importing. */

@@ -6,10 +6,10 @@ import { WORKER_START_RETRY_MS } from "../timeouts.ts";
 import { type WorkerEvents, WorkerProcess } from "./worker-process.ts";
 
 /** Consecutive failed starts, per configured worker, after which no more workers are started. */
-const MOST_FALSE_STARTS = 3;
+const MAX_FAILED_STARTS = 3;
 
 /** Maximum number of extra workers started to stand in for blocked ones. */
-const MOST_BLOCKED = 128;
+const MAX_EXTRA_WORKERS = 128;
 
 /** Limits at which a worker is replaced, to contain memory leaks. */
 export interface WorkerLimits {
@@ -31,7 +31,7 @@ export class WorkerSet {
   readonly #limits: WorkerLimits;
   readonly #events: WorkerSetEvents;
   readonly #workers = new Set<WorkerProcess>();
-  #falseStarts = 0;
+  #failedStarts = 0;
   #isResting = false;
   #isClosed = false;
   #versionError: VersionError | undefined;
@@ -52,7 +52,7 @@ export class WorkerSet {
   }
 
   startAll(): void {
-    this.#falseStarts = 0;
+    this.#failedStarts = 0;
     for (let i = 0; i < this.#settings.open.workers; i++) {
       this.#start();
       if (this.#versionError !== undefined) return;
@@ -81,7 +81,7 @@ export class WorkerSet {
 
   isReady(worker: WorkerProcess): void {
     worker.isReady = true;
-    this.#falseStarts = 0;
+    this.#failedStarts = 0;
   }
 
   /** Replaces a worker that has exited. Returns false after giving up because workers keep dying during startup. */
@@ -91,7 +91,7 @@ export class WorkerSet {
       startTimeout(() => this.#isClosed || this.#startMissing(), WORKER_START_RETRY_MS).unref();
       return true;
     }
-    if (!isReady && ++this.#falseStarts >= MOST_FALSE_STARTS * this.#settings.open.workers) return false;
+    if (!isReady && ++this.#failedStarts >= MAX_FAILED_STARTS * this.#settings.open.workers) return false;
     this.#startMissing();
     return true;
   }
@@ -143,7 +143,7 @@ export class WorkerSet {
   #startMissing(): void {
     if (this.#isResting && !this.#events.hasJobs()) return;
     const { workers } = this.#settings.open;
-    if (this.#working.length < workers && this.#workers.size < workers + MOST_BLOCKED) this.#start();
+    if (this.#working.length < workers && this.#workers.size < workers + MAX_EXTRA_WORKERS) this.#start();
   }
 
   async close(): Promise<void> {

@@ -1,9 +1,9 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Store } from "../../store/store.ts";
 import { actorConflictOf, findActorType } from "../client/actor.ts";
+import { resolveArguments } from "../protocol/arguments.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
 import type { ActorMessage, CallMessage, FromWorker } from "../protocol/messages.ts";
-import { resolveParameters } from "../protocol/parameters.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
@@ -12,7 +12,7 @@ import { runCall } from "./run-call.ts";
 import { isIterator } from "./send-stream.ts";
 
 /** Maximum number of finished calls batched into one report. */
-const MOST_UNREPORTED = 256;
+const MAX_UNREPORTED = 256;
 
 /** Constructs one actor and runs its calls in order. */
 export class ActorRunner {
@@ -24,8 +24,8 @@ export class ActorRunner {
   #object: Record<string, unknown> | undefined;
   readonly #running = new Map<number, Cancellation>();
   /** When incoming messages were last read. */
-  #heardAt = 0;
-  #isListening = false;
+  #polledAt = 0;
+  #isPolling = false;
   /** Calls finished since the last report. */
   readonly #done: number[] = [];
   #timer: Timeout | undefined;
@@ -36,12 +36,12 @@ export class ActorRunner {
     this.#message = message;
     this.#send = send;
     this.#onFailure = onFailure;
-    void this.#make();
+    void this.#construct();
   }
 
   add(calls: readonly CallMessage[]): void {
     this.#queue.push(...calls);
-    this.#heardAt = now();
+    this.#polledAt = now();
     this.#next();
   }
 
@@ -61,7 +61,7 @@ export class ActorRunner {
     this.#object = undefined;
   }
 
-  async #make(): Promise<void> {
+  async #construct(): Promise<void> {
     const { module, type, file, args, made, isRestart } = this.#message;
     try {
       // bun-ignore TS100064: a compiled program has already imported its actors.
@@ -83,9 +83,9 @@ export class ActorRunner {
   }
 
   #next(): void {
-    if (this.#isListening || this.#queue.length === 0) return;
-    if (now() - this.#heardAt > ACTOR_MESSAGE_POLL_MS) {
-      void this.#listen();
+    if (this.#isPolling || this.#queue.length === 0) return;
+    if (now() - this.#polledAt > ACTOR_MESSAGE_POLL_MS) {
+      void this.#pollMessages();
       return;
     }
     while (this.#object !== undefined && this.#queue.length > 0 && this.#running.size < this.#message.concurrency)
@@ -93,22 +93,22 @@ export class ActorRunner {
   }
 
   // Yields twice, because the event loop polls for messages between two turns.
-  async #listen(): Promise<void> {
-    this.#isListening = true;
+  async #pollMessages(): Promise<void> {
+    this.#isPolling = true;
     await nextTurn();
     await nextTurn();
-    this.#isListening = false;
-    this.#heardAt = now();
+    this.#isPolling = false;
+    this.#polledAt = now();
     this.#next();
   }
 
   async #call(object: Record<string, unknown>, { job, method, args, result }: CallMessage): Promise<void> {
-    const run = (...given: never[]) => {
+    const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
-      const value = (object[method] as (...args: unknown[]) => unknown).apply(object, given);
+      const value = (object[method] as (...args: unknown[]) => unknown).apply(object, values);
       if (!isIterator(value)) return value;
-      throw new TypeError(`method "${method}" of the actor is a generator, which only a task can be: return a list`);
+      throw new TypeError(`actor method "${method}" is a generator, but only tasks can be: return an array`);
     };
     const task = `${this.#message.type}.${method}`;
     const call = {
@@ -130,7 +130,7 @@ export class ActorRunner {
 
   // Reports are batched, since each one wakes the host. The host only needs its list of calls if this process dies.
   #report(job: number): void {
-    if (this.#done.push(job) === MOST_UNREPORTED) this.#flush();
+    if (this.#done.push(job) === MAX_UNREPORTED) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);
   }
 
@@ -141,6 +141,6 @@ export class ActorRunner {
   }
 
   async #resolve(args: CallMessage["args"]): Promise<never[]> {
-    return await resolveParameters(this.#store, (await this.#store.get(refOf(args))) as unknown[]);
+    return await resolveArguments(this.#store, (await this.#store.get(refOf(args))) as unknown[]);
   }
 }

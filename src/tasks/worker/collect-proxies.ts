@@ -11,20 +11,20 @@ const COLLECTION_BACKOFF = { initial: 2, max: 60 };
  * never collects on its own, so dropped proxies would keep their actors alive.
  */
 export function collectProxies(): void {
-  let known = 0;
+  let lastCreated = 0;
   let collections = 0;
-  let left = 1;
-  const look = () => {
-    const { made, living } = proxyCounts;
-    if (made !== known) {
-      known = made;
+  let pollsLeft = 1;
+  const poll = () => {
+    const { created, live } = proxyCounts;
+    if (created !== lastCreated) {
+      lastCreated = created;
       collections = 0;
-      left = 1;
-    } else if (living > 0 && --left === 0) {
+      pollsLeft = 1;
+    } else if (live > 0 && --pollsLeft === 0) {
       // Back off, because proxies that survive a collection are probably in use.
-      left = backoffDelay(COLLECTION_BACKOFF, collections++);
+      pollsLeft = backoffDelay(COLLECTION_BACKOFF, collections++);
       Bun.gc(true);
     }
   };
-  startInterval(look, PROXY_POLL_MS).unref();
+  startInterval(poll, PROXY_POLL_MS).unref();
 }

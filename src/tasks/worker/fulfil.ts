@@ -3,31 +3,31 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
-import { freeParameters } from "../protocol/parameters.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 
 /** The argument list of a function that has returned. It can be freed to make room for the result. */
-export interface UsedParameters {
+export interface UsedArguments {
   readonly args: ObjectRef;
   /** The arguments would be needed for a retry if this process died. */
   readonly isNeeded: boolean;
 }
 
 /** The promised results of a call, with the context needed to fulfil them. */
-export interface ResultsOf {
+export interface PendingResults {
   readonly task: string;
   readonly results: readonly ObjectRef[];
   readonly cancellation: { readonly signal: AbortSignal };
-  readonly used: UsedParameters;
+  readonly used: UsedArguments;
 }
 
 let waiting = 0;
 let unstored = 0;
-let react: (isFull: boolean) => void = () => undefined;
+let onChange: (isFull: boolean) => void = () => undefined;
 
 /** Sets a listener that is called with true when results start waiting for store space, and false when none are. */
 export function watchSpace(listener: (isFull: boolean) => void): void {
-  react = listener;
+  onChange = listener;
 }
 
 /** The number of results waiting for store space. */
@@ -36,19 +36,19 @@ export function unstoredResults(): number {
 }
 
 // Reports a long wait for space, and frees the task's arguments: results that need each other's would deadlock.
-async function noticed<T>(store: Store, work: Promise<T>, used?: UsedParameters): Promise<T> {
+async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments): Promise<T> {
   let isLong = false;
   let timer = startTimeout(() => {
     isLong = true;
-    if (++waiting === 1) react(true);
+    if (++waiting === 1) onChange(true);
     if (used !== undefined)
-      timer = startTimeout(() => freeParameters(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
+      timer = startTimeout(() => freeArguments(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
   }, SPACE_WAIT_REPORT_DELAY_MS);
   try {
     return await work;
   } finally {
     timer.cancel();
-    if (isLong && --waiting === 0) react(false);
+    if (isLong && --waiting === 0) onChange(false);
   }
 }
 
@@ -57,10 +57,10 @@ export async function putWhenFits(
   store: Store,
   value: unknown,
   signal: AbortSignal,
-  used: UsedParameters,
+  used: UsedArguments,
 ): Promise<MeasuredObject | undefined> {
   try {
-    return await noticed(
+    return await watchWait(
       store,
       store.internals.writer.putMeasured(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }),
       used,
@@ -76,10 +76,10 @@ export function fulfilWhenFits(
   store: Store,
   result: ObjectRef,
   value: unknown,
-  used?: UsedParameters,
+  used?: UsedArguments,
 ): Promise<unknown> | undefined {
   const done = store.internals.writer.fulfilAsync(result, value, { timeoutMs: RESULT_SPACE_TIMEOUT_MS });
   if (typeof done === "boolean") return undefined;
   unstored++;
-  return noticed(store, done, used).finally(() => unstored--);
+  return watchWait(store, done, used).finally(() => unstored--);
 }

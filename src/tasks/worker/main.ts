@@ -6,12 +6,11 @@ import "../client/names.ts";
 import { enterPool } from "../client/current.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
 import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
-import { OwnState } from "../protocol/worker-state.ts";
+import { WorkerStateView } from "../protocol/worker-state.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { collectProxies } from "./collect-proxies.ts";
-import { forwardLines, type LineListener } from "./forward-lines.ts";
+import { forwardLines, type LineListener, prefixConsole } from "./console.ts";
 import { inherit } from "./inherit.ts";
-import { nameLines } from "./name-lines.ts";
 import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
 
@@ -59,7 +58,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
 const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
-    runner ??= new Runner(store, send, { state: new OwnState(STATE_FILE), origin: settings.origin });
+    runner ??= new Runner(store, send, { state: new WorkerStateView(STATE_FILE), origin: settings.origin });
     runner.add(message);
   },
   actor: message => {
@@ -75,7 +74,7 @@ function receive(message: ToWorker): void {
   else early.push(message);
 }
 
-nameLines((lines, isError) => forward?.(lines, isError));
+prefixConsole((lines, isError) => forward?.(lines, isError));
 collectProxies();
 
 // Exit with the host, since nothing can use this worker's results without it.

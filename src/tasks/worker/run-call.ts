@@ -5,11 +5,12 @@ import { contextOf, runInContext } from "../client/context.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
+import { awaitArguments, resolveArguments } from "../protocol/arguments.ts";
 import { failureOf } from "../protocol/failure.ts";
-import { awaitParameters, resolveParameters } from "../protocol/parameters.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { isAborted } from "./cancellation.ts";
-import { giveResults } from "./results.ts";
+import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
+import { isIterator, sendStream } from "./send-stream.ts";
 
 /** A call whose function has been looked up. */
 export interface RunnableCall {
@@ -26,9 +27,9 @@ export interface RunnableCall {
   /** Whether an error that matches `retryOn` may be retried. */
   readonly mayRetry: boolean;
   /** Whether the task is retried if this process dies. */
-  readonly outlivesDeath?: boolean;
+  readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
-  readonly mayBegin?: () => boolean;
+  readonly mayStart?: () => boolean;
 }
 
 /** On "retry" and "cancelled" the results stay pending: the host reruns the call or stores the reason. */
@@ -58,8 +59,8 @@ export async function runCall(
     let reason = error;
     try {
       if (mayRetry && !each && options.retryOn?.(error) === true) return "retry";
-    } catch (own) {
-      reason = own; // `retryOn` is user code and can throw too.
+    } catch (retryOnError) {
+      reason = retryOnError; // `retryOn` is user code and can throw too.
     }
     rejectResults(store, results, failureOf(reason, { task, pid: process.pid }));
     return "failed";
@@ -70,7 +71,7 @@ export async function runCall(
 // still references the arguments, whose space the results may be waiting for.
 async function callFunction(
   store: Store,
-  { task, job, code, each, defined, args, results, mayBegin, outlivesDeath = false }: RunnableCall,
+  { task, job, code, each, defined, args, results, mayStart, retriesOnCrash = false }: RunnableCall,
   cancellation: { readonly signal: AbortSignal },
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
@@ -78,20 +79,20 @@ async function callFunction(
   const found = code ? await functionOf(store, list.shift() as ObjectRef<Uint8Array>) : defined;
   if (code) onSent(found);
   const { run, options } = found;
-  let given = list as never[];
-  if (each) await awaitParameters(store, list, cancellation.signal);
-  else if (list.some(one => one instanceof ObjectRef)) given = await resolveParameters(store, list, cancellation);
+  let values = list as never[];
+  if (each) await awaitArguments(store, list, cancellation.signal);
+  else if (list.some(one => one instanceof ObjectRef)) values = await resolveArguments(store, list, cancellation);
   const turn = ownTurn();
   if (turn !== undefined) await turn;
-  if (isAborted(cancellation) || mayBegin?.() === false) return undefined;
+  if (isAborted(cancellation) || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
-  const resultsOf = { task, results, cancellation, used: { args, isNeeded: outlivesDeath } };
+  const resultsOf = { task, results, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // A generator's body runs inside `storeResults`, so that must run in the task's context too.
-  const deliver = (value: unknown): Delivery => ({ outcome: giveResults(store, resultsOf, value, isList) });
+  const deliver = (value: unknown): Delivery => ({ outcome: storeResults(store, resultsOf, value, isList) });
   return await runInContext(contextOf(task, job, cancellation), () =>
     each
       ? runEach(store, found, { args, list }, cancellation.signal, deliver)
-      : whenReturned(() => run(...given), deliver),
+      : whenReturned(() => run(...values), deliver),
   );
 }
 
@@ -127,4 +128,51 @@ async function runEach(
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }
   }
+}
+
+/**
+ * Stores a function's return value, capturing it before the first `await`. With `isList`, the value is an array with
+ * one element per result. Returns "failed" if a failure was stored instead.
+ */
+async function storeResults(
+  store: Store,
+  { task, results, cancellation, used }: PendingResults,
+  value: unknown,
+  isList: boolean,
+): Promise<"done" | "failed" | "cancelled"> {
+  try {
+    if (isIterator(value)) {
+      if (!(await sendStream(store, { task, results, cancellation, used }, value))) return "cancelled";
+    } else {
+      await fulfilAll(store, results, isList ? listOf(value, results.length) : [value], used);
+    }
+    return "done";
+  } catch (error) {
+    rejectResults(store, results, failureOf(error, { task, pid: process.pid }));
+    return "failed";
+  }
+}
+
+// In reverse order, because the first result signals that the task is done.
+async function fulfilAll(
+  store: Store,
+  results: readonly ObjectRef[],
+  values: readonly unknown[],
+  used: UsedArguments,
+): Promise<void> {
+  for (let rest = [...values]; rest.length > 0; ) {
+    const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
+    if (waiting === undefined) continue;
+    try {
+      rest = rest.map(value => store.internals.codec.snapshot(value));
+    } finally {
+      await waiting;
+    }
+  }
+}
+
+function listOf(value: unknown, length: number): readonly unknown[] {
+  if (Array.isArray(value) && value.length === length) return value;
+  const found = Array.isArray(value) ? `an array of ${value.length}` : typeof value;
+  throw new TypeError(`the task must return an array of ${length} values, but returned ${found}`);
 }

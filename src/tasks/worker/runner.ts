@@ -15,23 +15,23 @@ import {
 } from "../protocol/messages.ts";
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
-import type { OwnState } from "../protocol/worker-state.ts";
+import type { WorkerStateView } from "../protocol/worker-state.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
 import { unstoredResults, watchSpace } from "./fulfil.ts";
 import { type CallOutcome, runCall } from "./run-call.ts";
 
 /** Maximum number of results that may wait for space while new tasks start. Each holds memory and can time out. */
-const MOST_UNSTORED = 8;
+const MAX_UNSTORED = 8;
 
-const DEFINES_NOT = "does not define it. Define tasks at the top of their module";
+const NOT_DEFINED = "does not define it. Define tasks at the top of their module";
 
 interface QueuedCall extends NamedTask {
   readonly job: number;
   readonly args: ObjectRef;
   readonly results: readonly ObjectRef[];
   readonly mayRetry: boolean;
-  readonly outlivesDeath: boolean;
+  readonly retriesOnCrash: boolean;
   readonly isLight: boolean;
   readonly consumes: boolean;
   /** The index of the task's definition in `Runner.#tasks`. */
@@ -41,7 +41,7 @@ interface QueuedCall extends NamedTask {
 }
 
 export interface RunnerSettings {
-  readonly state: OwnState;
+  readonly state: WorkerStateView;
   /** See `OpenMessage`. */
   readonly origin: number;
 }
@@ -50,7 +50,7 @@ export interface RunnerSettings {
 export class Runner {
   readonly #store: Store;
   readonly #send: (message: FromWorker) => void;
-  readonly #state: OwnState;
+  readonly #state: WorkerStateView;
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #queue: QueuedCall[] = [];
@@ -60,17 +60,17 @@ export class Runner {
   /** The task definitions received from the host, indexed by task number. */
   readonly #tasks: NamedTask[] = [];
   /** Import errors of modules that defined their tasks before failing, as test files do. */
-  readonly #broken = new Map<string, string>();
+  readonly #importErrors = new Map<string, string>();
   #done: number[] = [];
   /** When the first task in `#done` started. */
   #unreportedSince = 0;
-  #reporting: Timeout | undefined;
+  #reportTimer: Timeout | undefined;
   /** How many tasks the host may send in advance. */
   #ahead = 1;
   /** The time of the last report, or when the worker last became busy. */
   #since = 0;
   #rss = 0;
-  #measured = Number.NEGATIVE_INFINITY;
+  #rssSampledAt = Number.NEGATIVE_INFINITY;
   #blocked = 0;
   #isFull = false;
   #timer: Timeout | undefined;
@@ -104,7 +104,7 @@ export class Runner {
         args: words(2),
         results: [words(7), ...(others.get(job) ?? []).map(refOf)],
         mayRetry: (flags & RunFlag.RETRY) !== 0,
-        outlivesDeath: (flags & RunFlag.OUTLIVES) !== 0,
+        retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         claim: run[at + 13]!,
@@ -150,11 +150,12 @@ export class Runner {
     if (found instanceof Failure) {
       rejectResults(this.#store, results, found);
     } else {
-      const why = this.#broken.get(call.module);
-      const run = found === undefined ? () => undefined : why === undefined ? found.run : explained(found.run, why);
+      const why = this.#importErrors.get(call.module);
+      const run =
+        found === undefined ? () => undefined : why === undefined ? found.run : withImportError(found.run, why);
       const defined = { run, options: found?.options ?? {} };
-      const mayBegin = () => this.#state.begin(claim);
-      outcome = await runCall(this.#store, { ...call, code, defined, mayBegin }, cancellation);
+      const mayStart = () => this.#state.begin(claim);
+      outcome = await runCall(this.#store, { ...call, code, defined, mayStart }, cancellation);
     }
     if (call.isLight) this.#light--;
     if (outcome === "retry") {
@@ -176,22 +177,22 @@ export class Runner {
     // Batch reports of short tasks, as a message costs more than they do, but flush before the queue runs dry.
     const count = this.#done.length / REPORT_WORDS;
     if (2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
-    else this.#reporting ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
+    else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
     this.#next();
   }
 
   /** Reports the finished tasks to the host. */
   flush(): void {
-    this.#reporting?.cancel();
-    this.#reporting = undefined;
+    this.#reportTimer?.cancel();
+    this.#reportTimer = undefined;
     if (this.#done.length === 0) return;
     const done = this.#done;
     this.#done = [];
     const time = now();
     this.#ahead = aheadAfter(this.#ahead, done, time - this.#since);
-    if (time - this.#measured > MEMORY_SAMPLE_INTERVAL_MS) {
+    if (time - this.#rssSampledAt > MEMORY_SAMPLE_INTERVAL_MS) {
       this.#rss = process.memoryUsage.rss();
-      this.#measured = time;
+      this.#rssSampledAt = time;
     }
     this.#send({ done, ms: time - this.#since, rss: this.#rss });
     this.#since = time;
@@ -203,7 +204,7 @@ export class Runner {
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       const unstored = unstoredResults();
-      const waits = this.#store.internals.waits.size - unstored + Math.min(unstored, MOST_UNSTORED);
+      const waits = this.#store.internals.waits.size - unstored + Math.min(unstored, MAX_UNSTORED);
       const blocked = Math.min(this.#running.size - this.#light, waits);
       if (blocked !== this.#blocked) {
         this.#blocked = blocked;
@@ -215,7 +216,7 @@ export class Runner {
 
   // Imports a call's module and looks up its task.
   async #import({ module, task, number, file = module }: QueuedCall): Promise<Task | Failure> {
-    let why = DEFINES_NOT;
+    let why = NOT_DEFINED;
     this.#state.importing = number;
     try {
       await import(file);
@@ -224,16 +225,16 @@ export class Runner {
     }
     this.#state.importing = undefined;
     const { pid } = process;
-    const reason = (why === DEFINES_NOT && taskConflictOf(module, task)) || why;
+    const reason = (why === NOT_DEFINED && taskConflictOf(module, task)) || why;
     const message = `task "${task}" is unknown in process ${pid}: the module ${module} ${reason}`;
     const found = findTask(module, task);
-    if (found !== undefined && why !== DEFINES_NOT) this.#broken.set(module, why);
+    if (found !== undefined && why !== NOT_DEFINED) this.#importErrors.set(module, why);
     return found ?? new Failure({ kind: "unknown", message, task, pid });
   }
 }
 
 /** Wraps a task whose module failed midway through import, adding that cause to any ReferenceError it throws. */
-function explained(run: (...args: never[]) => unknown, why: string): (...args: never[]) => unknown {
+function withImportError(run: (...args: never[]) => unknown, why: string): (...args: never[]) => unknown {
   const explain = (error: unknown) => {
     if (error instanceof ReferenceError)
       error.message = `${error.message.replace(/\.$/, "")}, because the module ${why}`;

@@ -2,17 +2,17 @@ import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
-import { MOST_IN_GROUP, type StreamCell } from "../client/stream.ts";
+import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
 import { failureOf } from "../protocol/failure.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
-import { fulfilWhenFits, putWhenFits, type ResultsOf } from "./fulfil.ts";
+import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
 /** The fraction of the store that one group of values may use. Without it, pipeline stages could deadlock on space. */
 const GROUP_SHARE = 1 / 32;
 
 /** The smallest possible store capacity. */
-const LEAST_CAPACITY = 2 ** 20;
+const MIN_CAPACITY = 2 ** 20;
 
 type AnyIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
@@ -28,37 +28,37 @@ export function isIterator(value: unknown): value is AnyIterator {
  */
 export async function sendStream(
   store: Store,
-  { task, results, cancellation, used }: ResultsOf,
+  { task, results, cancellation, used }: PendingResults,
   values: AnyIterator,
 ): Promise<boolean> {
   const [end, first] = results as [ObjectRef, ObjectRef | undefined];
   if (first === undefined)
-    throw new TypeError("it returned a generator, but is no generator function: write `function*`");
+    throw new TypeError("the task returned a generator, but is not a generator function: write `function*`");
   let cell = first;
   let count = 0;
-  let mostBytes: number | undefined;
+  let maxBytes: number | undefined;
   // Reading the capacity takes the store's lock, so skip it for small values.
   const isLarge = (bytes: number) => {
-    if (bytes <= LEAST_CAPACITY * GROUP_SHARE) return false;
-    mostBytes ??= store.stats().capacity * GROUP_SHARE;
-    return bytes > mostBytes;
+    if (bytes <= MIN_CAPACITY * GROUP_SHARE) return false;
+    maxBytes ??= store.stats().capacity * GROUP_SHARE;
+    return bytes > maxBytes;
   };
   /** The values since the last gate. */
-  let group = { count: MOST_IN_GROUP, bytes: 0 };
+  let group = { count: MAX_GROUP_LENGTH, bytes: 0 };
   let isDone: boolean | undefined;
   const resume = () => values.next();
   try {
     for (let gate: ObjectRef | undefined; !cancellation.signal.aborted; ) {
       const turn = ownTurn();
       if (turn !== undefined) await turn;
-      const made = await whenReturned(resume, ({ done, value }) => {
+      const stored = await whenReturned(resume, ({ done, value }) => {
         isDone = done === true;
         return isDone ? undefined : putWhenFits(store, value, cancellation.signal, used);
       });
-      if (made === undefined) break;
-      const { ref: item, bytes } = made;
+      if (stored === undefined) break;
+      const { ref: item, bytes } = stored;
       const next = store.internals.refs.promise();
-      const isGate = group.count === MOST_IN_GROUP || isLarge(group.bytes + bytes);
+      const isGate = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
       const last = isGate ? gate : undefined;
       if (isGate) gate = store.internals.refs.promise();
       group = isGate ? { count: 1, bytes } : { count: group.count + 1, bytes: group.bytes + bytes };
@@ -66,7 +66,7 @@ export async function sendStream(
       await fulfilWhenFits(store, cell, { item, next, gate: isGate ? gate : undefined } satisfies StreamCell);
       cell = next;
       // Wait for the reader to open the previous gate, so at most two groups are unread.
-      if (last !== undefined && !(await isOpened(store, last, cancellation.signal))) break;
+      if (last !== undefined && !(await waitAtGate(store, last, cancellation.signal))) break;
     }
     if (!isDone) await values.return?.();
   } catch (error) {
@@ -86,7 +86,7 @@ export async function sendStream(
 }
 
 /** Waits at a gate. Returns false if the reader has stopped or the task was cancelled. */
-async function isOpened(store: Store, gate: ObjectRef, signal: AbortSignal): Promise<boolean> {
+async function waitAtGate(store: Store, gate: ObjectRef, signal: AbortSignal): Promise<boolean> {
   try {
     return (await store.get(gate, { signal })) === true;
   } catch (error) {
