@@ -4,24 +4,24 @@ import { BlobSource, bytesOfBlob } from "./types/blob.ts";
 
 interface Outcome {
   readonly bytes: Uint8Array<ArrayBuffer> | null;
-  /** Why there are none. */
+  /** The read error, if `bytes` is null. */
   readonly error?: unknown;
 }
 
-/** How a value with Blobs is preserved while they are read. */
+/** Options for the clone that preserves a value while its Blobs are read. */
 export interface BlobOptions extends CloneOptions {
-  /** Large buffers stay views of the value's memory. Otherwise they are copied. */
+  /** If true, the clone shares large buffers with the value instead of copying them. */
   readonly keepsBuffers: boolean;
 }
 
 /**
- * The bytes of the Blobs in one value. Reading them is asynchronous, and the program may change the value meanwhile. So the value is cloned
- * first, with a placeholder for the bytes of each Blob, and the clone is encoded after the reads.
+ * Reads the Blobs in one value. The caller may mutate the value during the asynchronous reads, so it is cloned first,
+ * with a placeholder for each Blob's bytes, and the clone is encoded afterwards.
  */
 export class Blobs extends BlobSource {
   /** The Blobs of the value. A placeholder is an index into this list. */
   private originals: Blob[] = [];
-  /** The original of each Blob in the clone. */
+  /** Maps each Blob in the clone to its original. */
   private readonly links = new Map<Blob, Blob>();
   private readonly outcomes = new Map<Blob, Outcome>();
 
@@ -37,12 +37,12 @@ export class Blobs extends BlobSource {
     this.links.set(clone, this.originals[new DataView(placeholder.buffer, placeholder.byteOffset).getUint32(0, true)]!);
   }
 
-  /** Whether the last encoding has placeholders, so that it must be discarded. */
+  /** Whether the last encoded message contains placeholders and must be discarded. */
   get incomplete(): boolean {
     return this.originals.length > 0;
   }
 
-  /** Encodes a value. Only one with Blobs needs a promise. `bounded` may limit the wait for their bytes. */
+  /** Encodes a value, synchronously unless it contains Blobs. `bounded` can add a timeout to the reads. */
   run<T>(
     value: unknown,
     encode: (value: unknown) => T,

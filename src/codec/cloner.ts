@@ -11,13 +11,13 @@ const MIN_BUFFER_BYTES = 4096;
 
 /** The options of the encoder that will encode the clones. */
 export interface CloneOptions extends Pick<EncoderOptions, "code" | "errorStacks" | "plainErrors" | "bufferThreshold"> {
-  /** SharedArrayBuffers stay shared. Otherwise views of them are copied. */
+  /** If true, the clone shares SharedArrayBuffers with the original instead of copying them. */
   readonly keepsShared?: boolean;
 }
 
 /**
- * Preserves values that are encoded later. A clone encodes like the original did at the time of cloning, and has no other use: instances
- * of classes become OpaqueValues, so that none of the program's code runs to rebuild them.
+ * Snapshots values that will be encoded later. A clone is only good for encoding: class instances become OpaqueValues,
+ * so that no application code runs to rebuild them.
  */
 export class Cloner {
   readonly #encoder: Encoder;
@@ -32,7 +32,7 @@ export class Cloner {
   }
 
   /**
-   * `copy` gets each large buffer, and returns the one for the clone. With `blobs` the value may contain Blobs.
+   * `copy` maps each large buffer to the one the clone should use. Blobs are accepted only if `blobs` is set.
    *
    * @throws EncodeError
    */
@@ -48,7 +48,7 @@ export class Cloner {
   }
 }
 
-/** Decodes a message of this thread into a clone. */
+/** Decodes a message that this thread encoded, leaving class instances opaque. */
 export class CloneDecoder extends Decoder {
   blobs: BlobSource | null = null;
 

@@ -19,7 +19,7 @@ export interface MessageState {
   readonly needsSecondPass: boolean;
 }
 
-/** The encoder as a type sees it. */
+/** The encoder interface available to extension types. */
 export interface EncodeContext extends BackReferenceWriter, Allowed {
   readonly acceptReferences: boolean;
   readonly errorStacks: boolean;
@@ -44,7 +44,7 @@ export interface ValueEncoder extends EncodeContext {
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number;
 }
 
-/** The decoder as a type sees it. */
+/** The decoder interface available to extension types. */
 export interface DecodeContext extends BackReferenceReader {
   /** Whether source text in the message may be evaluated. */
   readonly code: boolean;

@@ -7,13 +7,11 @@ import { Decoder, type DecoderOptions } from "./decoder.ts";
  * @example `decode(bytes, { maxDepth: 100, maxElements: 1_000_000 });`
  */
 export interface DecodeOptions extends DecoderOptions {
-  /**
-   * The `buffers` of `encode`, or copies of them, as ArrayBuffers or Uint8Arrays. The decoded typed arrays are views of them. Default: none.
-   */
+  /** The `buffers` filled by `encode`, or copies of them. Decoded typed arrays are views of this memory. */
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
-  /** The references, by the indexes in the message. Default: none. */
+  /** The reference table that the message's indexes point into. Default: none. */
   references?: ArrayLike<unknown>;
-  /** The `shared` list of `encode`. Default: none. */
+  /** The `shared` list filled by `encode`. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 
@@ -22,7 +20,8 @@ let spare: Decoder | null = null;
 /**
  * Decodes a message.
  *
- * @throws DecodeError if the bytes are not a valid message; TypeError if they are not a Uint8Array; InvalidArgumentError for a wrong option.
+ * @throws DecodeError for an invalid message; TypeError if `bytes` is not a Uint8Array; InvalidArgumentError for an
+ * invalid option.
  * @example `console.log(decode(encode(new Map([["a", 1n]])))); // Map(1) { "a" => 1n }`
  */
 export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {

@@ -21,35 +21,36 @@ import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
 import type { StepTable } from "./wire/locate.ts";
 
 /**
- * The options of a `Decoder`. The limits are for untrusted messages. Without them, memory is still in proportion to the message.
+ * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
+ * to the message size.
  *
  * @example `const decoder = new Decoder({ maxDepth: 100, unknown: "keep" });`
  */
 export interface DecoderOptions extends ResolveOptions {
-  /** The greatest depth of nested containers. Default: no limit; the size of the stack does not matter. */
+  /** Maximum nesting depth. Default: unlimited; deep values don't overflow the call stack. */
   maxDepth?: number;
-  /** The greatest number of elements in all containers together; keys and values of maps count separately. Default: no limit. */
+  /** Maximum total number of container elements; map keys and values count separately. Default: unlimited. */
   maxElements?: number;
-  /** The greatest number of resizable buffers. Default: 4096, because creating one takes as long as copying 100 KB. */
+  /** Maximum number of resizable buffers. Default: 4096, because creating one costs as much as copying 100 KB. */
   maxResizable?: number;
   /**
-   * The greatest estimated time for values whose cost grows faster than their size, in milliseconds. Examples are RegExps with many named
-   * groups, Headers with many names, and URLs with long hosts that are not ASCII. Default: 100, plus 0.5 for each KB of the message.
+   * Time budget in milliseconds for values whose estimated cost is superlinear, such as RegExps with many named groups,
+   * Headers with many names, and URLs with long non-ASCII hosts. Default: 100, plus 0.5 per KB of message.
    */
   maxWorkMs?: number;
   /**
-   * Evaluates the source text of functions and classes in the message, which can run any code in this process. Use it only for trusted
-   * senders. Default: false; such a message is then an error.
+   * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
+   * trusted senders. Default: false, which rejects such messages.
    */
   code?: boolean;
-  /** The SharedArrayBuffers, by the indexes in the message. Default: none. */
+  /** The SharedArrayBuffers that the message's indexes point to. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 
 /**
  * Decodes many messages with the same options. An error in one message does not affect the next.
  *
- * If a getter in the given tables calls the same decoder, another decoder handles that call.
+ * Reentrant calls, for example from a getter on `buffers` or `references`, are safe.
  *
  * @example
  * ```ts
@@ -63,11 +64,7 @@ export class Decoder extends BackReferenceReader {
   /** @internal */
   readonly code: boolean;
   private readonly maxElements: number;
-  /**
-   * The greatest depth of recursion. Deeper values are read with an explicit stack.
-   *
-   * @internal
-   */
+  /** @internal Maximum recursion depth. Deeper values are read with an explicit stack. */
   readonly recursion: number;
   private readonly options: DecoderOptions | undefined;
   private active = false;
@@ -102,8 +99,8 @@ export class Decoder extends BackReferenceReader {
   }
 
   /**
-   * Decodes the message in `source[start, end)`. The value has no views of `source`, only of `buffers`. The decoder keeps a reference to
-   * `source`, because the next message is often in the same memory.
+   * Decodes the message in `source[start, end)`. The result may alias `buffers`, but never `source`. The decoder
+   * retains `source`, because the next message is often in the same memory.
    *
    * @throws the errors of `decode`; RangeError if `end` is outside of `source`.
    * @example
@@ -150,7 +147,7 @@ export class Decoder extends BackReferenceReader {
     return compositeByCode;
   }
 
-  /** If the message is a graph, moves into it. */
+  /** Skips the `EXT_GRAPH` header, if present, and enables back references. */
   private openGraph(): void {
     const start = this.p;
     const size = this.readExtSize(this.readByte());
@@ -168,11 +165,7 @@ export class Decoder extends BackReferenceReader {
     this.objects = [];
   }
 
-  /**
-   * Reads any value; `depth` says how far the recursion went.
-   *
-   * @internal
-   */
+  /** @internal Reads any value. `depth` is the current recursion depth. */
   read(depth: number): unknown {
     if (this.p >= this.end) this.truncated();
     const lead = this.bytes[this.p++]!;
@@ -241,18 +234,14 @@ export class Decoder extends BackReferenceReader {
     const array: unknown[] = count === 0 ? [] : new Array(count);
     if (this.objects !== null) this.objects.push(array);
     for (let i = 0; i < count; i++) {
-      // Only a hole is left as it is; no value stands for it.
+      // Holes have no value, so their slots stay unassigned.
       if (this.bytes[this.p] === c.FIXEXT1 && this.skipHole()) continue;
       array[i] = this.read(depth + 1);
     }
     return array;
   }
 
-  /**
-   * Whether a hole comes next, which is then behind.
-   *
-   * @internal
-   */
+  /** @internal Consumes the next item if it is an array hole, and returns whether it was. */
   skipHole(): boolean {
     const { bytes, p } = this;
     if (this.end - p < 3 || bytes[p] !== c.FIXEXT1) return false;
@@ -266,7 +255,7 @@ export class Decoder extends BackReferenceReader {
     this.claim(count * 2);
     const object: Record<string, unknown> = {};
     if (this.objects !== null) {
-      // Members may refer to the object, so it must exist before them. Compiled code would create it after them.
+      // Properties may refer back to the object, but a generated reader would create it only after reading them.
       this.objects.push(object);
     } else if (objectReaders.knows(count)) {
       const code = this.readerOf(count);
@@ -304,9 +293,9 @@ export class Decoder extends BackReferenceReader {
   }
 
   /**
-   * Reads the members of an object from the i-th on, when code has met another key than it was made for.
+   * Reads an object's properties from index `i` on; the fallback when a generated reader finds an unexpected key.
    *
-   * @returns the object, or the Map that it turns out to be.
+   * @returns the object, or a Map if a key is not a string.
    * @internal
    */
   readRest(object: Record<string, unknown>, i: number, count: number, depth: number): object {
@@ -318,7 +307,10 @@ export class Decoder extends BackReferenceReader {
     return object;
   }
 
-  /** The key of `size` bytes that comes next, if it is one that is kept; otherwise null, and nothing is read. */
+  /**
+   * Reads the next key, of `size` bytes, through the key cache. Returns null and consumes nothing if it can't be
+   * cached.
+   */
   private findKey(size: number): Key | null {
     const start = this.p + 1;
     // The size is NaN if the message ends here.
@@ -328,11 +320,7 @@ export class Decoder extends BackReferenceReader {
     return key;
   }
 
-  /**
-   * The key of an object's member; null, with nothing read, if what comes next is no text.
-   *
-   * @internal
-   */
+  /** @internal Reads a property key. Returns null and consumes nothing if the next item is not a string. */
   readKey(): string | null {
     const start = this.p;
     if (start >= this.end) this.truncated();
@@ -351,18 +339,14 @@ export class Decoder extends BackReferenceReader {
     return null;
   }
 
-  /** The rest of a map of which some key is no text: other libraries' dictionaries become Maps. */
+  /** Reads the rest of a map that has a non-string key, as other MessagePack libraries may write, into a Map. */
   private readForeignMap(begun: Record<string, unknown>, count: number, depth: number): Map<unknown, unknown> {
     const map = new Map<unknown, unknown>(Object.entries(begun));
     for (let i = 0; i < count; i++) map.set(this.read(depth), this.read(depth));
     return map;
   }
 
-  /**
-   * The payload size of the extension whose first byte was read; its type comes next.
-   *
-   * @internal
-   */
+  /** @internal Reads an extension's payload size, given its first byte. The type code follows. */
   readExtSize(lead: number): number {
     if (lead >= c.FIXEXT1) return 1 << (lead - c.FIXEXT1);
     if (lead === c.EXT8) return this.readByte();
@@ -416,20 +400,12 @@ export class Decoder extends BackReferenceReader {
     return this.fail(`unknown extension type ${code < 0x80 ? code : code - 0x100}`, at);
   }
 
-  /**
-   * Reads the list that comes next.
-   *
-   * @internal
-   */
+  /** @internal */
   readList(depth: number): unknown[] {
     return readList(this, depth);
   }
 
-  /**
-   * Packed containers are read by recursion alone.
-   *
-   * @internal
-   */
+  /** @internal Throws because packed containers, which have no iterative reader, are nested too deeply. */
   failDepth(): never {
     return this.fail(`packed, and nested deeper than ${this.recursion}`);
   }
@@ -449,11 +425,7 @@ export class Decoder extends BackReferenceReader {
     return object;
   }
 
-  /**
-   * The number of parts that a composite's payload announces.
-   *
-   * @internal
-   */
+  /** @internal Reads the header of a composite's payload and returns its number of parts. */
   readPartCount(type: Composite): number {
     const start = this.p;
     const lead = this.readByte();
@@ -471,9 +443,8 @@ export class Decoder extends BackReferenceReader {
   }
 
   /**
-   * A number for the object of a composite; -1 if it needs none, being its first part.
-   *
-   * @internal
+   * @internal Reserves a back-reference number for a composite. Returns -1 for wrappers, which share their first part's
+   * number.
    */
   reserveFor(type: Composite): number {
     return type.code < c.FIRST_NUMBERED ? -1 : this.reserve();
@@ -503,7 +474,7 @@ export class Decoder extends BackReferenceReader {
     if (!fits) this.failParts(type, at);
   }
 
-  /** Whether the parts of an object refer to an object that came before, and so perhaps to one that contains them. */
+  /** Whether `parts` refer to an earlier object, which may be an ancestor that is still being decoded. */
   private refersBefore(parts: readonly unknown[], slot: number): boolean {
     const earlier = new Set(this.objects?.slice(0, Math.max(slot, 0)));
     const open: unknown[] = [...parts];
@@ -522,11 +493,7 @@ export class Decoder extends BackReferenceReader {
     this.fail((error instanceof Error ? error.message : String(error)) + hint, at, error);
   }
 
-  /**
-   * Returns the SharedArrayBuffer of an index. `at` is the offset of the index, for errors.
-   *
-   * @internal
-   */
+  /** @internal Returns the SharedArrayBuffer at `index`. `at` is the byte offset to report in errors. */
   sharedBuffer(index: number, at: number): SharedArrayBuffer {
     const given = this.options?.shared;
     const buffer = given !== undefined && index < given.length ? given[index] : undefined;
@@ -535,11 +502,7 @@ export class Decoder extends BackReferenceReader {
     );
   }
 
-  /**
-   * Returns the class or function of a name. `at` is the offset of the name, for errors.
-   *
-   * @internal
-   */
+  /** @internal Resolves a name to a class or function. `at` is the byte offset to report in errors. */
   resolve(name: Name, at: number): unknown {
     let value: Callable | undefined;
     try {
@@ -555,14 +518,14 @@ export class Decoder extends BackReferenceReader {
 
 const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
 
-/** Parts of an object that are searched for the reason of an error. */
+/** Maximum number of values that `refersBefore` scans to improve an error message. */
 const MOST_LOOKED_AT = 1000;
 const MAYBE_INCOMPLETE =
   "; its data refers to objects that may not be complete yet, because they contain this one: keep them, and read them later";
 
 type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWorkMs";
 
-// The first release accepted the text of an environment variable, and NaN for a missing one.
+// For compatibility with the first release, numeric strings are accepted and NaN means unset.
 function limitOf(options: DecoderOptions | undefined, name: Limit): number | undefined {
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;

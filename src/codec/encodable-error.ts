@@ -5,7 +5,9 @@ import { Encoder, type EncoderOptions } from "./encoder.ts";
 import { isReference } from "./graph/unsupported-value.ts";
 import { emptyErrorLike, isOrigin } from "./types/error.ts";
 
-/** Objects copied for one thrown value, nearest first. Any further object is kept only if it can be encoded as it is. */
+/**
+ * Maximum objects copied per thrown value, breadth first. Further objects are kept only if they are encodable as is.
+ */
 const MAX_COPIES = 100_000;
 
 /** These properties hold thrown values. One that cannot be encoded is described rather than omitted. */
@@ -16,9 +18,10 @@ const OMITTED = Symbol("omitted");
 /**
  * Returns a copy of a thrown value that an encoder with these options accepts. Never throws.
  *
- * The copy keeps messages, stacks, causes, `errors`, other properties and cycles, at any depth. An error of an unregistered class becomes
- * one of the nearest built-in class, with the values of its inherited properties; other instances of such classes become plain objects.
- * Properties that cannot be encoded, such as functions and sockets, are omitted. Buffers are shared with the original.
+ * The copy keeps messages, stacks, causes, `errors`, other properties and cycles, at any depth. An error of an
+ * unregistered class becomes one of the nearest built-in class, with the values of its inherited properties; other
+ * instances of such classes become plain objects. Properties that cannot be encoded, such as functions and sockets, are
+ * omitted. Buffers are shared with the original.
  */
 export function encodableError(thrown: unknown, options?: EncoderOptions): unknown {
   return new Copier(new Encoder(options)).run(thrown);
@@ -26,7 +29,9 @@ export function encodableError(thrown: unknown, options?: EncoderOptions): unkno
 
 class Copier {
   readonly #encoder: Encoder;
-  /** Copies by their originals. Each starts empty and is filled later, so cycles and long chains need no recursion. */
+  /**
+   * Maps originals to copies. Each copy starts empty and is filled later, so cycles and long chains need no recursion.
+   */
   readonly #copies = new Map<object, object>();
   readonly #encodablePrototypes = new Map<object, boolean>();
 
@@ -36,7 +41,7 @@ class Copier {
 
   run(thrown: unknown): unknown {
     const root = this.#copyOrDescribe(thrown);
-    // The iterator also visits the entries that are added meanwhile.
+    // The iterator also visits entries that `#fill` adds during the loop.
     for (const [original, copy] of this.#copies) attempt(() => this.#fill(original, copy));
     return root;
   }
@@ -72,7 +77,7 @@ class Copier {
     const keepsClass = this.#encodablePrototypes.get(prototype) ?? this.#isEncodable(copy);
     this.#encodablePrototypes.set(prototype, keepsClass);
     if (keepsClass) return copy;
-    // Sockets, streams and servers lead to much of the process's state, and say nothing about the error.
+    // Sockets, streams and servers reference much of the process's state, and don't help explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
   }
 
@@ -90,7 +95,7 @@ class Copier {
       attempt(() => {
         if (this.#copy(key) === OMITTED) return;
         const member: unknown = Reflect.get(original, key);
-        // Elements must keep their positions.
+        // Array elements are described rather than omitted, to preserve their indexes.
         const isNeeded = Array.isArray(copy) || (isError && THROWN_KEYS.has(key));
         const value = isNeeded ? this.#copyOrDescribe(member) : this.#copy(member);
         if (value === OMITTED || (value === undefined && !Object.hasOwn(original, key))) return;

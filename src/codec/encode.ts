@@ -19,53 +19,56 @@ import { EncodeError } from "./wire/errors.ts";
  */
 export interface EncodeOptions {
   /**
-   * With this list, `encode` does not copy large buffers. It adds views of the value's own memory to the list, and `decode` needs the same
-   * buffers in the same order. Several messages can share a list, which keeps its elements; then each of them needs the whole list. Default: none.
+   * Enables zero-copy encoding: views of large buffers are appended to this list instead of being copied into the
+   * message. `decode` needs the same buffers in the same order. Messages can share a list, in which case each needs the
+   * whole list. Default: none.
    */
   buffers?: Uint8Array[];
-  /** The smallest size of a large buffer in bytes. Default: 512. It has no effect without `buffers`. */
+  /** Minimum size in bytes of a buffer that goes into `buffers`. Default: 512. */
   bufferThreshold?: number;
   /**
-   * Called with each large buffer; false keeps the buffer in the message. It may get a buffer twice, and must then return the same. It has
-   * no effect without `buffers`. Default: no filter.
+   * Called for each large buffer; return false to copy it into the message. It may be called twice for a buffer and
+   * must return the same result. Ignored without `buffers`. Default: no filter.
    */
   bufferFilter?: (bytes: Uint8Array) => boolean;
-  /** Numbers the references to objects of a store. Default: none; such references are then errors. */
+  /** Assigns indexes to store refs. Default: none, which rejects refs. */
   references?: ReferenceEncoder;
   /**
-   * Uses only the types of the MessagePack specification, for readers in other languages. Default: false.
+   * Uses only standard MessagePack types, for readers in other languages. Default: false.
    *
-   * Values without such a type are errors: undefined, holes, Sets, most typed arrays, classes and cycles. Shared objects are repeated. A Map
-   * becomes a map, a BigInt of up to 64 bits an integer, an ArrayBuffer a bin. The option excludes `buffers`, `references` and `code`.
+   * Rejects undefined, holes, Sets, most typed arrays, classes and cycles. Shared objects are duplicated. A Map becomes
+   * a map, a BigInt of up to 64 bits an integer, and an ArrayBuffer a bin. Can't be combined with `buffers`,
+   * `references` or `code`.
    */
   standard?: boolean;
   /**
-   * Encodes functions and classes as their source text, which a decoder with the same option evaluates. `capture` declares the variables
-   * that they use. Default: false.
+   * Encodes functions and classes as source text, which a decoder with the same option evaluates. Declare the variables
+   * they close over with `capture`. Default: false.
    */
   code?: boolean;
-  /** Encodes the stacks of errors, as structured clone does. Default: true. */
+  /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
-   * Encodes errors of classes without a registered name as the nearest class of the engine, with their names and properties. Default: false;
-   * they are then errors.
+   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
+   * Default: false, which rejects them.
    */
   plainErrors?: boolean;
   /**
-   * With this list, `encode` adds SharedArrayBuffers to it, and `decode` needs the same ones. They stay shared between the threads of a
-   * process. Default: none; they are then errors.
+   * Receives the value's SharedArrayBuffers, which stay shared between the threads of a process. `decode` needs the
+   * same list. Default: none, which rejects them.
    */
   shared?: SharedArrayBuffer[];
 }
 
-/** Null while it is in use: an `encode` in a getter creates its own encoder. */
+/** Cached encoder. Null while in use, so a reentrant `encode` from a getter creates its own. */
 let spare: Encoder | null = null;
 let spareApart: Encoder | null = null;
 
 /**
  * Encodes a value. Plain data becomes MessagePack; docs/format.md describes the extensions for all other values.
  *
- * @throws EncodeError if a part of the value cannot be encoded; TypeError if the options exclude each other; InvalidArgumentError for a wrong one; the errors of getters.
+ * @throws EncodeError if part of the value can't be encoded; TypeError for conflicting options; InvalidArgumentError
+ * for an invalid option; any error thrown by a getter.
  * @example `await Bun.write("rows.bin", encode({ rows, made: new Date() }));`
  */
 export function encode(value: unknown, options?: EncodeOptions): Uint8Array<ArrayBuffer> {
@@ -80,9 +83,10 @@ export function encode(value: unknown, options?: EncodeOptions): Uint8Array<Arra
 }
 
 /**
- * Like `encode`, but also accepts Blobs and Files, whose bytes it awaits. The message has the value as it is at the call.
+ * Like `encode`, but also accepts Blobs and Files, and awaits their bytes. Later mutations don't affect the result.
  *
- * @throws the errors of `encode`, as a rejection; EncodeError if a Blob cannot be read, with the original error as `cause`.
+ * @throws the errors of `encode`, as a rejection; EncodeError if a Blob cannot be read, with the original error as
+ * `cause`.
  * @example `const bytes = await encodeAsync({ file: new File(["a,b"], "table.csv") });`
  */
 export async function encodeAsync(value: unknown, options?: EncodeOptions): Promise<Uint8Array<ArrayBuffer>> {
@@ -92,7 +96,7 @@ export async function encodeAsync(value: unknown, options?: EncodeOptions): Prom
   return blobs.run(value, value => encodeWith(value, given, blobs), cloning);
 }
 
-/** @internal Returns the bytes of `encodeAsync` without a copy of large buffers. Only a value with Blobs needs a promise. */
+/** @internal Like `encodeAsync`, but returns chunks that alias large buffers. Synchronous unless there are Blobs. */
 export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[]> {
   const blobs = new Blobs();
   const toPieces = (value: unknown) => {
@@ -109,7 +113,7 @@ export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[
   return blobs.run(value, toPieces, { keepsBuffers: true });
 }
 
-// A list in the place of the options would get no buffers.
+// Rejects `encode(value, buffers)`, which would otherwise leave the list empty without an error.
 function checked(options: EncodeOptions): EncodeOptions {
   checkOptions(options, "{ buffers }");
   const { buffers, shared } = options;
@@ -143,12 +147,12 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
   const known = buffers?.length ?? 0;
   if (buffers !== undefined && known > 0) encoder.before = BufferList.of(buffers);
   const message = encoder.encode(value);
-  // The value is encoded again once its Blobs were read.
+  // A message with Blob placeholders is discarded, and the value is encoded again after the reads.
   if (buffers !== undefined && blobs?.incomplete !== true) addTo(buffers, known, encoder.buffers);
   return message;
 }
 
-/** Adds the buffers of a message to the list, whose length was `known` when the message began. */
+/** Appends a message's buffers to the caller's list. `known` is the list's length when encoding began. */
 function addTo(buffers: Uint8Array[], known: number, added: readonly Uint8Array[]): void {
   if (added.length === 0) return;
   if (buffers.length !== known) {
@@ -157,13 +161,13 @@ function addTo(buffers: Uint8Array[], known: number, added: readonly Uint8Array[
   for (const buffer of added) buffers.push(buffer);
 }
 
-/** Whether a cached encoder can be used: all other options belong to the constructor. */
+/** Whether a cached encoder can be used. The other options are fixed at construction. */
 function isBuffersOnly({ bufferFilter, references, code, errorStacks, plainErrors, shared }: EncodeOptions): boolean {
   if (bufferFilter !== undefined || references !== undefined || shared !== undefined) return false;
   return code === undefined && errorStacks === undefined && plainErrors === undefined;
 }
 
-/** Encodes with a cached encoder, which must not keep the value's buffers. */
+/** Encodes with out-of-band buffers using a cached encoder, which must not retain them. */
 function encodeApart(value: unknown, buffers: Uint8Array[], bufferThreshold: number): Uint8Array<ArrayBuffer> {
   const encoder = spareApart ?? new Encoder();
   spareApart = null;

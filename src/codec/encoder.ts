@@ -17,33 +17,32 @@ import { FULL } from "./wire/output.ts";
  */
 export interface EncoderOptions {
   /**
-   * Buffers of at least this many bytes are added to `encoder.buffers`, not copied. Default: 512. `Infinity` keeps all buffers in the
-   * message.
+   * Minimum size in bytes of a buffer that goes into `encoder.buffers`. Default: 512; `Infinity` copies all buffers.
    */
   bufferThreshold?: number;
-  /** Called with each large buffer, perhaps twice; false keeps the buffer in the message. Default: no filter. */
+  /** Called for each large buffer, possibly twice; return false to copy it into the message. Default: no filter. */
   bufferFilter?: (bytes: Uint8Array) => boolean;
-  /** Accepts references, and lists them in `encoder.references`. Default: false. */
+  /** Accepts store refs and lists them in `encoder.references`. Default: false. */
   acceptReferences?: boolean;
-  /** Numbers the references; replaces `encoder.references`. Default: the order in that list. */
+  /** Assigns indexes to store refs. Default: their position in `encoder.references`. */
   references?: ReferenceEncoder;
   /** Encodes functions and classes without a registered name as source text. Default: false. */
   code?: boolean;
-  /** Encodes the stacks of errors, as structured clone does. Default: true. */
+  /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
-   * Encodes errors of classes without a registered name as the nearest class of the engine, with their names and properties. Default: false;
-   * they are then errors.
+   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
+   * Default: false, which rejects them.
    */
   plainErrors?: boolean;
-  /** Receives the SharedArrayBuffers, which cannot leave their process. Default: none; they are then errors. */
+  /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
 }
 
 /**
- * Encodes many values with the same options. It reuses its memory for each call.
+ * Encodes many values with the same options, reusing its memory between calls.
  *
- * If a getter in the value calls the same encoder, another encoder handles that call.
+ * Reentrant calls, for example from a getter in the value, are safe.
  *
  * @example
  * ```ts
@@ -59,15 +58,15 @@ export class Encoder extends ValueWriter {
   declare buffers: Uint8Array[];
   /** The references in the last value, which the decoder needs. Valid until the next call. */
   declare references: object[];
-  /** Whether references may be written. */
+  /** Whether store refs are accepted. */
   acceptReferences: boolean;
-  /** Whether functions and classes may be written by value. */
+  /** Whether functions and classes may be encoded as source text. */
   readonly code: boolean;
   /** Whether errors keep their stacks. */
   readonly errorStacks: boolean;
-  /** Whether errors of classes without a name become those of the nearest class of the engine. */
+  /** Whether errors of unregistered classes are encoded as the nearest built-in error class. */
   readonly plainErrors: boolean;
-  /** @internal Where SharedArrayBuffers go. */
+  /** @internal Receives the value's SharedArrayBuffers. */
   readonly shared: SharedArrayBuffer[] | null;
   private readonly options: EncoderOptions | undefined;
   private active = false;
@@ -88,7 +87,7 @@ export class Encoder extends ValueWriter {
   /**
    * Encodes a value into new memory. Sets `buffers` and `references`.
    *
-   * @throws EncodeError if a part of the value cannot be encoded; the errors of getters.
+   * @throws EncodeError if part of the value can't be encoded; any error thrown by a getter.
    * @example `const message = new Encoder().encode([1, 2]);`
    */
   encode(value: unknown): Uint8Array<ArrayBuffer> {
@@ -101,7 +100,7 @@ export class Encoder extends ValueWriter {
     }
   }
 
-  /** @internal Like `encode`, but returns the message in pieces. Those of large buffers are views of the value. */
+  /** @internal Like `encode`, but returns the message in chunks. Large buffers are aliased, not copied. */
   encodePieces(value: unknown): Uint8Array[] {
     if (this.active) return [this.encodeAside(value)];
     if (this.fixed) this.useOwn();
@@ -113,10 +112,10 @@ export class Encoder extends ValueWriter {
   }
 
   /**
-   * Encodes a value to the start of `target`, and is fastest with the same `target` each time. Sets `buffers` and `references`.
+   * Encodes a value at the start of `target`. Reusing one `target` is fastest. Sets `buffers` and `references`.
    *
-   * @returns the length of the message. -1 if it does not fit, which leaves `target` undefined, or if this encoder is in use: call `encode`
-   * then.
+   * @returns the message length, or -1 if the message does not fit or the encoder is in use. After -1, the contents of
+   * `target` are unspecified; fall back to `encode`.
    * @throws the errors of `encode`
    * @example
    * ```ts
@@ -136,10 +135,8 @@ export class Encoder extends ValueWriter {
   }
 
   /**
-   * Like `encodeInto`, but returns a message that does not fit. Its bytes are valid until the next call. It reads the value only once, so
-   * getters run once.
-   *
-   * @internal
+   * @internal Like `encodeInto`, but a message that does not fit is returned in the encoder's own memory, valid until
+   * the next call. Avoids a second pass, so getters run once.
    */
   encodeIntoOwn(value: unknown, target: Uint8Array): number | Uint8Array {
     if (this.active) return this.encodeAside(value);
@@ -161,10 +158,10 @@ export class Encoder extends ValueWriter {
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
       if (isAboutHidden(error)) this.hidden = findHidden(this, value);
-      // The first read of `os.cpus()` replaces a function by data.
+      // Retry if the value changed: the first read of `os.cpus()` replaces a function with data.
       if (this.hidden === null && !isAboutRemoved(error)) throw error;
     }
-    // The refused values are reached through hidden properties alone, so these are left out. Or they are gone.
+    // The unsupported values have disappeared, or are reachable only through non-enumerable properties to be omitted.
     this.ownChunks.clear();
     try {
       return this.attempt(value);
@@ -173,7 +170,7 @@ export class Encoder extends ValueWriter {
     }
   }
 
-  /** Writes a message that is only bytes. It needs no numbers and no extents, which take most of the time of a short one. */
+  /** Fast path for a lone Uint8Array. Skips object and range tracking, which dominate the cost of a short message. */
   private writeOnlyBytes(bytes: Uint8Array): number {
     this.openTables();
     this.closeTables();

@@ -2,22 +2,22 @@ import type { DecodeContext, EncodeContext } from "./context.ts";
 import type { Step } from "./wire/path.ts";
 
 /**
- * Reads the payload of `size` bytes at `decoder.p` and moves `decoder.p` behind it. A reader whose code is numbered calls
- * `decoder.admit` for each object it makes, in the order in which the encoder numbered them.
+ * Reads the payload of `size` bytes at `decoder.p` and advances past it. If its type can be the target of a back
+ * reference, it must call `decoder.admit` for each object it creates, in the order the encoder numbered them.
  */
 export type PayloadReader = (decoder: DecodeContext, size: number) => unknown;
 
 /** The common part of leaves and composites. */
 interface ObjectType {
-  /** Objects with one of these prototypes are of this type; subclasses too, with their class written around it. */
+  /** Objects with one of these prototypes have this type. So do subclass instances, wrapped in `EXT_WITH_EXTRAS`. */
   readonly prototypes: readonly object[];
-  /** Whether an object is of this type by its internal slots, whatever it inherits from. Types that have no such slots leave it out. */
+  /** Tests an object's internal slots, ignoring its prototype. Omitted by types without internal slots. */
   isInstance?(value: object): boolean;
-  /** Whether one with such a prototype is certainly extensible and without properties of its own; false if that takes longer to tell. */
+  /** Fast check that an instance is extensible and has no own properties. May return false if unsure. */
   isBare?(value: object): boolean;
-  /** The object without its class and its properties, should these say otherwise what the type reads. None by default. */
+  /** Returns an equivalent object without the subclass or own properties that could shadow what the type reads. */
   underneath?(value: object): object;
-  /** Whether the type writes this own property itself. Those that it does not are written around it. None by default. */
+  /** Whether the type writes this own property itself. The others go into `EXT_WITH_EXTRAS`; by default all do. */
   owns?(value: object, key: string | symbol): boolean;
   /**
    * Called when the encoder has chosen this type for an object, possibly more than once. May record the object in
@@ -26,40 +26,48 @@ interface ObjectType {
   refine?(value: object, encoder: EncodeContext): Composite | undefined;
 }
 
-/** How objects are written that hold no other values: a Date, a typed array. */
+/** An extension type for objects that contain no other values, such as a Date or a typed array. */
 export interface Leaf<T extends object = object> extends ObjectType {
   readonly kind: "leaf";
-  /** The extension types it reads. */
+  /** Payload readers by extension code. */
   readonly readers: ReadonlyMap<number, PayloadReader>;
-  /** Why this one can't be written, with the remedy; null if it can. Throws a TypeError, as `write`, if it only has the prototype. */
+  /**
+   * Explains why `value` can't be encoded, or returns null. Like `write`, throws TypeError if it lacks the internal
+   * slots.
+   */
   unsupportedReason(value: T, encoder: EncodeContext): string | null;
-  /** Writes it whole, header and all. */
+  /** Writes the extension header and payload. */
   write(encoder: EncodeContext, value: T, p: number): number;
 }
 
 /**
- * How objects are written that are made of other values: a Map, a Set. The payload is one MessagePack array, or map if `pairs`, of
- * the parts, which any MessagePack reader can look into. Parts are read and written by the codec itself, so a composite needs to
- * know nothing of nesting, cycles or bad input.
+ * An extension type for objects that contain other values, such as a Map or a Set. The payload is a MessagePack array
+ * of the parts, or a map if `pairs` is set, so any MessagePack reader can inspect it. The codec reads and writes the
+ * parts, and handles nesting, cycles and malformed input.
  */
 export interface Composite<T extends object = object> extends ObjectType {
   readonly kind: "composite";
-  /** Its extension type. Below 16 it takes no number: its first part is the object, which has one. */
+  /** Extension code. Codes below 16 are wrappers, which share the back-reference number of their first part. */
   readonly code: number;
-  /** Whether the parts are keys and values in turn. */
+  /** Whether the parts alternate between keys and values. */
   readonly pairs: boolean;
-  /** How paths name the parts. */
+  /** Formats the path segment for a part. */
   readonly step: Step;
-  /** How many parts `create` needs. The object can be referred to only after these, so a cycle through them is refused. */
+  /**
+   * Number of leading parts that `create` needs. They can't refer to the object, so a cycle through them is rejected.
+   */
   readonly partsToCreate: number;
-  /** Whether the first part is the value itself, to be written as what it is underneath. */
+  /** Whether the first part is the value itself, to be written as its base type. */
   readonly wraps?: boolean;
-  /** The parts. May throw a UnsupportedValue; a TypeError, if it has prototypes, means that the value only has one of them. */
+  /** Splits a value into parts. May throw UnsupportedValue, or TypeError if it has the prototype but not the slots. */
   parts(value: T, encoder: EncodeContext): readonly unknown[];
-  /** Looks at what comes next, the first part, and may fail. */
+  /** Called before the first part is read, to reject the input early. */
   guard?(decoder: DecodeContext): void;
-  /** The object, empty as yet. `null` if these parts can't be right; what it throws becomes the cause of a DecodeError. */
+  /** Creates the empty object, or returns null for invalid parts. An exception becomes the cause of a DecodeError. */
   create(parts: readonly unknown[], decoder: DecodeContext): T | null;
-  /** The rest: all parts, also those that `create` saw. False if they can't be right; it may throw as well. */
+  /**
+   * Populates the object from all parts, including those passed to `create`. Returns false or throws if they are
+   * invalid.
+   */
   fill(object: T, parts: readonly unknown[], decoder: DecodeContext): boolean;
 }

@@ -12,7 +12,7 @@ const INITIAL_BYTES = 1024;
 const MIN_INT64 = -(2n ** 63n);
 const MAX_UINT64 = 2n ** 64n - 1n;
 
-/** A container that is being written; of one with keys these are children too: the even ones. */
+/** A container being written. For maps, the keys are the children at even indexes. */
 interface Frame {
   readonly value: object;
   readonly children: readonly unknown[];
@@ -22,16 +22,16 @@ interface Frame {
 }
 
 /**
- * Writes only the types of the MessagePack specification, for readers without Plasmid's extensions. A value without such a type is an error
- * with its path. A repeated object is written again.
+ * Writes only the types of the MessagePack specification, for readers without Plasmid's extensions. A value without
+ * such a type is an error with its path. A repeated object is written again.
  */
 export class StandardWriter {
   private readonly output = new Output(INITIAL_BYTES, hasTextsBeyond);
   private readonly stack: Frame[] = [];
-  /** The containers around the one that is being written: one met again among them would have no end. */
+  /** The ancestors of the current value, for cycle detection. */
   private readonly around = new Set<object>();
 
-  /** @throws EncodeError, naming the path to what has no standard form. */
+  /** @throws EncodeError with the path of the first value that standard MessagePack can't represent. */
   encode(root: unknown): Uint8Array<ArrayBuffer> {
     const { stack, around, output } = this;
     output.root = root;
@@ -71,7 +71,7 @@ export class StandardWriter {
     }
   }
 
-  /** MessagePack has one kind of integer, so this one comes back as a number if a number holds it. */
+  /** MessagePack has a single integer type, so a BigInt in the safe integer range decodes as a number. */
   private writeBigInt(value: bigint, p: number): number {
     const { output } = this;
     if (value < MIN_INT64 || value > MAX_UINT64) this.refuse("a BigInt of more than 64 bits", "write it as text");
@@ -175,7 +175,7 @@ function nameOf(value: object): string {
   return typeof name === "string" && name !== "" ? `${name} object` : "an object";
 }
 
-/** Whether the last of an array's keys is no index: names follow all indexes. */
+/** Whether an array has named properties. They are listed after all indexes, so checking the last key is enough. */
 function hasNames(array: readonly unknown[]): boolean {
   const last = Object.keys(array).at(-1) ?? "0";
   return String(Number(last) >>> 0) !== last || last === "4294967295";

@@ -1,12 +1,10 @@
 // A Map whose prototype was set to Object.prototype looks like a plain object, and the codec would drop its entries.
 // Testing every object for Map, URL and so on would take longer than encoding it, so JavaScriptCore's size estimate
-// serves as a filter. An object created by JavaScript has inline slots for its first properties, usually six; a built-in
-// has none. Each named property adds 1 to the estimate. After subtracting those, the "base size" is:
-//
-//     32, 48, 64, 112                 for built-ins of a fixed size
-//     64 and more                     for built-ins that grow with their contents
-//     30, 31, 44 to 47, 58 to 63      for JavaScript objects with up to six inline slots
-//     72 and more                     for JavaScript objects with more slots
+// serves as a filter. An object created by JavaScript has inline slots for its first properties, usually six; a
+// built-in has none. Each named property adds 1 to the estimate. After subtracting those, the "base size" is:      32,
+// 48, 64, 112                 for built-ins of a fixed size     64 and more                     for built-ins that grow
+// with their contents     30, 31, 44 to 47, 58 to 63      for JavaScript objects with up to six inline slots     72 and
+// more                     for JavaScript objects with more slots
 
 import * as types from "node:util/types";
 import { nativeClassOf } from "./native-class.ts";
@@ -74,8 +72,8 @@ export function isCertainlyPlain(object: object): boolean {
 const clone = structuredClone;
 
 /**
- * Whether an object without properties is not a built-in of any kind. `structuredClone` picks the clone's class from the
- * internal slots, and takes 30 ns for such an object.
+ * Whether an object without properties is not a built-in of any kind. `structuredClone` picks the clone's class from
+ * the internal slots, and takes 30 ns for such an object.
  */
 export function isEmptyObject(object: object): boolean {
   try {

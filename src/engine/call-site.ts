@@ -11,7 +11,8 @@ export interface CallSite {
   readonly turn: number;
 }
 
-// The top-level frame of an imported module has no function name. That of a required module is followed by a native frame.
+// The top-level frame of an imported module has no function name. That of a required module is followed by a native
+// frame.
 const IMPORTED = /^\s*at (\/[^()]*?):(\d+:\d+)$/;
 const REQUIRED = /^\s*at <anonymous> \((\/[^()]*?):(\d+:\d+)\)$/;
 const WRAPPER = /^\s*at anonymous \(unknown\)$/;

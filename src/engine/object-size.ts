@@ -1,6 +1,6 @@
 // The codec checks every object for extra properties, so the check must be cheap. Listing the keys of a plain object
-// takes 10 ns, because JavaScriptCore caches them per structure, but for an array it takes 70 ns plus 40 ns per element.
-// The engine's size estimate takes 8 ns, and for arrays it depends only on the number of named properties.
+// takes 10 ns, because JavaScriptCore caches them per structure, but for an array it takes 70 ns plus 40 ns per
+// element. The engine's size estimate takes 8 ns, and for arrays it depends only on the number of named properties.
 
 import { estimateShallowMemoryUsageOf } from "bun:jsc";
 
@@ -24,7 +24,9 @@ export function isOrdinaryArray(array: readonly unknown[]): boolean {
   return shallowSizeOf(array) === ARRAY_BYTES && Object.isExtensible(array);
 }
 
-/** Like `isOrdinaryArray`, for a typed array. Once its `buffer` has been read, its size is independent of its length. */
+/**
+ * Like `isOrdinaryArray`, for a typed array. Once its `buffer` has been read, its size is independent of its length.
+ */
 export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
   void array.buffer;
   return isOrdinaryAfterBufferRead(array);

@@ -1,7 +1,7 @@
 import * as types from "node:util/types";
 import { getterOf } from "../classes/intrinsics.ts";
 
-// The engine's own fields of a buffer. Its properties may be overridden.
+// Reads buffers through the built-in getters, because subclasses and own properties can shadow them.
 
 type Field<Value> = (this: ArrayBufferLike) => Value;
 
@@ -12,12 +12,12 @@ const isDetachedBuffer = getterOf(ArrayBuffer.prototype, "detached") as Field<bo
 const sharedLength = getterOf(SharedArrayBuffer.prototype, "byteLength") as Field<number>;
 const isGrowable = getterOf(SharedArrayBuffer.prototype, "growable") as Field<boolean>;
 
-/** Whether a buffer is no SharedArrayBuffer, whatever its class. */
+/** Tests for a non-shared ArrayBuffer, whatever its prototype. */
 export function isArrayBuffer(buffer: unknown): buffer is ArrayBuffer {
   return buffer instanceof ArrayBuffer || types.isArrayBuffer(buffer);
 }
 
-/** Whether a value is a buffer, shared or not, whatever its class. */
+/** Tests for an ArrayBuffer or SharedArrayBuffer, whatever its prototype. */
 export function isAnyBuffer(value: unknown): value is ArrayBuffer {
   return value instanceof ArrayBuffer || types.isAnyArrayBuffer(value);
 }
@@ -27,7 +27,7 @@ export function lengthOfBuffer(buffer: ArrayBuffer): number {
   return ownLength.call(buffer);
 }
 
-/** In bytes, of a buffer that is shared or not. */
+/** Returns the byte length of an ArrayBuffer or SharedArrayBuffer. */
 export function lengthOfEither(buffer: ArrayBufferLike): number {
   return isArrayBuffer(buffer) ? ownLength.call(buffer) : sharedLength.call(buffer);
 }
@@ -42,12 +42,12 @@ export function isResizable(buffer: ArrayBuffer): boolean {
   return isResizableBuffer.call(buffer);
 }
 
-/** Whether a buffer can change its length, shared or not. */
+/** Whether a buffer is a resizable ArrayBuffer or a growable SharedArrayBuffer. */
 export function canGrow(buffer: ArrayBufferLike): boolean {
   return types.isSharedArrayBuffer(buffer) ? isGrowable.call(buffer) : isResizableBuffer.call(buffer);
 }
 
-/** Whether the bytes of a buffer are gone. A SharedArrayBuffer keeps its bytes. */
+/** Always false for a SharedArrayBuffer. */
 export function isDetached(buffer: ArrayBufferLike): boolean {
   return types.isArrayBuffer(buffer) && isDetachedBuffer.call(buffer);
 }

@@ -1,13 +1,13 @@
-/** The buffers that earlier messages handed out to a list, to which one more message may refer. */
+/** Indexes a `buffers` list that several messages share, so that a later message can reuse earlier entries. */
 export class BufferList {
-  /** How many buffers of the list are known here. */
+  /** Number of list entries indexed so far. */
   length = 0;
-  /** The indexes in the list, by buffer and then by the part of it. */
+  /** List indexes, keyed by ArrayBuffer and then by byte range. */
   private places = new WeakMap<ArrayBufferLike, Map<string, number>>();
 
   private constructor(private readonly buffers: readonly Uint8Array[]) {}
 
-  /** Returns what is known of a list. The next message with the same list only looks at the buffers that were added since. */
+  /** Returns the cached index for a list, updated with the entries appended since the last call. */
   static of(buffers: readonly Uint8Array[]): BufferList {
     let list = lists.get(buffers);
     if (list === undefined) {
@@ -36,7 +36,7 @@ export class BufferList {
     }
   }
 
-  /** The index of the very same bytes; -1 if they are not there. */
+  /** Returns the index of the entry that covers exactly the same memory, or -1. */
   indexOf(bytes: Uint8Array): number {
     const index = this.places.get(bytes.buffer)?.get(partOf(bytes)) ?? -1;
     const one = this.buffers[index];

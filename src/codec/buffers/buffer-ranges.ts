@@ -1,19 +1,19 @@
-/** Typed arrays start at multiples of their element's size, 8 at most; a range that starts at one keeps them aligned. */
+/** The largest element size. Starting ranges at multiples of it keeps every typed array aligned. */
 export const ALIGNMENT = 8;
 
-/** So many bytes that no view shows are left out of a message. Views that are closer keep their distance. */
+/** Gaps between views of at least this many bytes are omitted from the message. Smaller gaps are kept. */
 const LEAST_GAP = 1024;
 
-/** Ranges of one buffer, one behind the other: from low to high, apart, and moved together when they are written. */
+/** Sorted, disjoint byte ranges of one buffer, which are concatenated when written. */
 export class BufferRanges {
-  /** Bytes of all of them. */
+  /** Total size of the ranges. */
   readonly bytes: number;
   private readonly starts: number[] = [];
   private readonly ends: number[] = [];
-  /** Where each begins in the message's copy. */
+  /** Offset of each range in the concatenated copy. */
   private readonly places: number[] = [];
 
-  /** `shown`: start and end of each view, in any order. */
+  /** `shown` holds the byte range of each view, in any order. */
   constructor(
     private readonly buffer: ArrayBuffer,
     shown: readonly (readonly [start: number, end: number])[],
@@ -31,7 +31,7 @@ export class BufferRanges {
     }
     let bytes = 0;
     for (let i = 0; i < starts.length; i++) {
-      // The next one begins aligned, too.
+      // Pad the range so that the next one starts aligned.
       if (i + 1 < starts.length) ends[i] = Math.ceil(ends[i]! / ALIGNMENT) * ALIGNMENT;
       places.push(bytes);
       bytes += ends[i]! - starts[i]!;
@@ -47,12 +47,12 @@ export class BufferRanges {
     return this.ends.at(-1)!;
   }
 
-  /** Whether anything between them is left out. */
+  /** Whether there is a gap between the ranges. */
   get areApart(): boolean {
     return this.starts.length > 1;
   }
 
-  /** Where the start of a view is in the copy. */
+  /** Translates an offset in the buffer to an offset in the concatenated copy. */
   placeOf(start: number): number {
     let low = 0;
     let high = this.starts.length;
@@ -64,14 +64,13 @@ export class BufferRanges {
     return this.places[low]! + start - this.starts[low]!;
   }
 
-  /** The bytes of each. */
   *parts(): Generator<Uint8Array, void> {
     for (let i = 0; i < this.starts.length; i++) {
       yield new Uint8Array(this.buffer, this.starts[i]!, this.ends[i]! - this.starts[i]!);
     }
   }
 
-  /** All in a buffer of their own. */
+  /** Concatenates the ranges into a new buffer. */
   copy(): Uint8Array {
     const copy = new Uint8Array(this.bytes);
     let at = 0;

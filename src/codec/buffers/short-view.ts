@@ -1,19 +1,19 @@
 import { ELEMENT_BYTES, KIND_FLOAT64, KIND_INT32, KIND_UINT8, TYPED_ARRAYS } from "./typed-array.ts";
 
-/** From here on to copy a buffer is no slower. */
+/** Above this size, copying the buffer is at least as fast. */
 const MOST_BYTES = 64;
 
 type Elements = Record<number, number | bigint> & ArrayBufferView;
 
 const scratch = new Uint8Array(MOST_BYTES);
-/** The scratch bytes as elements of each kind. */
+/** A view of `scratch` for each typed array kind. */
 const SHOWN = TYPED_ARRAYS.map(type => new type(scratch.buffer, 0) as unknown as Elements);
 const float64 = new Float64Array(scratch.buffer);
 const int32 = new Int32Array(scratch.buffer);
 
 /**
- * A typed array of a few bytes of `source`, copied; null if it is not short, or has to be copied as bytes. The engine makes one without an
- * ArrayBuffer, as long as nobody asks for that, in a tenth of the time; but it has to be filled element by element.
+ * Copies a few bytes of `source` into a new typed array, element by element. This is 10 times faster than creating an
+ * ArrayBuffer, which JavaScriptCore defers until `.buffer` is read. Returns null if the caller must copy the bytes.
  */
 export function shortView(kind: number, source: Uint8Array, start: number, length: number): ArrayBufferView | null {
   if (kind >= TYPED_ARRAYS.length) return null;
@@ -32,7 +32,7 @@ function copyInto(view: Uint8Array, source: Uint8Array, start: number): Uint8Arr
   return view;
 }
 
-// A number has one NaN, a double many: the bits would be lost.
+// Gives up on NaN, because reading it as a number would lose its payload bits.
 function fillFloats(view: Float64Array): Float64Array | null {
   for (let i = 0; i < view.length; i++) {
     const element = float64[i]!;

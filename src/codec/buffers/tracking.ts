@@ -2,11 +2,11 @@ import * as types from "node:util/types";
 import { canGrow, lengthOfBuffer, lengthOfEither, maxLengthOfBuffer } from "./buffer-fields.ts";
 import { ELEMENT_BYTES, makeTrackingView, makeView, placeOf, viewKind } from "./typed-array.ts";
 
-// Views on buffers that can be resized. Nothing says directly whether a view has a length of its own or follows its buffer's.
+// Helpers for views on resizable buffers. No API reports whether a view tracks its buffer's length.
 
 const keysOf = Uint8Array.prototype.keys as (this: ArrayBufferView) => unknown;
 
-/** Whether a buffer has shrunk so far that a view on it shows nothing any more. */
+/** Whether a view's buffer has shrunk below the view's range. */
 export function isOutOfBounds(view: ArrayBufferView): boolean {
   try {
     if (types.isDataView(view)) placeOf(view);
@@ -18,8 +18,8 @@ export function isOutOfBounds(view: ArrayBufferView): boolean {
 }
 
 /**
- * Returns whether a view's length follows its buffer. A view that ends before its buffer has a length of its own. For others, a resized copy
- * shows it. Growable shared buffers cannot be copied, so a view to their end counts as following, as a view without a length does.
+ * Whether a view tracks its buffer's length. A view that ends before its buffer has a fixed length; others are tested
+ * by resizing a copy. Growable shared buffers can't be copied, so a view that reaches their end is assumed to track.
  */
 export function tracksLength(view: ArrayBufferView): boolean {
   const { buffer, byteOffset, byteLength } = placeOf(view);
@@ -37,12 +37,12 @@ function followsCopy(view: ArrayBufferView, elementBytes: number): boolean {
     buffer.resize(longer);
     return placeOf(copy).byteLength > byteLength;
   }
-  // The copy cannot grow, so it shrinks to the start of the view. A view that follows stays valid.
+  // The copy can't grow, so shrink it to the view's start. Only a length-tracking view stays in bounds.
   buffer.resize(byteOffset);
   return !isOutOfBounds(copy) && byteLength > 0;
 }
 
-/** The same view of the same bytes, with none of what a class or properties of its own may say about them. */
+/** Returns an equivalent view of the same memory, without a subclass or own properties. */
 export function bareView(view: ArrayBufferView): ArrayBufferView {
   const { buffer, byteOffset, byteLength } = placeOf(view);
   const kind = viewKind(view);

@@ -1,14 +1,13 @@
 import * as types from "node:util/types";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
 
-/** A view's constructor, as far as the codec uses it. */
 interface ViewConstructor {
   readonly name: string;
   readonly prototype: object;
   new (buffer: ArrayBuffer, byteOffset: number, length?: number): ArrayBufferView;
 }
 
-/** `Buffer` is made by a function of its own: its constructor is deprecated and warns. */
+/** Uses `Buffer.from`, because the Buffer constructor is deprecated and warns. */
 function BufferView(buffer: ArrayBuffer, byteOffset: number, length: number): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }
@@ -18,7 +17,7 @@ export const TYPED_ARRAYS: readonly ViewConstructor[] =
     .split(" ")
     .map(element => engineClass<ViewConstructor>(`${element}Array`));
 
-/** The kinds of views, by their byte in a message. The numbers belong to the format, so new kinds go to the end. */
+/** Indexed by the view's kind byte. The order is part of the wire format, so only append. */
 const CONSTRUCTORS: readonly ViewConstructor[] = [...TYPED_ARRAYS, engineClass<ViewConstructor>("DataView")];
 
 export const KIND_INT8 = 0;
@@ -31,21 +30,20 @@ const KIND_FLOAT32 = 8;
 export const KIND_FLOAT64 = 9;
 const KIND_BUFFER = 13;
 
-/** Bytes of one element, by kind. */
+/** Element size by kind. */
 export const ELEMENT_BYTES: readonly number[] = [1, 1, 1, 2, 2, 4, 4, 2, 4, 8, 8, 8, 1, 1];
 
 const kinds = new Map<object, number>(CONSTRUCTORS.map((type, kind) => [type.prototype, kind]));
 kinds.set(Buffer.prototype, KIND_BUFFER);
 
-/** The prototypes of all kinds of view. */
 export const VIEW_PROTOTYPES: readonly object[] = [...kinds.keys()];
 
-/** The kind of views with this prototype; -1 if there is none. */
+/** Returns the view kind for a prototype, or -1. */
 export function kindOfPrototype(prototype: object): number {
   return kinds.get(prototype) ?? -1;
 }
 
-/** By kind, whether a view is of it by its internal slots. */
+/** Internal-slot test for each kind. */
 const IS_KIND: readonly ((value: unknown) => boolean)[] = [
   types.isInt8Array,
   types.isUint8Array,
@@ -64,9 +62,9 @@ const IS_KIND: readonly ((value: unknown) => boolean)[] = [
 ];
 
 /**
- * The kind of a view, or of the one that its class extends.
+ * Returns the kind of a view, which may be a subclass instance.
  *
- * @throws TypeError if it is no view, or one of another kind.
+ * @throws TypeError if it is not a view, or its prototype belongs to a different kind.
  */
 export function viewKind(view: object): number {
   const kind = kindOfClass(view);
@@ -83,25 +81,24 @@ function kindOfClass(view: object): number {
     const kind = kinds.get(at);
     if (kind !== undefined) return kind;
   }
-  // The class of another context.
+  // The view comes from another realm.
   const kind = IS_KIND.findIndex(is => is(view));
   if (kind < 0) throw new TypeError("no view");
   return kind;
 }
 
-/** Whether a view is of a kind by its internal slots. */
+/** Checks a view's kind by its internal slots, ignoring its prototype. */
 export function isOfKind(view: object, kind: number): boolean {
   return IS_KIND[kind]!(view);
 }
 
-/** Returns the name of a kind, for messages. */
+/** Returns the class name of a kind, for error messages. */
 export function viewName(kind: number): string {
   return kind === KIND_BUFFER ? "Buffer" : (CONSTRUCTORS[kind]?.name ?? `view of kind ${kind}`);
 }
 
 /**
- * A view of `length` elements. The commonest kinds are constructed by name: the compiler turns those into an allocation, where
- * `new constructors[kind]` is a call.
+ * Creates a view of `length` elements. Common kinds name their constructor directly, which the JIT inlines.
  *
  * @throws RangeError if it does not fit the buffer; the decoder checks that first.
  */
@@ -122,7 +119,7 @@ export function makeView(kind: number, buffer: ArrayBuffer, byteOffset: number, 
   }
 }
 
-/** A view of all of a buffer from `byteOffset` on, however long that becomes. */
+/** Creates a view that starts at `byteOffset` and tracks the buffer's length. */
 export function makeTrackingView(kind: number, buffer: ArrayBuffer, byteOffset: number): ArrayBufferView {
   if (kind !== KIND_BUFFER) return new (CONSTRUCTORS[kind] as ViewConstructor)(buffer, byteOffset);
   return Object.setPrototypeOf(new Uint8Array(buffer, byteOffset), Buffer.prototype) as Buffer;
@@ -136,7 +133,7 @@ const FIELDS = [Uint8Array.prototype, DataView.prototype].map(prototype => ({
   byteLength: getterOf(prototype, "byteLength") as Field<number>,
 }));
 
-/** Where the bytes of a view are, whatever its class and its own properties say. */
+/** Returns a view's buffer and byte range, bypassing any overridden getters. */
 export function placeOf(view: ArrayBufferView): { buffer: ArrayBufferLike; byteOffset: number; byteLength: number } {
   const { buffer, byteOffset, byteLength } = FIELDS[types.isDataView(view) ? 1 : 0]!;
   return { buffer: buffer.call(view), byteOffset: byteOffset.call(view), byteLength: byteLength.call(view) };

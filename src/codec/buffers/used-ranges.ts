@@ -7,27 +7,27 @@ export interface Extent {
   end: number;
   /** The ranges of the other views; the first view has `start` and `end`. */
   readonly others: [start: number, end: number][];
-  /** Only these are written. */
+  /** If set, only these ranges are written and the gaps between them are omitted. */
   ranges: BufferRanges | null;
 }
 
 /**
- * Which part of each ArrayBuffer goes into the message: what the views in the value show of it, no more. A Buffer cut from a pool, or
- * one row of a large table, does not drag the rest along.
+ * Tracks which bytes of each ArrayBuffer the value's views cover, so that a pooled Buffer or one row of a large table
+ * does not pull its whole buffer into the message.
  *
- * The first view of a buffer writes its bytes before the others are known. If a later one shows more, `unsettled` is set, and the views
- * have to be written again after `settle`. A buffer without an extent is written whole.
+ * The first view of a buffer is written before the others are known. If a later view covers more, `unsettled` is set
+ * and the views must be rewritten after `settle`. A buffer without an extent is written whole.
  */
 export class UsedRanges {
-  /** A view did not fit into what the first one wrote. */
+  /** Whether a view reached outside the range written for the first view of its buffer. */
   unsettled = false;
-  /** Whether there are any buffers. */
+  /** Whether the message contains any buffer so far. */
   any = false;
-  /** Buffers that were written with what is around them: their class, their lock, properties. */
+  /** Buffers that were written with extras: a subclass, an integrity level or properties. */
   readonly withExtras = new Set<ArrayBuffer>();
   private extents: Map<ArrayBuffer, Extent> | null = null;
 
-  /** The buffer is met for the first time, by a view that shows `[start, end)`. */
+  /** Records the first view of a buffer, which covers `[start, end)`. */
   first(buffer: ArrayBuffer, start: number, end: number): Extent | undefined {
     this.any = true;
     if (end - start === lengthOfEither(buffer)) return undefined;
@@ -37,13 +37,13 @@ export class UsedRanges {
     return extent;
   }
 
-  /** The buffer is written already, and `[start, end)` of it is needed. */
+  /** Records that `[start, end)` of an already written buffer is needed too. */
   again(buffer: ArrayBuffer, start: number, end: number): Extent | undefined {
     const extent = this.extents?.get(buffer);
     if (extent === undefined) return undefined;
     if (start >= extent.start && end <= extent.end && extent.start % ALIGNMENT === 0) return extent;
     const last = extent.others.at(-1);
-    // Rows that follow one another are one.
+    // Merge adjacent ranges.
     if (last !== undefined && last[1] === start) last[1] = end;
     else extent.others.push([start, end]);
     this.unsettled = true;
@@ -51,8 +51,8 @@ export class UsedRanges {
   }
 
   /**
-   * Widens the extents to all views. From `shared` bytes on, a buffer may be handed out as it is: then nothing is left out of it, unless
-   * that is more than half.
+   * Widens each extent to cover all its views. An extent of at least `shared` bytes can go out of band without a copy,
+   * so its gaps are kept unless they make up more than half of it.
    */
   settle(shared: number): void {
     for (const [buffer, extent] of this.extents ?? []) {

@@ -4,9 +4,9 @@ import { DecodeError, EncodeError } from "../wire/errors.ts";
 import type { Callable } from "./callable.ts";
 import { registerAt } from "./names.ts";
 
-// The errors of this package always have names, so that a failed task can send its error to a waiting process.
+// This package's errors are always registered, so that a failed task can send its error to a waiting process.
 
-// Reading the stack for each of them would double the time that this module takes.
+// Capture the call site once; a stack trace per class would double this module's load time.
 const site = callSite();
 for (const [name, value] of Object.entries({ ...errors, DecodeError, EncodeError })) {
   if (typeof value === "function" && value.prototype instanceof Error)

@@ -8,8 +8,8 @@ export function searchParamsOf(url: URL): URLSearchParams {
 type Find = () => unknown;
 
 /**
- * Classes of Node's and Bun's modules that every process has, so that messages name them without `register`. Their objects hold nothing but
- * their properties, except those of Dirent. `searchParamsOf` is this package's own.
+ * Classes from Node and Bun modules, which every process has and which therefore need no `register`. Except for Dirent,
+ * their instances have no state besides their properties. `searchParamsOf` belongs to this package.
  */
 const MODULES: Readonly<Record<string, Readonly<Record<string, Find>>>> = {
   "node:assert": { AssertionError: () => process.getBuiltinModule("node:assert").AssertionError },
@@ -40,7 +40,7 @@ const known = new Map<string, Entry>(
 );
 
 function classOf(entry: Entry): unknown {
-  // An engine may lack the class, or even its module.
+  // The runtime may lack the class, or even its module.
   if (!("value" in entry)) {
     try {
       entry.value = entry.find();
@@ -51,24 +51,26 @@ function classOf(entry: Entry): unknown {
   return entry.value;
 }
 
-/** The name of a class that comes with the engine; undefined for all others. */
+/** Returns the name of a class listed in `MODULES`, or undefined. */
 export function engineClassName(value: Callable): Name | undefined {
   const entry = known.get(value.name);
   return entry !== undefined && classOf(entry) === value ? entry : undefined;
 }
 
-/** The class that comes with the engine under a name; undefined if there is none. */
+/** Looks up a class in `MODULES` by name. */
 export function engineClassNamed({ name, module }: Name): Callable | undefined {
   const entry = known.get(name);
   return entry?.module === module ? (classOf(entry) as Callable | undefined) : undefined;
 }
 
-/** Whether a message may call a class or function that comes with the engine. The constructors of errors may take long. */
+/**
+ * Whether a message may call `value` to build an object. The error constructors in `MODULES` can be slow, so may not.
+ */
 export function isSafeBuilder(value: Callable): boolean {
   return value === searchParamsOf || engineClassName(value) === undefined || isDirentClass(value);
 }
 
-/** Whether a value is the class of directory entries, whose kind of file is no property. */
+/** Dirent needs special handling, because its file type is not stored in a property. */
 export function isDirentClass(value: unknown): boolean {
   return typeof value === "function" && engineClassName(value as Callable)?.name === "Dirent";
 }

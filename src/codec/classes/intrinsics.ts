@@ -1,14 +1,14 @@
 import { isNative } from "../../base/is-native.ts";
 
-// The engine's classes, getters and methods, taken when the codec loads. They read the internal slots of an object: its own properties,
-// its class and a global that is replaced later can't change what they say.
+// Built-in classes, getters and methods, captured at load time. They read internal slots, so own properties, subclasses
+// and globals that are replaced later can't affect their results.
 
-/** Modules that keep the engine's classes when a preload has replaced the globals before the codec loads. */
+/** Modules that still export the built-in classes after a preload has replaced the globals. */
 const MODULES = [() => process.getBuiltinModule("node:buffer"), () => process.getBuiltinModule("node:url")];
 
 /**
- * The engine's class of this name. A preload may have replaced the global: then a class that it extends counts, or the one that a module
- * exports, or the one to which the global's objects refer, and the global itself if there is none.
+ * Returns the built-in class with this name, even if a preload replaced the global. Tries the global and its
+ * superclasses, its `prototype.constructor`, then module exports, and falls back to the global.
  */
 export function engineClass<T>(name: string): T {
   const given = globalClass(name);
@@ -24,32 +24,32 @@ export function engineClass<T>(name: string): T {
   return given as T;
 }
 
-/** Whether a value is the engine's class of this name. */
+/** Whether `value` is the built-in class called `name`. */
 export function isEngineClass(value: unknown, name: string): boolean {
   return typeof value === "function" && value.name === name && isNative(value as never);
 }
 
-/** The global class of this name at this moment. */
+/** Returns the current global with this name, which may be a replacement. */
 export function globalClass(name: string): unknown {
   return (globalThis as unknown as Record<string, unknown>)[name];
 }
 
-/** The getter of a property. A class that replaces the global has only an inherited one. */
+/** Finds a getter along the prototype chain, since a class that replaces a global only inherits it. */
 export function getterOf<This extends object, Value>(prototype: object, key: PropertyKey): (this: This) => Value {
   let at: object | null = prototype;
   while (at !== null && !Object.hasOwn(at, key)) at = Object.getPrototypeOf(at) as object | null;
   return Object.getOwnPropertyDescriptor(at ?? prototype, key)?.get as (this: This) => Value;
 }
 
-/** Runs work whose errors need no stack, because looking at the stack takes longer than all else. */
+/** Runs `work` with stack traces disabled, because capturing one dominates the cost of an error. */
 export function withoutStack<T>(work: () => T): T {
   return withStackLimit(0, work);
 }
 
-/** Runs work whose errors have stacks of so many lines. */
+/** Runs `work` with `Error.stackTraceLimit` set to `limit`. */
 export function withStackLimit<T>(limit: number, work: () => T): T {
   const { stackTraceLimit } = Error;
-  // The program may have frozen the class.
+  // `Reflect.set` does not throw if the application has frozen `Error`.
   Reflect.set(Error, "stackTraceLimit", limit);
   try {
     return work();
@@ -58,7 +58,7 @@ export function withStackLimit<T>(limit: number, work: () => T): T {
   }
 }
 
-/** Whether a getter or method of the engine's accepts an object, which says what the object is. */
+/** Brand check: whether a built-in getter or method accepts `value` as its receiver. */
 export function accepts(read: (this: never) => unknown, value: object): boolean {
   return withoutStack(() => {
     try {
@@ -75,11 +75,11 @@ interface NamedClass {
   readonly prototype: object;
 }
 
-/** Whether a class is the engine's, which takes a look at its text. */
+/** Caches `isEngineClass`, which has to read the class's source text. */
 const checked = new WeakMap<NamedClass, boolean>();
 const inherits = Object.prototype.isPrototypeOf;
 
-/** Whether an object's class replaces the engine's without extending it, so that the object has none of the engine's internal slots. */
+/** Whether `value` comes from a polyfill that does not extend the built-in class, and so lacks its internal slots. */
 export function isForeign(engine: NamedClass, value: object): boolean {
   let isEngine = checked.get(engine);
   if (isEngine === undefined) {
@@ -89,7 +89,7 @@ export function isForeign(engine: NamedClass, value: object): boolean {
   return !isEngine || !inherits.call(engine.prototype, value);
 }
 
-/** The global class as it is now, if it has this method as the engine's class has; otherwise the engine's. */
+/** Returns the current global of the same name if it implements `method`, otherwise the built-in class. */
 export function classNow<T extends NamedClass>(engine: T, method: string): T {
   const now = globalClass(engine.name);
   if (now === engine || typeof now !== "function") return engine;

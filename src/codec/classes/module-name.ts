@@ -1,7 +1,7 @@
-/** This package's own names. It was called `plasmid` at first, which is another author's package on npm. */
+/** Matches this package's specifiers, including its former name `plasmid`, which is an unrelated package on npm. */
 const OWN = /^plasmid(?:-store)?(?=\/|$)/;
 
-/** The classes and functions of this package that messages name, by the modules that register them. */
+/** This package's classes and functions that can appear in messages, by the module that registers them. */
 const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
   ["plasmid-store/arrow", ["tableOf", "tableOfStream"]],
   ["plasmid-store/tasks", ["actorProxy", "failedTask", "refStream", "sentActor", "sentTask"]],
@@ -14,8 +14,7 @@ export function isOwnName(name: string, module: string): boolean {
 }
 
 /**
- * Returns the path of a module that a message names. Packages are resolved from the working directory, but this package's names always
- * mean the package itself.
+ * Resolves a specifier from a message against the working directory. This package's names always mean this copy.
  *
  * @throws if there is no such module
  */

@@ -7,17 +7,18 @@ import { engineClassName } from "./engine-classes.ts";
 /** The names from `register` have the module `null`. */
 const valuesByModule = new Map<string | null, Map<string, Callable>>([[null, new Map()]]);
 const namesByValue = new Map<Callable, Name>();
-/** Registered classes by the prototypes that they have; a prototype may be replaced later. */
+/** Registered classes by prototype. Entries can go stale, because a function's prototype can be replaced. */
 const classes = new WeakMap<object, Callable>();
-/** Prototypes that no registered class has. */
+/** Negative cache for `registeredClass`. */
 let unregistered = new WeakSet<object>();
 
 /**
- * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the class's own name does
- * not matter. A value can have several names: messages use the first, and decoders accept all. A module that is evaluated again can register
- * its names again. They then refer to the new classes, also for objects of the old ones.
+ * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the
+ * class's own name does not matter. A value can have several names: encoders use the first, and decoders accept all. A
+ * reloaded module may register its names again, after which old instances decode as the new classes.
  *
- * A message can construct a registered class and call a registered function with any arguments, so register only safe ones.
+ * A message can construct a registered class or call a registered function with any arguments, so register only safe
+ * ones.
  *
  * @throws InvalidArgumentError if the name belongs to another value, or the value is not a class or function.
  * @example
@@ -33,7 +34,7 @@ export function register<T extends Callable>(name: string, value: T): T {
   return registerAt(name, value, callSite);
 }
 
-/** Does what `register` does. The call site is asked for if the name is new. */
+/** Like `register`, with a custom call site. `siteOf` is not called if the value already has this name. */
 export function registerAt<T extends Callable>(name: string, value: T, siteOf: () => CallSite | null): T {
   if (typeof name !== "string" || name === "") {
     throw new InvalidArgumentError("a name must be a string that is not empty", {}, 'register("geo.Point", Point)');
@@ -65,12 +66,12 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
   return value;
 }
 
-/** Where the names of their own were given. */
+/** Where `register` was called for each name. */
 const sites = new Map<string, CallSite | null>();
-/** Names of classes whose module was evaluated again. */
+/** Names of classes that were superseded when their module was reloaded. */
 const formerNames = new WeakMap<Callable, string>();
 
-/** Whether a name that is taken may be given to a value, because the module that gave it before is being evaluated again. */
+/** Whether a name in use may be reassigned to `value`, because the module that registered it is being reloaded. */
 export function mayNameAgain(name: string, value: Callable): boolean {
   const known = findNamed(name, null);
   return known !== undefined && isAgain(name, known, value, callSite());
@@ -80,7 +81,7 @@ function isAgain(name: string, known: Callable, value: Callable, site: CallSite 
   const before = sites.get(name);
   if (!before || !site || before.module !== site.module || known.name !== value.name) return false;
   if (before.turn !== site.turn) return true;
-  // Two copies that are imported together are evaluated one right after the other.
+  // Two copies of a module that are imported together are evaluated in the same tick, so compare their source.
   return before.position === site.position && String(known) === String(value);
 }
 
@@ -106,8 +107,9 @@ export function unregister(name: string): void {
 }
 
 /**
- * Registers all classes and functions that a module exports: `registerModule("app/shapes", await import("./shapes.ts"))`. The specifier is
- * only a name, which must be the same on both sides. Registering a module again replaces its names.
+ * Registers all classes and functions that a module exports: `registerModule("app/shapes", await
+ * import("./shapes.ts"))`. The specifier is only a name, which must be the same on both sides. Registering a module
+ * again replaces its names.
  *
  * @example `registerModule("app/shapes", { Circle: class Circle {} });`
  */
@@ -148,12 +150,12 @@ export function unregisterModule(specifier: string): void {
   renameAll(before.values());
 }
 
-/** The name that a message gives to a class or function; undefined if it has none. */
+/** Returns the name that identifies a class or function in messages, if any. */
 export function nameOf(value: Callable): Name | undefined {
   return registeredName(value) ?? engineClassName(value);
 }
 
-/** The name that the program gave to a class or function; undefined if it gave none. */
+/** Like `nameOf`, but ignores the runtime's own classes. */
 export function registeredName(value: Callable): Name | undefined {
   const name = namesByValue.get(value);
   if (name !== undefined) return name;
@@ -161,7 +163,7 @@ export function registeredName(value: Callable): Name | undefined {
   return former !== undefined && findNamed(former, null) !== undefined ? { name: former, module: null } : undefined;
 }
 
-/** The registered class whose objects inherit from a prototype; undefined if there is none. */
+/** Returns the registered class that has this prototype, if any. */
 export function registeredClass(prototype: object): Callable | undefined {
   const known = classes.get(prototype);
   if (known !== undefined && prototypeOf(known) === prototype && nameOf(known) !== undefined) return known;
@@ -175,7 +177,7 @@ export function registeredClass(prototype: object): Callable | undefined {
   return undefined;
 }
 
-/** Whether something that is registered has the same name of its own as a class. */
+/** Whether any registered class or function has the same `name` property. */
 export function hasNamesake({ name }: Callable): boolean {
   return name !== "" && namesByValue.keys().some(other => other.name === name);
 }
@@ -184,24 +186,23 @@ function prototypeOf(value: Callable): unknown {
   return (value as { prototype?: unknown }).prototype;
 }
 
-/** Returns the class or function with a name; undefined if there is none. */
 export function findNamed(name: string, module: string | null): Callable | undefined {
   return valuesByModule.get(module)?.get(name);
 }
 
-/** A name, for messages: `geo.Point`, `Point of app/shapes`. */
+/** Formats a name for error messages: `"geo.Point"`, or `"Point" of module "app/shapes"`. */
 export function showName({ name, module }: Name): string {
   return module === null ? JSON.stringify(name) : `${JSON.stringify(name)} of module ${JSON.stringify(module)}`;
 }
 
-/** Names a value, unless it has a name already. */
+/** Sets the name used to encode a value, unless it already has one. */
 function give(value: Callable, name: Name): void {
   if (namesByValue.has(value)) return;
   namesByValue.set(value, name);
   unregistered = new WeakSet();
 }
 
-/** Some of the names of these values are gone: finds what they are called now. */
+/** Recomputes the encoding names of `values` after some of their names were unregistered. */
 function renameAll(values: Iterable<Callable>): void {
   const lost = new Set(values);
   for (const value of lost) namesByValue.delete(value);

@@ -1,7 +1,7 @@
 import type { Name } from "./callable.ts";
 
 /**
- * The name of a class or function that is not registered here. Encoding it gives the same name again.
+ * The name of a class or function that is not registered in this process. It encodes back to the same name.
  *
  * @example `const names = (value: unknown) => (value instanceof OpaqueName ? [value.name] : []);`
  */
@@ -13,7 +13,7 @@ export class OpaqueName implements Name {
 }
 
 /**
- * An object whose class is not registered here. Encoding it gives the same bytes again.
+ * An object whose class is not registered in this process. It encodes back to the same bytes.
  *
  * @example
  * ```ts
@@ -26,9 +26,9 @@ export class OpaqueValue {
   readonly class: Name;
   /** Its extension type (see docs/format.md). */
   readonly type: number;
-  /** The parts of the extension, with the class. An instance has nil, the class, then its keys and values. */
+  /** The extension's parts, including the class. For an instance: null, the class, then keys and values. */
   readonly parts: readonly unknown[];
-  /** The parts of an extension of type 11 around it (docs/format.md): class, lock, flags and further properties; null without one. */
+  /** The enclosing type 11 extension's class, integrity level, flags and properties (docs/format.md), or null. */
   around: readonly unknown[] | null = null;
 
   constructor(type: number, name: Name, parts: readonly unknown[]) {

@@ -4,26 +4,25 @@ import { isOwnName, requireModule } from "./module-name.ts";
 import { findNamed, registerModule } from "./names.ts";
 
 /**
- * The sources of the classes and functions that a message names.
+ * Controls how the class and function names in a message are resolved.
  *
  * @example `decode(bytes, { unknown: "keep", resolve: ({ name }) => (name === "Point" ? class Point {} : undefined) });`
  */
 export interface ResolveOptions {
-  /** Called with names that are not registered. It returns undefined if it does not know them. Default: none. */
+  /** Called for unregistered names. Return undefined if the name is unknown. Default: none. */
   resolve?: (name: Name) => Callable | undefined;
   /**
-   * Modules that the decoder may import for a message, by the specifiers that the writer registered. Relative ones start at the working
-   * directory. Default: none, because an import runs code.
+   * Specifiers of the modules that the decoder may import, as the sender registered them. Relative ones resolve against
+   * the working directory. Default: none, because importing runs code.
    */
   imports?: readonly string[];
   /**
-   * The result for objects of unknown classes. `"refuse"`: a DecodeError that names the class. `"keep"`: an OpaqueValue, which encodes to the
-   * same bytes. Default: `"refuse"`.
+   * What to do with instances of unknown classes: `"refuse"` throws a DecodeError that names the class, and `"keep"`
+   * returns an OpaqueValue, which encodes back to the same bytes. Default: `"refuse"`.
    */
   unknown?: "refuse" | "keep";
 }
 
-/** Returns the class or function with a name; undefined if it is unknown. */
 export function resolveName(name: Name, options: ResolveOptions | undefined): Callable | undefined {
   const known = findNamed(name.name, name.module) ?? options?.resolve?.(name);
   if (known !== undefined || name.module === null) return known;
@@ -36,18 +35,18 @@ export function resolveName(name: Name, options: ResolveOptions | undefined): Ca
   return typeof value === "function" ? (value as Callable) : undefined;
 }
 
-/** Loads a class or function of this package, which the program has not imported. */
+/** Loads one of this package's classes or functions that the application has not imported. */
 function loadOwn(name: string, module: string, options: ResolveOptions | undefined): Callable | undefined {
   let namespace: Record<string, Callable>;
   try {
     namespace = requireModule(module) as Record<string, Callable>;
   } catch (cause) {
-    // A bundle contains only the modules that the program imports.
+    // A bundle contains only the modules that the application imports.
     if (options?.unknown === "keep") return undefined;
     throw new Error(`import ${JSON.stringify(module)} in this program before decoding`, { cause });
   }
   const value = namespace[name] as Callable;
-  // Beside a bundle, the module belongs to another copy of this package, and has registered the class there.
+  // In a bundled application the module comes from another copy of this package, which has its own registry.
   if (findNamed(name, module) === undefined) registerModule(module, { [name]: value });
   return value;
 }

@@ -10,7 +10,7 @@ import { findNamed, mayNameAgain, register, registeredName, unregister } from ".
 export type Class<T = unknown> = abstract new (...args: never[]) => T;
 
 /**
- * Converts the objects of a class to data and back.
+ * Converts instances of a class to encodable data and back.
  *
  * @example
  * ```ts
@@ -21,11 +21,11 @@ export type Class<T = unknown> = abstract new (...args: never[]) => T;
  * ```
  */
 export interface Serializer<T = unknown, D = unknown> {
-  /** Returns the data of an object, which can be any value that can be encoded. One message may call it more than once. */
+  /** Returns any encodable value that represents `object`. May be called more than once per message. */
   serialize(object: T): D;
   /**
-   * Returns the object for the data. If the data refers to an object that contains this one, that object is not complete yet: keep it, and read
-   * it later. `type` is the class of the original object if that has a name, otherwise the class with the serializer.
+   * Rebuilds the object. If `data` refers to an object that contains this one, that object is still incomplete: store
+   * the reference and read it later. `type` is the original class if registered, otherwise the serializer's class.
    */
   deserialize(data: D, type: Class<T>): T;
   /** The name of the class in messages, if `register` has not named it. Default: the class's own name. */
@@ -35,20 +35,20 @@ export interface Serializer<T = unknown, D = unknown> {
 interface Entry {
   readonly type: Class;
   readonly serializer: Serializer;
-  /** The name that goes when the serializer does; null if the class was named without it. */
+  /** The name to unregister along with the serializer; null if the class was registered separately. */
   readonly ownName: string | null;
 }
 
 const entries = new Map<object, Entry>();
 
-/** The method of a class that returns how to build an object: `[build, args]` or `[build, args, state]`. */
+/** Key of the method that describes how to rebuild an object: `[build, args]` or `[build, args, state]`. */
 export const REDUCE: unique symbol = Symbol.for("plasmid.reduce");
-/** The method that receives the state of a reduce. Without it, the properties of the state are assigned. */
+/** Key of the method that receives the `state` from `REDUCE`. Without it, the state's properties are assigned. */
 export const RESTORE: unique symbol = Symbol.for("plasmid.restore");
 
 /**
- * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can have its own serializer
- * or reduce method.
+ * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can
+ * have its own serializer or reduce method.
  *
  * The class must have the same name on the other side: that of `register`, or `name`, or the class's own.
  *
@@ -111,11 +111,11 @@ export function deregisterSerializer(type: Class): void {
   const entry = entries.get(type?.prototype as object);
   if (entry === undefined) return;
   entries.delete(type.prototype as object);
-  // The class of a module that was evaluated again may have the name now.
+  // After a module reload, the name may belong to the new class.
   if (entry.ownName !== null && findNamed(entry.ownName, null) === (type as unknown)) unregister(entry.ownName);
 }
 
-/** Whether objects with this prototype go by a serializer. */
+/** Whether a serializer is registered for this prototype or one it inherits from. */
 export function isSerialized(prototype: object): boolean {
   if (entries.size === 0) return false;
   for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {

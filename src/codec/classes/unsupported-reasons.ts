@@ -9,7 +9,7 @@ export class UnsupportedValue extends Error {}
 
 export const REVOKED = "it cannot be read any more; leave it out";
 
-/** Whether a value is a Proxy of which nothing can be asked. */
+/** Whether a value is a revoked Proxy. */
 export function isRevoked(value: unknown): boolean {
   try {
     Array.isArray(value);
@@ -27,7 +27,7 @@ export function functionReason(callable: Callable): string {
   return `functions and classes are not data; leave it out, call register(${JSON.stringify(name)}, …) on both sides, or send its code: encode(value, { code: true }), Store.open(name, { code: true })`;
 }
 
-/** Why the prototype of a built-in class can't be encoded; null for all other values. Its getters are for objects of the class alone. */
+/** Explains why a built-in class's prototype object can't be encoded (its getters throw); null for other values. */
 export function prototypeReason(value: object): string | null {
   const maker = ownConstructor(value);
   if (maker?.prototype !== value || !isNative(maker)) return null;
@@ -42,7 +42,7 @@ const ARROW_TABLE =
 
 const PLAIN_ERROR = "copy it to a plain Error, as encode() does with { plainErrors: true }";
 
-/** Why an object can't be encoded: its class has no name here, or, unless the codec knows what it extends, holds what only the engine sees. */
+/** Explains why an object can't be encoded. `isKnown` means that it extends a built-in type the codec supports. */
 export function objectReason(value: object, isKnown: boolean): string {
   if (value instanceof Promise) return "its outcome is not known yet; await it first";
   if (value instanceof WeakMap || value instanceof WeakSet || value instanceof WeakRef) {
@@ -79,7 +79,7 @@ export function objectReason(value: object, isKnown: boolean): string {
   );
 }
 
-/** The name of the nearest class of the engine's that a value descends from, Object aside; null if there is none. */
+/** Returns the name of the nearest native class other than Object that `value` inherits from, or null. */
 export function nativeAncestor(value: object): string | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return null;
@@ -104,13 +104,13 @@ function findNativeAncestor(first: object): string | null {
     const maker = ownConstructor(prototype);
     if (maker !== undefined && isNative(maker) && !isPlainClass(maker))
       return maker.name === "" ? String(tag) : maker.name;
-    // Iterators have a tag and no class. An object literal may have one, too, but no native methods.
+    // Iterators have a tag but no constructor. So may an object literal, but it has no native methods.
     if (maker === undefined && typeof tag === "string" && hasNativeMethod(prototype)) return tag;
   }
   return null;
 }
 
-/** Whether objects of a class of the engine's hold nothing but their properties. */
+/** Whether instances of a native class have no state besides their properties. */
 function isPlainClass(maker: Callable): boolean {
   return engineClassName(maker) !== undefined && !isDirentClass(maker);
 }
@@ -123,8 +123,8 @@ function hasNativeMethod(prototype: object): boolean {
 }
 
 /**
- * The class that a value is a direct instance of: the one whose prototype it has. A prototype names its class, but for those that were
- * replaced by an object literal; of these the class is known only if it is registered.
+ * Returns the class that `value` is a direct instance of. If the class's prototype was replaced by an object literal,
+ * it has no `constructor`, and the class is found only if it is registered.
  */
 export function constructorOf(value: object): Callable | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
@@ -134,7 +134,7 @@ export function constructorOf(value: object): Callable | undefined {
   return own !== undefined && nameOf(own) !== undefined ? own : (registeredClass(prototype) ?? own);
 }
 
-/** Whether a prototype is that of plain objects, here or in another context (`node:vm`). */
+/** Whether a prototype is `Object.prototype` of this or another realm (`node:vm`). */
 export function isObjectPrototype(prototype: object): boolean {
   if (prototype === Object.prototype) return true;
   if (Object.getPrototypeOf(prototype) !== null) return false;

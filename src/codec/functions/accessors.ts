@@ -1,5 +1,5 @@
-// Bun compiles `accessor x` to a getter and a setter, whose values are in a WeakMap beside the class, and calls functions of its own for
-// these. A class that is sent has to bring both.
+// Bun compiles `accessor x` to a getter and setter that call helper functions on a WeakMap declared outside the class.
+// An encoded class must include both the helpers and the WeakMap.
 
 const HELPERS: Readonly<Record<string, string>> = {
   Add: "(object, slot, value) => { slot.set(object, value); }",
@@ -11,22 +11,22 @@ const HELPER = /^__private(Add|Get|Set)(?:_\w+)?$/;
 const SLOT = /\b__private(?:Add|Get|Set)(?:_\w+)?\(this, ([\p{ID_Start}$_][\p{ID_Continue}$]*)/gu;
 const DECORATION = /^__runInitializers(?:_\w+)?$/;
 
-/** Whether a piece of a class uses the value of an `accessor`. */
+/** Whether source text accesses the storage of an `accessor`. */
 export function usesSlots(text: string): boolean {
   return text.search(SLOT) >= 0;
 }
 
-/** Whether a class has decorators on its members, by the names that come from outside. */
+/** Whether a class has member decorators, judging by its free variables. */
 export function isDecorated(free: readonly string[]): boolean {
   return free.some(name => DECORATION.test(name));
 }
 
-/** Whether the instances of a class have an `accessor`, by the names that come from outside. */
+/** Whether a class has an instance `accessor`, judging by its free variables. */
 export function addsSlots(free: readonly string[]): boolean {
   return free.some(name => HELPER.exec(name)?.[1] === "Add");
 }
 
-/** The names that a class needs for its accessors, with the text of each. */
+/** Returns the helpers and WeakMaps that a class's accessors need, as a map from name to source text. */
 export function slotsOf(text: string, free: readonly string[]): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const name of free) {
@@ -37,7 +37,7 @@ export function slotsOf(text: string, free: readonly string[]): ReadonlyMap<stri
   return found;
 }
 
-/** The text of a class with these names around it. */
+/** Wraps a class's source in a function that binds `slots`. */
 export function withSlots(text: string, slots: ReadonlyMap<string, string>): string {
   return slots.size === 0 ? text : `((${[...slots.keys()].join(", ")}) => ${text})(${[...slots.values()].join(", ")})`;
 }

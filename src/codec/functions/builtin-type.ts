@@ -5,7 +5,7 @@ import { isObject } from "./environment.ts";
 import { Imported } from "./runtime.ts";
 import { refuseCode } from "./unsupported-code.ts";
 
-/** A value of the engine, of Bun or of a package, by name: the module or nil, and the name. */
+/** A global or a module export, encoded by name: `[module or null, name]`. */
 export const builtinType: Composite = {
   kind: "composite",
   code: c.EXT_BUILTIN,

@@ -1,14 +1,14 @@
 import { requireModule } from "../classes/module-name.ts";
 
-/** Where a value is found in every process: a global, or an export of a module that comes with Bun. */
+/** Identifies a value that every process has: a global, or an export of a built-in module. */
 export interface BuiltinName {
   /** Null for a global. */
   readonly module: string | null;
-  /** `Map`, `Math.max`; of a module the export, or "" for the module itself. */
+  /** `Map` or `Math.max` for a global. For a module, the export name, or "" for the module itself. */
   readonly name: string;
 }
 
-/** Globals whose members have names of their own. */
+/** Global namespaces whose members can be encoded by name, such as `Math.max`. */
 const HOLDERS = ["Math", "JSON", "Reflect", "Atomics", "Intl", "console", "Bun", "process", "performance", "crypto"];
 const PLAIN_MODULES =
   "assert async_hooks buffer child_process cluster console crypto diagnostics_channel dns dns/promises events fs fs/promises http http2 https module net os path path/win32 perf_hooks querystring readline readline/promises stream stream/consumers stream/promises string_decoder timers timers/promises tls tty url util util/types v8 vm worker_threads zlib";
@@ -16,7 +16,7 @@ const MODULES = [...PLAIN_MODULES.split(" ").map(name => `node:${name}`), "bun:s
 
 let names: Map<unknown, BuiltinName> | null = null;
 
-/** The name of a function, or namespace, that comes with the engine or with Bun; null if it is none. */
+/** Returns the name of a built-in function or namespace, or null for other values. */
 export function builtinName(value: unknown): BuiltinName | null {
   names ??= listGlobals();
   const known = names.get(value);
@@ -26,31 +26,33 @@ export function builtinName(value: unknown): BuiltinName | null {
   return names.get(value) ?? names.get(defaultOf(value)) ?? null;
 }
 
-/** Each module has a function among so many of its first members. */
+/** Every built-in module has a function among its first 32 exports. */
 const FIRST_MEMBERS = 32;
 
-/** Whether a value may be a function or the exports of a module. All others need no list of the modules, which takes a tenth of a second. */
+/** Cheap filter for functions and module objects. It avoids indexing the built-in modules, which takes 100 ms. */
 function mayBeModule(value: unknown): boolean {
   if (typeof value !== "object" || value === null || Array.isArray(value) || ArrayBuffer.isView(value))
     return typeof value === "function";
   let left = FIRST_MEMBERS;
   for (const key in value) {
     const member = Object.getOwnPropertyDescriptor(value, key);
-    // Modules have getters for exports that they load later.
+    // Modules use getters for lazily loaded exports.
     if (typeof member?.value === "function" || member?.get !== undefined) return true;
     if (--left === 0) break;
   }
   return false;
 }
 
-/** Returns the default export of a module's namespace: `import * as path` refers to the same module as `import path`. */
+/**
+ * Returns the default export of a module's namespace: `import * as path` refers to the same module as `import path`.
+ */
 function defaultOf(value: unknown): unknown {
   const isNamespace = Object.prototype.toString.call(value) === "[object Module]";
   return isNamespace ? (value as { default?: unknown }).default : undefined;
 }
 
 /**
- * Returns the value of a name; undefined if there is none. Packages are resolved from the working directory.
+ * Looks up a name, or returns undefined. Packages are resolved from the working directory.
  *
  * @throws if it can't be imported
  */
@@ -64,7 +66,7 @@ export function builtinNamed({ module, name }: BuiltinName): unknown {
   return holder;
 }
 
-/** Whether `default` means all that a module exports, as it does for CommonJS and JSON. */
+/** Whether `default` refers to the whole exports object, as in CommonJS and JSON modules. */
 function isWholeDefault(holder: unknown, name: string): boolean {
   return (
     name === "default" &&
@@ -77,8 +79,8 @@ function isWholeDefault(holder: unknown, name: string): boolean {
 const defaults = new WeakMap<object, string>();
 
 /**
- * Returns the name under which a reader finds the default import of a module. That of a CommonJS module is the module itself, even if that
- * has a property `default`.
+ * Returns the export name to encode for a default import: "" if the import is the module itself, as with CommonJS, even
+ * if the module has a `default` property.
  */
 export function nameOfDefault(value: object, module: string): string {
   let name = defaults.get(value);
@@ -134,15 +136,17 @@ function listModules(found: Map<unknown, BuiltinName>): void {
   }
 }
 
-/** Members of globals that the engine makes when they are first looked at, in 50 ms. `node:console` has `Console`, too. */
+/** Lazily initialized members that are skipped, because reading them takes 50 ms. `node:console` also has `Console`. */
 const SLOW = ["Console", "_stderr", "_stdout", "sql", "stderr", "stdin", "stdout"];
 
-/** Functions; of globals only native ones, for somebody may have made others. */
+/**
+ * Indexes the functions of `holder`. For globals only native ones count, since the application may have added others.
+ */
 function list(found: Map<unknown, BuiltinName>, module: string | null, holder: object, prefix: string): void {
   for (const key of Object.getOwnPropertyNames(holder)) {
     if (module === null && SLOW.includes(key)) continue;
     const member = Object.getOwnPropertyDescriptor(holder, key);
-    // Modules load some of their exports at the first use.
+    // Some module exports are lazy getters.
     const value: unknown = module !== null && member?.get !== undefined ? member.get.call(holder) : member?.value;
     if (typeof value !== "function" || found.has(value) || key.includes(".")) continue;
     const own = module !== null || Function.prototype.toString.call(value).includes("[native code]");
@@ -150,7 +154,7 @@ function list(found: Map<unknown, BuiltinName>, module: string | null, holder: o
   }
 }
 
-/** Stands for a value that is to go by its name. */
+/** Placeholder for a built-in that is encoded by name. */
 export class BuiltinValue {
   constructor(readonly name: BuiltinName) {}
 }

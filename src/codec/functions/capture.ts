@@ -22,11 +22,12 @@ export { scope } from "./runtime.ts";
 const environments = new WeakMap<Captures, Environment>();
 
 /**
- * Declares the outer variables of a function or class, so that its code can be encoded: `capture(fn, () => ({ a, b }))`. Each encoding calls
- * the thunk for the current values. The thunk may return the function itself, too.
+ * Declares the outer variables of a function or class, so that its code can be encoded:
+ * `capture(fn, () => ({ a, b }))`. Each encoding calls the thunk for the current values. The thunk may return the
+ * function itself, too.
  *
- * Decoded functions with the same thunk share their variables, as closures do. Functions with different thunks share only the objects in
- * them. `shared` declares variables of an outer scope that other functions use, too.
+ * Decoded functions with the same thunk share their variables, as closures do. Functions with different thunks share
+ * only the objects in them. `shared` declares variables of an outer scope that other functions use, too.
  *
  * An arrow function that uses the outer `this` declares it as well: `() => ({ this: this })`.
  *
@@ -49,7 +50,7 @@ export function capture<F extends Function>(fn: F, captures: Captures, shared?: 
   return mark(fn, captures, shared);
 }
 
-/** The environment that a thunk stands for. */
+/** Returns the cached Environment for a captures thunk. */
 export function environmentOf(captures: Captures): Environment {
   let environment = environments.get(captures);
   if (environment === undefined) {
@@ -60,18 +61,18 @@ export function environmentOf(captures: Captures): Environment {
   return environment;
 }
 
-/** Whether a value is a thunk that `scope` made. */
+/** Whether a value is a thunk returned by `scope`. */
 export function isScope(value: unknown): value is Captures {
   return typeof value === "function" && scopes.has(value as Captures);
 }
 
-/** The environment that was captured; null for a function that nothing is said about. */
+/** Returns a function's captured environment, or null if none was declared. */
 export function captured(fn: Function): Environment | null {
   const captures = capturesOf.get(fn);
   return captures === undefined ? null : environmentOf(captures);
 }
 
-/** Lets an environment's own thunk stand for it. */
+/** Registers a decoded environment under its own thunk, so that it can be encoded again. */
 export function adopt<E extends Environment>(environment: E): E {
   environments.set(environment.captures, environment);
   scopes.add(environment.captures);

@@ -12,10 +12,10 @@ import { blank, type Edit } from "./edits.ts";
 import { freeNames, lengthOf, type Range } from "./free-names.ts";
 import { IMPORT_META, usesImportMeta } from "./lexical.ts";
 
-/** The name under which a rebuilt class finds its parent. */
+/** The variable through which a rebuilt class refers to its superclass. */
 export const PARENT_NAME = "$plasmidParent";
 
-/** A computed key of a class that depends on what the class closes over: it is replaced by its value. */
+/** A computed key that is a captured variable. It is replaced by the variable's value in the encoded source. */
 interface KeyHole {
   readonly start: number;
   readonly end: number;
@@ -27,18 +27,18 @@ export interface ClassFindings {
   /** Whether the class has a parent other than null. */
   readonly extendsParent: boolean;
   readonly extendsNull: boolean;
-  /** Names that come from outside, each once. */
+  /** Free variables, without duplicates. */
   readonly free: readonly string[];
-  /** Why it can't be built again anywhere else, with the remedy; null if it can. */
+  /** Why it can't be rebuilt in another process, and how to fix that; null if it can. */
   readonly problem: string | null;
-  /** Whether its instances have #private fields, which nobody outside can read. */
+  /** Whether instances have #private fields, which the encoder can't read. */
   readonly hidesState: boolean;
-  /** The names around it that its accessors need, with their texts. */
+  /** The outer variables that its `accessor` fields need, with their source text. */
   readonly slots: ReadonlyMap<string, string>;
-  /** The `name` that it has without anybody's help, and `length`. */
+  /** The `name` and `length` that evaluating the source text produces. */
   readonly name: string | null;
   readonly length: number;
-  /** Texts of its methods and accessors. */
+  /** Source text of its methods and accessors. */
   readonly methods: readonly string[];
   readonly edits: readonly Edit[];
   readonly holes: readonly KeyHole[];
@@ -51,7 +51,7 @@ export function analyseClass(text: string, node: Class, scope: Scope, offset: nu
   const extendsNull = parent?.type === "Literal" && parent.value === null;
   const extendsParent = parent !== null && !extendsNull;
   if (usesImportMeta(node)) reader.problem = IMPORT_META;
-  // The parent travels as a value; the expression that gave it may close over anything.
+  // The superclass is encoded as a value, because the `extends` expression may use any outer variable.
   if (extendsParent) reader.cut(parent, PARENT_NAME);
   for (const member of node.body.body) reader.read(member);
   const { methods, edits, holes, builder } = reader;
@@ -68,7 +68,6 @@ export function analyseClass(text: string, node: Class, scope: Scope, offset: nu
 class ClassReader {
   problem: string | null = null;
   hidesState = false;
-  /** The constructor. */
   builder: FunctionNode | null = null;
   readonly edits: Edit[] = [];
   readonly skipped: Range[] = [];
@@ -80,7 +79,7 @@ class ClassReader {
     private readonly offset: number,
   ) {}
 
-  /** Takes a piece out of the text, and what it closes over out of account. */
+  /** Replaces a range of the source, and excludes it from the search for free variables. */
   cut(range: Range, replacement: string): void {
     this.edits.push({ start: range.start - this.offset, end: range.end - this.offset, text: replacement });
     this.skipped.push(range);
@@ -90,7 +89,7 @@ class ClassReader {
     const piece = this.text.slice(member.start - this.offset, member.end - this.offset);
     const isPrivate = member.type === "PropertyDefinition" && member.key.type === "PrivateIdentifier";
     if (member.type === "StaticBlock" || (member.type === "PropertyDefinition" && member.static)) {
-      // The current values of static fields are sent, because running their code again could give others.
+      // Static fields are sent by value, because running their initializers again could produce different values.
       if (isPrivate) this.problem ??= STATIC_PRIVATE;
       this.cut(member, blank(piece));
       return;
@@ -103,7 +102,7 @@ class ClassReader {
   private readMethod(member: MethodDefinition, piece: string): void {
     if (member.static && usesSlots(piece)) this.problem ??= STATIC_PRIVATE;
     if (member.kind === "constructor") this.builder = member.value;
-    // As the method itself gives its text.
+    // Match the method's `toString()`, which omits `static`.
     else this.methods.push(member.static ? piece.replace(/^static\b\s*/, "") : piece);
   }
 
@@ -121,7 +120,7 @@ const DECORATED =
 const STATIC_PRIVATE =
   "what its static #private fields and accessors hold can't be read; make them static properties, or variables";
 
-/** `Symbol.iterator`, `Symbol.for("name")`, a literal: what can be computed anywhere. */
+/** Whether a key evaluates the same in every process: a literal, `Symbol.iterator` or `Symbol.for("name")`. */
 function isWellKnown(key: Expression): boolean {
   if (key.type === "Literal") return true;
   const member = key.type === "CallExpression" ? key.callee : key;

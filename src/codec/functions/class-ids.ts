@@ -1,5 +1,5 @@
-// A class that is sent by value gets an id for ever. A class that arrives twice, or comes back, is therefore one class, and `instanceof`
-// works between messages. The idea is from cloudpickle.
+// A class that is sent by value gets a permanent id. If it arrives twice or returns to its sender, it resolves to the
+// same class, so `instanceof` works across messages. The idea is from cloudpickle.
 
 const idOf = new WeakMap<object, string>();
 const classOf = new Map<string, WeakRef<object>>();
@@ -7,7 +7,7 @@ const collected = new FinalizationRegistry<string>(id => {
   if (classOf.get(id)?.deref() === undefined) classOf.delete(id);
 });
 
-/** The id of a class; it gets one if it has none. */
+/** Returns a class's id, assigning one on first use. */
 export function classId(type: object): string {
   let id = idOf.get(type);
   if (id === undefined) {
@@ -17,7 +17,6 @@ export function classId(type: object): string {
   return id;
 }
 
-/** The class of this id, if this process has it. */
 export function knownClass(id: string): object | undefined {
   return classOf.get(id)?.deref();
 }
@@ -28,7 +27,7 @@ export function rememberClass(id: string, type: object): void {
   collected.register(type, id);
 }
 
-/** Forgets all: what comes next is new. For tests, which have no second process at hand. */
+/** Clears the id table, so that tests can simulate a second process. */
 export function forgetClasses(): void {
   classOf.clear();
 }

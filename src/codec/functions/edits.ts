@@ -1,11 +1,11 @@
-/** A piece of a text that is to be another one. */
+/** Replaces `[start, end)` of a string with `text`. */
 export interface Edit {
   readonly start: number;
   readonly end: number;
   readonly text: string;
 }
 
-/** The text with the edits made. They may not overlap; those at one place are made in the order given. */
+/** Edits must not overlap. Those at the same position apply in the order given. */
 export function applyEdits(text: string, edits: readonly Edit[]): string {
   let result = "";
   let at = 0;
@@ -16,7 +16,7 @@ export function applyEdits(text: string, edits: readonly Edit[]): string {
   return result + text.slice(at);
 }
 
-/** As many lines as a piece had, so that what follows keeps its line. */
+/** Strips everything but the newlines, to preserve the line numbers of the code that follows. */
 export function blank(piece: string): string {
   return piece.replace(/[^\n]+/g, "");
 }

@@ -8,7 +8,7 @@ import { isVariableName } from "./factory.ts";
 import { Imported } from "./runtime.ts";
 import { refuseCode } from "./unsupported-code.ts";
 
-/** The names of variables, and the environment around them: enough to make functions in. */
+/** A scope's variable names and its outer scope, which is enough to create functions in it. */
 export const environmentType: Composite<Environment> = {
   kind: "composite",
   code: c.EXT_ENVIRONMENT,
@@ -31,8 +31,7 @@ export const environmentType: Composite<Environment> = {
 };
 
 /**
- * The values of an environment's variables: nil to the environment, true to the values of the one around it or nil, then each name to
- * its value.
+ * A scope's variable values, as a map: null to the environment, true to the outer bindings or null, then name to value.
  */
 export const bindingsType: Composite<Bindings> = {
   kind: "composite",
@@ -70,8 +69,8 @@ export const bindingsType: Composite<Bindings> = {
 };
 
 /**
- * Returns the value to write. A thunk of `scope` becomes its environment. Imported values, and namespaces of the engine or Bun (`Math`,
- * `node:path`), become their names. The namespace of a module of the program becomes an object with its exports.
+ * Converts a captured value for encoding. A `scope` thunk becomes its environment, imports and built-in namespaces
+ * (`Math`, `node:path`) become names, and an application module's namespace becomes an object with its exports.
  */
 function written(value: unknown): unknown {
   if (isScope(value)) return environmentOf(value);
@@ -85,7 +84,7 @@ function written(value: unknown): unknown {
 
 const exportsByNamespace = new WeakMap<object, object>();
 
-/** Returns an object with the current exports of a module of the program. */
+/** Returns an object with the current exports of an application module. */
 function exportsOf(namespace: object): object {
   const known = exportsByNamespace.get(namespace) ?? Object.create(null);
   exportsByNamespace.set(namespace, known);

@@ -1,8 +1,8 @@
 import { compile, type EnvironmentFace, nestedFace } from "./factory.ts";
 
 /**
- * The variables that functions close over. A message has two parts of it. The environment has only the names, so that functions can be
- * created in it. The `bindings` have the values, which may contain those functions.
+ * The variables that functions close over. They are encoded in two parts: first the names, so that functions can be
+ * created in the scope, then the values (`bindings`), which may contain those functions.
  */
 export class Environment {
   /** The values of the variables. */
@@ -13,18 +13,18 @@ export class Environment {
     readonly outer: Environment | null,
   ) {}
 
-  /** The variables now, by name. */
+  /** Returns the variables' current values. */
   read(): Readonly<Record<string, unknown>> {
     return this.captures() as Record<string, unknown>;
   }
 
-  /** The names, of which `this` counts only if it is an object: else functions have it anyway. */
+  /** Omits `this` unless it is an object, since decoded functions get a default `this` anyway. */
   names(): string[] {
     const values = this.read();
     return Object.keys(values).filter(name => name !== "this" || isObject(values.this));
   }
 
-  /** Whether it, or one around it, has a variable of this name. */
+  /** Returns the innermost environment that declares `name`, or null. */
   find(name: string): Environment | null {
     if (Object.hasOwn(this.read(), name)) return this;
     return this.outer?.find(name) ?? null;
@@ -36,7 +36,7 @@ export class Bindings {
   constructor(readonly environment: Environment) {}
 }
 
-/** An environment that came in a message. Its variables are those of a real scope. */
+/** A decoded environment, backed by a real JavaScript scope. */
 export class BuiltEnvironment extends Environment {
   private face: EnvironmentFace | null = null;
   private readonly named: readonly string[];
@@ -51,9 +51,9 @@ export class BuiltEnvironment extends Environment {
   }
 
   /**
-   * A function of this text in this scope. The first one is compiled together with the scope; further ones are evaluated in it.
+   * Evaluates a function's source in this scope. The first is compiled with the scope; later ones use direct eval.
    *
-   * @throws SyntaxError, and what a class's body throws
+   * @throws SyntaxError, or any error thrown by a class body
    */
   build(text: string, strict: boolean): unknown {
     if (this.face === null && this.outer === null) {
@@ -77,7 +77,6 @@ export class BuiltEnvironment extends Environment {
   }
 }
 
-/** Whether a value has an identity. */
 export function isObject(value: unknown): boolean {
   return (typeof value === "object" && value !== null) || typeof value === "function";
 }

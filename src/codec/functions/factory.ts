@@ -1,11 +1,11 @@
 import { PARENT_NAME } from "./class-analysis.ts";
 
-/** A scope, seen from outside. */
+/** Access to a generated scope from outside. */
 export interface EnvironmentFace {
-  /** A function in the scope. */
+  /** Evaluates a function's source inside the scope. */
   evaluate(text: string, strict: boolean): unknown;
   read(): object;
-  /** All variables, in the order of the names. */
+  /** Sets all variables, in declaration order. */
   assign(values: readonly unknown[]): void;
 }
 
@@ -20,10 +20,10 @@ interface RawFace {
 
 type Factory = (...given: unknown[]) => RawFace;
 
-/** Stands in for the parent of a class until that is known; the text may only extend something. */
+/** Placeholder superclass, used until the real one has been decoded. */
 const Parent = class {};
 
-/** Gives back what it is asked to make: so `super(value)` makes `value` the `this` of a scope. */
+/** Returns its argument when constructed, so `super(value)` binds `this` to `value`. */
 function Base(value: object): object {
   return value;
 }
@@ -32,7 +32,7 @@ const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$\u200c\u200d]*$/u;
 const factories = new Map<string, Factory>();
 const KEPT_FACTORIES = 1000;
 
-/** Functions that the loader plugin uses in rewritten code. Their module sets them once. */
+/** Helpers that code rewritten by the loader plugin calls. `capture.ts` assigns them at load time. */
 export const given: Record<string, unknown> = {
   $plasmidCapture: undefined,
   $plasmidNamed: undefined,
@@ -44,14 +44,13 @@ export const given: Record<string, unknown> = {
   $plasmidExported: undefined,
 };
 
-/** Whether a variable of a scope may be called this. */
 export function isVariableName(name: string): boolean {
   return name === "this" || (IDENTIFIER.test(name) && name !== "eval" && name !== "arguments");
 }
 
 /**
- * A scope with these variables, all undefined as yet, and a first function in it, which so is compiled as any other code is. The
- * code is made once for each text.
+ * Creates a scope with these variables, initially undefined, and its first function, which avoids eval and so is
+ * optimized like ordinary code. Compiled code is cached by source text.
  *
  * @throws SyntaxError
  */
@@ -64,7 +63,7 @@ export function compile(
   return { face: new Face(raw, names), first: raw.first };
 }
 
-/** A scope inside of another one. */
+/** Creates a scope nested in `outer`. */
 export function nestedFace(
   names: readonly string[],
   outer: { build(text: string, strict: boolean): unknown },
@@ -74,9 +73,9 @@ export function nestedFace(
 }
 
 /**
- * A function that closes over nothing.
+ * Evaluates a function that has no captured variables.
  *
- * @throws SyntaxError, and what a class's body throws
+ * @throws SyntaxError, or any error thrown by a class body
  */
 export function buildAlone(text: string, strict: boolean): unknown {
   return run(`${strict ? '"use strict";' : ""}return { first: (0, ${text}\n) };`).first;
@@ -118,8 +117,8 @@ class Face implements EnvironmentFace {
 }
 
 /**
- * An expression for a scope. Direct eval is what lets functions that come later live in the same scope as those before: then one sees
- * what the other assigns.
+ * Returns the source of an expression that creates a scope. Direct eval lets functions decoded later share the scope's
+ * variables with earlier ones.
  */
 function faceText(names: readonly string[], first: string, strict: boolean): string {
   for (const name of names) if (!isVariableName(name)) throw new SyntaxError(`${name} is no name for a variable`);
@@ -140,8 +139,8 @@ return {
 }
 
 /**
- * With a `this` for arrow functions. It may be an object that holds the function itself, so the function must be there first. Code in
- * the constructor of a derived class finds its `this` when it runs, not when it is made: whatever \`super\` has given by then.
+ * Like `plainScopeSource`, but with a captured `this` for arrow functions. That object may contain the function, so it
+ * must be bound after the function is created. A derived constructor allows this: `super()` binds `this` late.
  */
 function boundFaceText(names: readonly string[], first: string): string {
   const variables = names.map(name => (name === "this" ? "$plasmidThis" : name));

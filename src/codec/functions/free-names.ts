@@ -2,15 +2,15 @@ import type { Function as FunctionNode, Node } from "acorn";
 import type { Scope } from "eslint-scope";
 import { childrenOf } from "./parser.ts";
 
-/** A piece of a text. */
+/** A range of source text. */
 export interface Range {
   readonly start: number;
   readonly end: number;
 }
 
 /**
- * Names that a text takes from outside, each once, but for those in some pieces of it, and those that it only asks the `typeof` of,
- * which need not exist. `arguments` always does.
+ * Returns the free variables of a scope. Ignores uses inside `skipped`, and operands of `typeof`, which need not be
+ * declared. `typeof arguments` does count, because `arguments` always exists.
  */
 export function freeNames(scope: Scope, skipped: readonly Range[]): string[] {
   const names = new Set<string>();
@@ -25,7 +25,7 @@ export function freeNames(scope: Scope, skipped: readonly Range[]): string[] {
   return [...names];
 }
 
-/** Returns whether the text declares a name. The parser leaves names in a scope with `eval` unresolved, because `eval` may declare more. */
+/** Whether the source declares `name`. The analyzer leaves names unresolved in scopes that contain `eval`. */
 function isBound(name: string, from: Scope): boolean {
   for (let scope: Scope | null = from; scope !== null && scope.type !== "with"; scope = scope.upper) {
     if (scope.set.has(name)) return true;
@@ -33,14 +33,14 @@ function isBound(name: string, from: Scope): boolean {
   return false;
 }
 
-/** The operands of every `typeof` below. */
+/** Collects the operand of every `typeof` under `node`. */
 function collectAsked(node: Node, asked: Set<Node>): void {
   const { operator, argument } = node as Node & { operator?: string; argument?: Node };
   if (node.type === "UnaryExpression" && operator === "typeof") asked.add(argument as Node);
   for (const child of childrenOf(node)) collectAsked(child, asked);
 }
 
-/** The `length` that a function has without anybody's help. */
+/** Returns the `length` implied by a function's parameter list. */
 export function lengthOf(fn: FunctionNode): number {
   const end = fn.params.findIndex(param => param.type === "AssignmentPattern" || param.type === "RestElement");
   return end < 0 ? fn.params.length : end;

@@ -11,19 +11,17 @@ import { membersOf, parentOf, setMember } from "./members.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { goesByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
-/** The bits of the number after the text. Its lowest two bits are the kind. The values belong to the format. */
+/** Bit flags in the `traits` part, whose lowest two bits hold the `KIND`. The values are part of the wire format. */
 const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
 
-/** Parts before the members. */
+/** Number of fixed parts that precede the members. */
 const HEAD = 6;
 const HEAD_STEPS = ["", "", "", "", "", ".(parent)"];
 
-/** Functions that were made, and have yet to get what belongs to them. */
+/** Functions that `create` has built but `fill` has not yet populated. */
 const unfilled = new WeakSet<object>();
 
-/**
- * A function or class by value: its text, traits, class id, environment and bindings, and its parent, followed by its properties.
- */
+/** A function or class by value: `[source, traits, class id, environment, bindings, parent, ...members]`. */
 export const functionType: Composite<Function> = {
   kind: "composite",
   code: c.EXT_FUNCTION,
@@ -61,7 +59,7 @@ export const functionType: Composite<Function> = {
   },
 
   fill(fn, parts) {
-    // A class that was here before keeps what it has.
+    // A class that this process already had is left unchanged.
     if (!unfilled.delete(fn)) return true;
     const traits = parts[1] as number;
     const id = parts[2];
@@ -128,12 +126,12 @@ function inherit(fn: Function, parent: unknown, traits: number): boolean {
   return above !== undefined && Reflect.setPrototypeOf(fn.prototype as object, above);
 }
 
-/** Closes an object as it was: what is set on it says itself whether it can change. */
+/** Sealed and frozen objects need nothing more, because each member was defined with its own flags. */
 function close(object: object): void {
   Object.preventExtensions(object);
 }
 
-/** How a function is written, where code is allowed. */
+/** Selects the type for a function when the `code` option is set. */
 export function codeType(fn: Function): Composite {
   return (goesByName(fn) ? builtinType : functionType) as unknown as Composite;
 }

@@ -1,7 +1,7 @@
 import type { Class, Node } from "acorn";
 import { childrenOf } from "./parser.ts";
 
-/** The values that a function or program takes from around it without a name. */
+/** The implicit bindings that a function or program uses. */
 export interface LexicalUses {
   this: boolean;
   super: boolean;
@@ -9,14 +9,15 @@ export interface LexicalUses {
   importMeta: boolean;
 }
 
-/** Returns the uses in the body and parameters of a function, or in a program. Arrow functions in it count, because they have no values of their own. */
+/**
+ * Scans a function's parameters and body, or a program. Includes nested arrow functions, which inherit these bindings.
+ */
 export function lexicalUses(node: Node): LexicalUses {
   const uses: LexicalUses = { this: false, super: false, newTarget: false, importMeta: false };
   for (const child of childrenOf(node)) visit(child, uses, false);
   return uses;
 }
 
-/** Why what uses it can't be sent. */
 export const IMPORT_META = "import.meta belongs to its module; put what it needs of it into a variable";
 
 /** Returns whether a part of the tree uses `import.meta`, which only modules have. */
@@ -26,7 +27,7 @@ export function usesImportMeta(node: Node): boolean {
   return uses.importMeta;
 }
 
-/** `inner`: inside of a function with a `this` of its own. */
+/** `inner` is true inside a nested function that has its own `this`. */
 function visit(node: Node, uses: LexicalUses, inner: boolean): void {
   switch (node.type) {
     case "ThisExpression":
@@ -55,7 +56,7 @@ function visit(node: Node, uses: LexicalUses, inner: boolean): void {
   }
 }
 
-/** A class's heritage and computed keys run outside of it. */
+/** A class's `extends` clause and computed keys are evaluated in the enclosing scope. */
 function visitClass(node: Class, uses: LexicalUses, inner: boolean): void {
   if (node.superClass) visit(node.superClass, uses, inner);
   for (const member of node.body.body) {

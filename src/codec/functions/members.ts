@@ -1,6 +1,6 @@
 import { type Source, sourceOf } from "./source.ts";
 
-/** The flags of a member. The values belong to the format. */
+/** Member flags. The values are part of the wire format. */
 export const MEMBER = {
   writable: 1,
   enumerable: 2,
@@ -9,7 +9,7 @@ export const MEMBER = {
   setter: 16,
   /** The member belongs to the function's `prototype`, not to the function. */
   ofPrototype: 32,
-  /** No property: the value is the function whose `prototype` the prototype inherits from, or null. */
+  /** Not a property: the value is the function whose `prototype` this one's prototype inherits from, or null. */
   inherits: 64,
 } as const;
 
@@ -21,15 +21,15 @@ const NATURAL_PARENTS: readonly unknown[] = [
   Object.getPrototypeOf(async function* () {}),
 ];
 
-/** The parent of a class, or whatever else a function inherits from; null if that is what all functions do. */
+/** Returns a function's own prototype link, such as a superclass; null if it is the default for functions. */
 export function parentOf(fn: Function): object | null {
   const parent = Object.getPrototypeOf(fn) as object | null;
   return NATURAL_PARENTS.includes(parent) ? null : parent;
 }
 
 /**
- * Returns the members that a function does not get from its text: its own properties, such as static fields, and additions to its
- * prototype. Each has three elements: flags, key, value.
+ * Returns the members that evaluating the source would not recreate: own properties such as static fields, and
+ * additions to the prototype. The result is a flat list of (flags, key, value) triples.
  *
  * @throws TypeError if a member cannot be described
  */
@@ -62,7 +62,7 @@ function pushPrototype(members: unknown[], fn: Function, prototype: object, sour
   members.push(MEMBER.inherits | MEMBER.ofPrototype, null, heir);
 }
 
-/** Returns the parent of the prototype that the engine sets. */
+/** Returns the object that `fn.prototype` inherits from by default. */
 function naturalAbove(fn: Function, source: Source): unknown {
   if (source.extendsParent) return (Object.getPrototypeOf(fn) as { prototype?: unknown } | null)?.prototype;
   if (source.extendsNull) return null;
@@ -81,14 +81,14 @@ function pushMember(members: unknown[], holder: object, key: PropertyKey, source
   if (get === undefined && set === undefined) members.push(flags + (writable ? MEMBER.writable : 0), key, value);
 }
 
-/** Whether a method or accessor stands in the class's own text, and so comes with it. */
+/** Whether a method or accessor is defined in the class's own source, and so needs no separate encoding. */
 function isFromText(value: unknown, source: Source): boolean {
   if (typeof value !== "function") return false;
   const text = Function.prototype.toString.call(value);
   return source.methods.includes(text);
 }
 
-/** Whether `name` or `length` is what the text gives anyway. */
+/** Whether `name` or `length` is unchanged from what evaluating the source produces. */
 function isNatural(fn: Function, key: string, source: Source): boolean {
   if (key !== "name" && key !== "length") return false;
   const { value, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(fn, key)!;
@@ -96,7 +96,7 @@ function isNatural(fn: Function, key: string, source: Source): boolean {
   return writable === false && !enumerable && configurable === true;
 }
 
-/** Gives a rebuilt function one of its members. False if that can't be. */
+/** Defines a member on a decoded function. Returns false if the member is invalid. */
 export function setMember(fn: Function, flags: number, key: PropertyKey, value: unknown): boolean {
   const holder: unknown = flags & MEMBER.ofPrototype ? fn.prototype : fn;
   if (typeof holder !== "object" && typeof holder !== "function") return false;

@@ -1,16 +1,16 @@
 import type { Expression, Node, Program } from "acorn";
 import type { Scope, ScopeManager } from "eslint-scope";
 
-/** A parsed text and the names in it. */
+/** A syntax tree and its scope analysis. */
 export interface Parsed {
   readonly program: Program;
   readonly scopes: ScopeManager;
-  /** The outermost scope. Its unresolved names belong to the code around the text. */
+  /** The global scope. Its unresolved references are the source's free variables. */
   readonly outermost: Scope;
 }
 
 /**
- * Parses JavaScript and resolves its names. The first call loads the parser, so that programs without such code do not need it.
+ * Parses JavaScript and analyzes its scopes. The parser is loaded lazily, since most applications never need it.
  *
  * @throws SyntaxError
  */
@@ -22,13 +22,12 @@ export function parse(text: string, sourceType: "module" | "script"): Parsed {
   return { program, scopes, outermost: scopes.globalScope! };
 }
 
-/** The expression that a text of one statement consists of. */
+/** Returns the expression if the program is a single expression statement, otherwise null. */
 export function onlyExpression(program: Program): Expression | null {
   const statement = program.body[0];
   return program.body.length === 1 && statement?.type === "ExpressionStatement" ? statement.expression : null;
 }
 
-/** The nodes right below one. */
 export function childrenOf(node: Node): Node[] {
   const children: Node[] = [];
   for (const key in node) {

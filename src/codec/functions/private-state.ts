@@ -3,7 +3,7 @@ import { sourceOf } from "./source.ts";
 
 const known = new WeakMap<object, boolean>();
 
-/** Whether instances of a class, or of its parents, have #private fields or accessors: state that no encoder can read. Asked once for each class. */
+/** Whether a class or a superclass declares #private fields or accessors, which the encoder can't read. Cached. */
 export function hidesState(type: object): boolean {
   let hides = known.get(type);
   if (hides === undefined) {
@@ -16,6 +16,6 @@ export function hidesState(type: object): boolean {
 
 function declaresPrivate(type: object): boolean {
   if (typeof type !== "function" || isNative(type as never)) return false;
-  // Only a text with such a name in it is worth the parser.
+  // The regular expression avoids parsing classes that contain no private names.
   return /#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type)) && sourceOf(type).hidesState;
 }

@@ -5,26 +5,25 @@
  */
 export type Captures = () => object;
 
-// Rewritten modules load this file when they start, so it is one file that imports nothing. The rest of the codec comes with the first
-// function that is sent.
+// Modules rewritten by the loader plugin import this file at startup, so it has no imports. The rest of the codec loads
+// when the first function is sent.
 
-/** The captures of functions. */
 export const capturesOf = new WeakMap<Function, Captures>();
 
-/** The thunks around thunks. */
+/** Maps a thunk to the thunk of its enclosing scope. */
 export const outers = new WeakMap<Captures, Captures>();
 
-/** Thunks that functions share. */
+/** Thunks declared with `scope`, which several functions can share. */
 export const scopes = new WeakSet<Captures>();
 
-/** Notes what a function closes over, and gives the function back. */
+/** Records a function's captures and returns the function. */
 export function mark<F extends Function>(fn: F, captures: Captures, shared?: Captures): F {
   capturesOf.set(fn, captures);
   if (shared !== undefined) outers.set(captures, shared);
   return fn;
 }
 
-/** As `mark`, of the property `name` of an object that was made for it: so a function without a name gets this one. */
+/** Like `mark`, for `object[name]`. Defining an anonymous function in an object literal preserves its inferred name. */
 export function captureNamed<F extends Function>(
   object: Record<string, F>,
   name: string,
@@ -34,16 +33,16 @@ export function captureNamed<F extends Function>(
   return mark(object[name] as F, captures, shared);
 }
 
-/** The last key that `computedKey` returned. The value of its property is made next. */
+/** The key that `computedKey` last returned. `captureKeyed` reads it when the property's value is evaluated. */
 let lastKey: PropertyKey = "";
 
-/** Returns the computed key of a property whose value is a function without a name. */
+/** Evaluates and records the computed key of a property whose value is an anonymous function. */
 export function computedKey(key: PropertyKey): PropertyKey {
   [lastKey = ""] = Reflect.ownKeys({ [key]: undefined });
   return lastKey;
 }
 
-/** As `mark`, of the function that `make` gives the key from `computedKey`: so it gets the name that it would have without captures. */
+/** Like `captureNamed`, for the key recorded by `computedKey`. */
 export function captureKeyed<F extends Function>(
   make: (key: PropertyKey) => Record<PropertyKey, F>,
   captures: Captures,
@@ -52,13 +51,13 @@ export function captureKeyed<F extends Function>(
   return mark(make(lastKey)[lastKey] as F, captures, shared);
 }
 
-/** The text of a method or accessor whose name was computed. */
+/** Matches the source of a method or accessor with a computed name. */
 const COMPUTED = /^(?:async|[gs]et)?\s*(?:\*\s*)?\[/;
 const asText = Function.prototype.toString;
 
 /**
- * Captures for methods and accessors of an object that was just made: by key, the thunk and the shared scope. `computed` is for all those
- * whose names were computed.
+ * Records captures for the methods and accessors of a new object. `table` maps each key to its thunk and shared scope;
+ * `computed` applies to all members with computed names.
  */
 export function captureMethods<T extends object>(
   object: T,
@@ -69,7 +68,7 @@ export function captureMethods<T extends object>(
   if (computed === undefined) return object;
   for (const key of Reflect.ownKeys(object)) {
     for (const fn of functionsAt(object, key)) {
-      // Others come from elsewhere, and may have captures of their own.
+      // Other functions were defined elsewhere and may have their own captures.
       if (!capturesOf.has(fn) && COMPUTED.test(asText.call(fn))) mark(fn, ...computed);
     }
   }
@@ -100,7 +99,7 @@ export function scope(captures: Captures, outer?: Captures): Captures {
   return captures;
 }
 
-/** A captured variable that is an import: it goes by its name. */
+/** A captured variable that is an import. It is encoded by module and name, not by value. */
 export class Imported {
   constructor(
     readonly value: unknown,
@@ -110,7 +109,7 @@ export class Imported {
   ) {}
 }
 
-/** Says where a captured variable was imported from: `capture(fn, () => ({ map: imported(map, "lodash", "map") }))`. */
+/** Marks a captured variable as an import: `capture(fn, () => ({ map: imported(map, "lodash", "map") }))`. */
 export function imported(value: unknown, module: string, name: string): Imported {
   return new Imported(value, module, name);
 }

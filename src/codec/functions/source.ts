@@ -7,7 +7,7 @@ import { freeNames, lengthOf, type Range } from "./free-names.ts";
 import { IMPORT_META, lexicalUses } from "./lexical.ts";
 import { onlyExpression, type Parsed, parse } from "./parser.ts";
 
-/** How the text of a function becomes one again; numbers of the format. */
+/** The syntactic form of a function's source, which determines how to evaluate it. Part of the wire format. */
 export const KIND = { expression: 0, method: 1, getter: 2, setter: 3 } as const;
 
 /** The results of parsing a function or class. */
@@ -16,7 +16,7 @@ export interface Source extends ClassFindings {
   readonly kind: number;
   readonly strict: boolean;
   readonly isClass: boolean;
-  /** Whether it is an arrow function that uses the `this` around it. */
+  /** Whether it is an arrow function that uses the enclosing `this`. */
   readonly usesThis: boolean;
 }
 
@@ -24,7 +24,7 @@ const sourceByFunction = new WeakMap<Function, Source>();
 const sources = new Map<string, Source>();
 const KEPT_SOURCES = 2000;
 
-/** The source of a function that is not native. Parsed once for each text. */
+/** Analyzes a non-native function. Results are cached by function and by source text. */
 export function sourceOf(fn: Function): Source {
   let source = sourceByFunction.get(fn);
   if (source === undefined) {
@@ -50,8 +50,8 @@ function sourceOfText(fn: Function): Source {
 const callerOf = Object.getOwnPropertyDescriptor(Function.prototype, "caller")?.get;
 
 /**
- * Returns whether this is a plain function of sloppy code. Only such functions have a `caller`. Arrow functions and methods count as
- * strict, as all code of modules and classes is, unless their text is valid only in sloppy code.
+ * Whether `fn` is an ordinary sloppy-mode function; only those have a readable `caller`. Arrow functions and methods
+ * are assumed to be strict unless their source parses only in sloppy mode.
  */
 function isSloppy(fn: Function): boolean {
   try {
@@ -146,7 +146,7 @@ function analyseMethod(base: Source, object: ObjectExpression, scope: Scope, off
   const edits: Edit[] = [];
   const skipped: Range[] = [];
   if (property.computed) {
-    // Its name is set afterwards; what it was computed from is not needed.
+    // The name is restored separately, so the key expression is dropped.
     edits.push({ start: property.key.start - offset, end: property.key.end - offset, text: '"computed"' });
     skipped.push(property.key);
   }
@@ -162,13 +162,13 @@ function methodName(key: Expression, kind: number): string | null {
   return kind === KIND.getter ? `get ${name}` : kind === KIND.setter ? `set ${name}` : name;
 }
 
-/** The text that builds the function or class, given the values of names that its computed keys depend on. */
+/** Returns the source to encode. `variable` supplies the values of the variables used as computed keys. */
 export function preparedText(source: Source, variable: (name: string) => unknown): string {
   const keys = source.holes.map(hole => ({ ...hole, text: keyText(variable(hole.name)) ?? hole.name }));
   return withSlots(applyEdits(source.text, [...source.edits, ...keys]), source.slots);
 }
 
-/** A key as an expression; null if there is none for it. */
+/** Returns a property key as a JavaScript expression, or null for a key that can't be written as one. */
 export function keyText(key: unknown): string | null {
   if (typeof key === "string") return JSON.stringify(key);
   if (typeof key === "number") return String(key);

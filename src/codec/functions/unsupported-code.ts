@@ -9,7 +9,7 @@ import { type Environment, isObject } from "./environment.ts";
 import { given, isVariableName } from "./factory.ts";
 import { keyText, type Source, sourceOf } from "./source.ts";
 
-/** Why a function or class can't be sent by value, what it closes over left aside; null if it can. */
+/** Explains why a function or class can't be sent by value, or returns null. Doesn't check the captured values. */
 export function unsupportedCode(fn: Function): string | null {
   const reason = isNative(fn as Callable) ? nativeReason(fn) : textRefusal(fn);
   return reason === null || builtinName(fn) !== null ? null : reason;
@@ -18,7 +18,7 @@ export function unsupportedCode(fn: Function): string | null {
 function textRefusal(fn: Function): string | null {
   const source = sourceOf(fn);
   const reason = source.problem ?? nameRefusal(fn, source);
-  // Nobody outside of a package can change its code or capture its variables, and the preload does not rewrite it.
+  // Users can't add `capture` calls to a dependency, and the preload does not rewrite dependencies.
   return reason !== null && isFromPackage(fn as Callable) ? packageReason(fn) : reason;
 }
 
@@ -27,9 +27,9 @@ function packageReason({ name }: Function): string {
   return `it is from a package, whose code can't be sent alone; call register(${JSON.stringify(shown)}, ${shown}) on both sides`;
 }
 
-/** Whether a function goes by its name: what comes with the engine, as far as it can't be built of its text. */
+/** Whether a function is encoded by name, because it is a built-in that can't be rebuilt from source. */
 export function goesByName(fn: Function): boolean {
-  // Those of node:os have a member that is native.
+  // The functions of node:os have source text, but a native `Symbol.toPrimitive` method.
   const mayBeOwn = !isNative(fn as Callable) && !Object.hasOwn(fn, Symbol.toPrimitive);
   return !(mayBeOwn && textRefusal(fn) === null) && builtinName(fn) !== null;
 }
@@ -56,19 +56,19 @@ function nameRefusal(fn: Function, source: Source): string | null {
     );
     if (hole) return `the name of its member [${hole.name}] is a symbol of this process; use Symbol.for`;
   } catch (error) {
-    // The engine's own words may name another variable.
+    // JavaScriptCore's ReferenceError message may name the wrong variable.
     const why = error instanceof ReferenceError ? "a variable is not initialised yet" : String(error);
     return `what it captures can't be read now: ${why}; encode it later`;
   }
   return missing.length === 0 ? null : missingReason(fn, missing);
 }
 
-/** The engine does not always say which file a class comes from. */
+/** Appended for classes, because `isFromPackage` can't always detect where one is defined. */
 const PACKAGE_CLASS = "; if it is from a package, register() it on both sides";
 
 const REQUIRE = "require belongs to its module; write await import(…), or import the module at the top of the file";
 
-/** Describes the first result of a thunk that is not an object; null if there is none. */
+/** Describes the first thunk result in the scope chain that is not an object, or returns null. */
 function nonObject(environment: Environment | null): string | null {
   for (let one = environment; one !== null; one = one.outer) {
     const values: unknown = one.read();
@@ -77,7 +77,7 @@ function nonObject(environment: Environment | null): string | null {
   return null;
 }
 
-/** Whether rebuilt code always has this. */
+/** Whether the decoder provides this variable to all rebuilt code. */
 function isGiven(name: string): boolean {
   return name in given || name === PARENT_NAME;
 }
@@ -90,7 +90,7 @@ function missingReason(fn: Function, missing: readonly string[]): string {
   return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules${sourceOf(fn).isClass ? PACKAGE_CLASS : ""}`;
 }
 
-/** Text is evaluated only for callers that ask for it. */
+/** Rejects source text unless the caller enabled the `code` option. */
 export function refuseCode(decoder: DecodeContext): void {
   if (decoder.code) return;
   decoder.fail(

@@ -1,7 +1,7 @@
 import type { EncodeContext, HiddenProperties } from "../context.ts";
 import { contentsOf, isReference, unsupportedReason } from "./unsupported-value.ts";
 
-/** A value that a hidden property holds. */
+/** A non-enumerable ("hidden") property and its value. */
 interface Hidden {
   readonly owner: object;
   readonly key: unknown;
@@ -9,8 +9,8 @@ interface Hidden {
 }
 
 /**
- * The hidden properties in a value that can't be encoded, because of what they hold or of what that leads to. Null if there are none, or if
- * a getter throws. Everything in the value is looked at once.
+ * Finds the non-enumerable properties under `root` from which an unsupported value is reachable. Returns null if there
+ * are none, or if a getter throws. Visits each object once.
  */
 export function findHidden(encoder: EncodeContext, root: unknown): HiddenProperties | null {
   try {
@@ -23,7 +23,7 @@ export function findHidden(encoder: EncodeContext, root: unknown): HiddenPropert
 }
 
 class Search {
-  /** For each value, the objects that can't do without it. */
+  /** Maps each value to the objects that can't be encoded without it. */
   private readonly needed = new Map<unknown, object[]>();
   private readonly hidden: Hidden[] = [];
   private readonly bad = new Set<unknown>();
@@ -81,7 +81,7 @@ class Search {
   }
 }
 
-/** All other values can be encoded, and hold none. */
+/** Primitives other than symbols are always encodable. */
 function mayFail(value: unknown): value is object | symbol {
   return (typeof value === "object" && value !== null) || typeof value === "function" || typeof value === "symbol";
 }

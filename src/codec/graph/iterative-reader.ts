@@ -17,10 +17,10 @@ interface IterativeDecoder extends ValueDecoder {
 
 /** A container that is being read. */
 interface Frame {
-  /** Its next child belongs to a value that is not yet read; false if it has them all. Reads keys and holes, which nest nothing. */
+  /** Consumes any keys and holes, and returns whether another child value follows. */
   advance(decoder: IterativeDecoder): boolean;
   put(child: unknown): void;
-  /** The finished object. */
+  /** Returns the finished object. */
   close(decoder: IterativeDecoder): unknown;
 }
 
@@ -58,7 +58,7 @@ class ObjectFrame implements Frame {
 
   advance(decoder: IterativeDecoder): boolean {
     if (this.awaitsKey) {
-      // The key of a foreign map was itself read as a child.
+      // The last child was the key of a map with non-string keys; its value comes next.
       this.awaitsKey = false;
       return true;
     }
@@ -117,7 +117,7 @@ class CompositeFrame implements Frame {
   }
 }
 
-/** Frames for containers of which the header was read. */
+/** Creates the frame for a container whose header has been read. */
 export const openFrame = {
   array(decoder: IterativeDecoder, count: number): Frame {
     decoder.claim(count);
@@ -136,9 +136,7 @@ export const openFrame = {
   },
 };
 
-/**
- * Reads the container that `first` stands for, and all below it, on a stack of its own. `depth` is how many containers are around it.
- */
+/** Reads the container `first` and its descendants with an explicit stack. `depth` is the container's nesting depth. */
 export function readIteratively(decoder: IterativeDecoder, first: Frame, depth: number): unknown {
   const stack: Frame[] = [];
   let frame = first;
@@ -167,7 +165,7 @@ function checkDepth(decoder: IterativeDecoder, depth: number): void {
   if (depth >= decoder.maxDepth) decoder.fail(`nested deeper than the limit of ${decoder.maxDepth}`);
 }
 
-/** If what comes next is a container, reads its header. */
+/** If the next item is a container, reads its header and returns its frame. */
 function openNext(decoder: IterativeDecoder): Frame | null {
   const start = decoder.p;
   const lead = decoder.readByte();

@@ -15,23 +15,23 @@ interface IterativeEncoder extends EncodeContext {
   endMaking(): void;
 }
 
-/** A container that is being written: its children in order, keys among them. */
+/** A container being written. For maps, `children` includes the keys. */
 interface Frame {
   readonly children: readonly unknown[];
-  /** The count at the start. The header contains it, and a getter may change the array later. */
+  /** The child count written to the header. A getter may change the array's length later. */
   readonly count: number;
   next: number;
-  /** Where its extension starts, whose size is not known yet; -1 if it is a plain array or map. */
+  /** Offset of the extension header, whose size is patched at the end; -1 for a plain array or map. */
   readonly start: number;
-  /** Whether the first child is the object itself, as what it is underneath. */
+  /** Whether the first child is the object itself, to be written as its base type. */
   readonly wraps: boolean;
-  /** After how many children a reference to the object may come. */
+  /** Number of children that must be written before a back reference to the object is allowed; -1 if none. */
   readonly made: number;
 }
 
 /**
- * Writes a numbered object and all its parts with an explicit stack, because the engine's stack ends near 10,000 levels. `type` is null for
- * a plain array or object. The bytes are the same as those of the recursion. It is slower, because it lists the children of each object first.
+ * Writes an already numbered object with an explicit stack, because the call stack overflows near 10,000 levels. `type`
+ * is null for a plain array or object. Produces the same bytes as the recursive path, but is slower.
  */
 export function writeIteratively(encoder: IterativeEncoder, root: object, type: Composite | null, p: number): number {
   const stack: Frame[] = [];

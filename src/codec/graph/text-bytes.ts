@@ -1,17 +1,17 @@
 import { isSerialized, REDUCE } from "../classes/serializers.ts";
 
-/** A value with more parts is not looked through. */
+/** The scan gives up on values with more parts than this. */
 const MOST_PARTS = 1_000_000;
 
 /**
- * Whether the texts in a value certainly take more than `limit` bytes in a message. An encoder of a large message asks this early, because it
- * would otherwise write gigabytes before it finds out. Only the texts in plain containers count, because these are certainly written.
+ * Whether the strings in a value certainly exceed `limit` bytes, so that an oversized message fails before gigabytes
+ * are written. Counts only strings in plain containers, which are always encoded.
  */
 export function hasTextsBeyond(root: unknown, limit: number): boolean {
   try {
     return countTexts(root, limit) > limit;
   } catch {
-    // A getter has thrown, or an object is not what it seems. The encoder has the right error for it.
+    // A getter threw, or an object lacks its internal slots. The encoder will report that properly.
     return false;
   }
 }
@@ -23,7 +23,7 @@ function countTexts(root: unknown, limit: number): number {
   let bytes = 0;
   while (open.length > 0 && bytes <= limit) {
     const value = open.pop();
-    // Each unit of a text takes at least one byte.
+    // Each UTF-16 code unit takes at least one byte.
     if (typeof value === "string") bytes += value.length;
     if (typeof value !== "object" || value === null || seen.has(value)) continue;
     seen.add(value);

@@ -23,8 +23,8 @@ import { EncodeError } from "../wire/errors.ts";
 import { elementStep, formatPath, memberStep, type Step } from "../wire/path.ts";
 
 /**
- * Returns the error for a value that the encoder refused. The encoder does not record its path, because that would slow down every value. So
- * this function searches the root for the first refused value, in the order of the encoder.
+ * Builds the EncodeError for a rejected value. Tracking paths would slow down every value, so this finds the path
+ * afterwards, by searching `root` in encoding order for the first unsupported value.
  */
 export function explainUnsupported(
   encoder: EncodeContext,
@@ -46,25 +46,25 @@ export function explainUnsupported(
 
 const unsupportedHidden = new WeakSet<EncodeError>();
 
-/** Whether the value that an error is about hangs on a hidden property. */
+/** Whether the unsupported value was reached through a non-enumerable property. */
 export function isAboutHidden(error: EncodeError): boolean {
   return unsupportedHidden.has(error);
 }
 
 const unsupportedBefore = new WeakSet<EncodeError>();
 
-/** Whether the value that an error is about was not found again: a getter has changed the object that had it. */
+/** Whether the search failed to find the unsupported value again, because a getter has changed its parent. */
 export function isAboutRemoved(error: EncodeError): boolean {
   return unsupportedBefore.has(error);
 }
 
-/** The error for a value that the engine itself refused to look at, being a revoked Proxy; null if that was not why. */
+/** Converts a TypeError caused by a revoked Proxy to an EncodeError. Returns null for any other cause. */
 export function explainRevoked(encoder: EncodeContext, root: unknown, cause: TypeError): EncodeError | null {
   const found = findUnsupported(encoder, root);
   return found !== null && isRevoked(found.value) ? explainUnsupported(encoder, root, found.value, cause) : null;
 }
 
-/** Why a value can't be encoded, what it holds left aside; null if it can. */
+/** Explains why a value can't be encoded, or returns null. Doesn't check its children. */
 export function unsupportedReason(value: unknown, encoder: EncodeContext): string | null {
   if (isRevoked(value)) return REVOKED;
   if (typeof value === "function") return functionRefusal(value as Callable, encoder);
@@ -106,19 +106,19 @@ function functionRefusal(fn: Callable, encoder: EncodeContext): string | null {
   }
 }
 
-/** The children of a value in the order of encoding, and their steps in a path. */
+/** A value's children in encoding order, and how to format their path segments. */
 export interface Contents {
   readonly step: Step;
-  /** The hidden property whose value the child at an index is, which can be left out; undefined for all others. */
+  /** Returns the key if the child at `index` is a non-enumerable property, which may be omitted. */
   readonly hiddenAt?: (index: number) => unknown;
-  /** How many of the children are needed to make the object. It can't be among what these hold. */
+  /** Number of leading children needed to create the object. These must not refer back to it. */
   readonly needed: number;
   readonly children: readonly unknown[];
 }
 
 /**
- * Returns the contents of a value; none if it has no parts. A value with extras (a class, a lock, more properties) has several contents, the
- * innermost first.
+ * Returns a value's children. A value with extras (a subclass, an integrity level or added properties) has several
+ * entries, innermost first.
  */
 export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
   const type = typeIn(value, encoder);
@@ -175,13 +175,13 @@ interface Found {
   readonly value: unknown;
   readonly steps: string[];
   readonly reason: string | null;
-  /** Whether it hangs on a hidden property. */
+  /** Whether the path to the value passes through a non-enumerable property. */
   readonly isHidden: boolean;
 }
 
 const CYCLE = "its own arguments contain it; return them as the state of the reduce method: [build, args, state]";
 
-/** Null if a getter, asked once more, gives another answer or none. */
+/** Returns null if a getter throws or returns something else on this second read. */
 function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   try {
     return walk(encoder, root);

@@ -51,7 +51,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return false;
   }
 
-  /** Writes any value at `p`; `depth` says how far the recursion went. */
+  /** Writes any value at `p`. `depth` is the current recursion depth. */
   write(value: unknown, p: number, depth: number): number {
     switch (typeof value) {
       case "string":
@@ -74,7 +74,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
   }
 
-  /** Like `write`, for an object that is no function. */
+  /** Like `write`, for a non-null, non-function object. */
   writeObject(value: object, p: number, depth: number): number {
     if (Array.isArray(value)) {
       const number = this.memo.add(value);
@@ -94,7 +94,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.writeTyped(value, prototype, p, depth);
   }
 
-  /** Writes an object, numbered already, that is more than a plain array or object. */
+  /** Writes an already numbered object that may need an extension type. */
   private writeTyped(value: object, prototype: object | null, p: number, depth: number): number {
     return this.writeAs(this.typeOf(value, prototype), value, p, depth);
   }
@@ -113,10 +113,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.writeAs(this.typeOf(value, null), value, p, depth);
   }
 
-  /**
-   * Writes what has no parts to descend to, and a back reference for what was met before; gives -1, having numbered the object, for
-   * one that the caller must open.
-   */
+  /** Writes a value that has no children, or a back reference. For a new container, numbers it and returns -1. */
   writeShallow(value: unknown, p: number): number {
     if (typeof value === "function") {
       const number = this.memo.add(value);
@@ -135,7 +132,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return type?.kind === "leaf" ? this.writeLeaf(type, value, p) : -1;
   }
 
-  /** How any object is written, plain ones too, which are null. */
+  /** Returns an object's extension type, or null for a plain object or array. */
   typeIn(value: object): Leaf | Composite | null {
     if (typeof value === "function") return this.typeOf(value, null);
     const prototype = Object.getPrototypeOf(value) as object | null;
@@ -155,7 +152,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   private writeArray(array: readonly unknown[], p: number, depth: number): number {
     const length = array.length;
-    // Only a Proxy's can be anything else.
+    // Only a Proxy can report an invalid length.
     if (length >>> 0 !== length) this.refuse(array);
     if (isSparse(array)) return this.writeComposite(sparseArray as unknown as Composite, array, p, depth);
     if (this.mayPack(length)) {
@@ -196,8 +193,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       if (q >= 0) return q;
     }
     p = this.writeMapHeader(count, p);
-    // for-in reads properties several times faster than `object[keys[i]]`. It may also stray, to inherited properties or past ones
-    // that a getter deletes; so it counts only as long as it agrees with the keys.
+    // for-in reads properties several times faster than `object[keys[i]]`, but it includes inherited properties and
+    // skips those that a getter deletes. So it is used only while it matches `keys`.
     let i = 0;
     for (const key in object) {
       if (i >= count || key !== keys[i]) break;
@@ -240,17 +237,16 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return q;
   }
 
-  /** Writes values as a list, packed or one by one. */
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number {
     return writeList(this, values, count, p, depth);
   }
 
-  /** Whether a list of so many elements may be packed. It is the only place that decides it. */
+  /** The only place that decides whether a list is long enough to pack. */
   private mayPack(count: number): boolean {
     return count >= c.PACKED_MIN;
   }
 
-  /** Until `endMaking`, a reference to this object, which is numbered already, would come too early. */
+  /** Forbids back references to an already numbered object until `endMaking`: the decoder can't have created it yet. */
   beginMaking(object: object): void {
     this.unmade.push(this.memo.add(object));
   }
@@ -290,15 +286,14 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.writeIndexExt(c.EXT_REFERENCE, this.indexOf(reference), p);
   }
 
-  /** Says what is wrong with a value, and where in the root it sits. */
   refuse(value: unknown, cause?: unknown): never {
     throw explainUnsupported(this, this.root, value, cause);
   }
 
   protected override bufferAgain(value: ArrayBuffer): void {
-    // Finds out whether a SharedArrayBuffer has properties.
+    // Throws if the SharedArrayBuffer has properties.
     if (!isArrayBuffer(value)) this.typeIn(value);
-    // A view that brought it brought its bytes alone.
+    // A view already wrote this buffer, without its extras.
     else if (!this.usedRanges.withExtras.has(value) && !isBareBuffer(value)) this.refuse(value);
     super.bufferAgain(value);
   }

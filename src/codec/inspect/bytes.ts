@@ -2,7 +2,7 @@ import * as c from "../wire/constants.ts";
 import { DecodeError } from "../wire/errors.ts";
 import { readText } from "../wire/text.ts";
 
-/** The bytes of a message, read one header at a time, for programs that show it instead of decoding it. */
+/** A cursor over a message, for tools that display it without decoding it. */
 export class Bytes {
   private readonly view: DataView;
 
@@ -17,7 +17,7 @@ export class Bytes {
     throw new DecodeError(message, at, "$");
   }
 
-  /** Moves on by `size` bytes, which must be there; gives where they start. */
+  /** Advances by `size` bytes and returns their offset. Throws if the message is too short. */
   skip(size: number): number {
     const start = this.p;
     if (!(size <= this.bytes.length - start)) this.fail("the message is cut off");
@@ -25,7 +25,7 @@ export class Bytes {
     return start;
   }
 
-  /** An unsigned number of 0, 1, 2, 4 or 8 bytes. */
+  /** Reads a big-endian unsigned integer of 0, 1, 2, 4 or 8 bytes. */
   uint(width: number): number {
     let value = 0;
     const start = this.skip(width);
@@ -55,7 +55,7 @@ export class Bytes {
     return readText(this.bytes, start, this.p) ?? this.fail("text that is not UTF-8", start);
   }
 
-  /** A MessagePack integer that is not negative. */
+  /** Reads a non-negative MessagePack integer. */
   count(): number {
     const lead = this.uint(1);
     if (lead < 0x80) return lead;
@@ -63,7 +63,7 @@ export class Bytes {
     return this.fail("a count is expected", this.p - 1);
   }
 
-  /** The size of an array, or map, whose header comes next; -1 if none does. */
+  /** Reads an array or map header and returns its count; -1 if the next item has another type. */
   sizeOf(map: boolean): number {
     const lead = this.bytes[this.p] ?? -1;
     const fix = map ? c.FIXMAP : c.FIXARRAY;
@@ -74,7 +74,7 @@ export class Bytes {
     return this.uint(lead === lead16 ? 2 : 4);
   }
 
-  /** A MessagePack text, wide or not. */
+  /** Reads a UTF-8 or UTF-16 string. */
   string(): string {
     const lead = this.uint(1);
     if (lead >= c.FIXSTR && lead < c.NIL) return this.text(lead & 0x1f);
@@ -91,7 +91,7 @@ export class Bytes {
     return Buffer.prototype.ucs2Slice.call(this.bytes, start, this.p);
   }
 
-  /** The payload's size of the extension whose first byte was read. */
+  /** Reads an extension's payload size, given its first byte. */
   extSize(lead: number): number {
     return lead >= c.FIXEXT1 ? 1 << (lead - c.FIXEXT1) : this.uint(1 << (lead - c.EXT8));
   }

@@ -6,16 +6,16 @@ import { EncodeError } from "../wire/errors.ts";
 import { formatPath, memberStep } from "../wire/path.ts";
 import { FailTuple } from "./failure.ts";
 
-/** A value, and the results for its parts. */
+/** The result of checking a value and its children. */
 export interface Examined {
   readonly name: string;
   readonly value: unknown;
   readonly failure: FailTuple | null;
-  /** The parts that fail, or contain one that does. */
+  /** Children that fail or contain a failure. */
   readonly failing: Examined[];
-  /** The first few that don't. */
+  /** The first few encodable children. */
   readonly fine: Examined[];
-  /** How many don't. */
+  /** Total number of encodable children. */
   fineCount: number;
 }
 
@@ -28,10 +28,10 @@ interface Level {
 }
 
 const SHOWN_FINE = 10;
-/** Enough to see what is wrong; a list of a million locks is one mistake. */
+/** More failures add nothing: a million unsupported elements in a list are usually one mistake. */
 const MAX_FAILURES = 1000;
 
-/** Stands for what a getter would have given. */
+/** Stands in for the value of a getter that threw. */
 class Thrown {
   readonly #error: unknown;
 
@@ -43,13 +43,13 @@ class Thrown {
     return this.#error;
   }
 
-  /** As `instanceof`, which a revoked Proxy would not bear. */
+  /** Avoids `instanceof`, which throws on a revoked Proxy. */
   static is(value: unknown): value is Thrown {
     return isObject(value) && #error in value;
   }
 }
 
-/** Looks at everything in a value, past what fails. Objects that stand in it twice are looked at once. */
+/** Checks a whole value, continuing after failures. Visits each object once. */
 export function examine(root: unknown, name: string, encoder: Encoder): { tree: Examined; failures: FailTuple[] } {
   const examiner = new Examiner(encoder);
   const tree = examiner.enter(root, name, "");
@@ -64,7 +64,7 @@ class Examiner {
 
   constructor(private readonly encoder: Encoder) {}
 
-  /** Goes one child further. False at the end. */
+  /** Visits the next child. Returns false when the traversal is complete. */
   advance(): boolean {
     const top = this.stack.at(-1);
     if (top === undefined) return false;
@@ -109,7 +109,7 @@ class Examiner {
       threw = true;
     }
     const contents = isObject(value) ? insideRefused(value, encoder, threw) : [];
-    // A getter that throws is to blame itself, not what it belongs to.
+    // Report a throwing getter at its own path, not at its owner's.
     const blamed = contents.some(({ children }) => children.some(child => Thrown.is(child)));
     return { reason: blamed ? null : reason, contents };
   }
@@ -134,7 +134,7 @@ class Examiner {
   }
 }
 
-/** Returns the contents of a refused value: the captures of a function, and the properties of a function or object. */
+/** Returns the children of a rejected value: its properties and, for a function, its captured variables. */
 function insideRefused(value: object, encoder: Encoder, askGetters: boolean): Contents[] {
   const children: unknown[] = [];
   try {
@@ -153,7 +153,6 @@ function readingThrows(error: unknown): string {
   return `reading it throws ${error}; encode a snapshot of it`;
 }
 
-/** Returns the result of a getter. */
 function given(object: object, get: () => unknown): unknown {
   try {
     return get.call(object);
@@ -162,7 +161,7 @@ function given(object: object, get: () => unknown): unknown {
   }
 }
 
-/** Encodes the value for failures that only this finds: a cycle that cannot be closed, or a getter with changing results. */
+/** Encodes the value to catch failures that the traversal misses: an unsupported cycle, or an unstable getter. */
 export function lastFailure(root: unknown, name: string, encoder: Encoder): FailTuple | null {
   try {
     encoder.encode(root);
@@ -173,7 +172,7 @@ export function lastFailure(root: unknown, name: string, encoder: Encoder): Fail
   }
 }
 
-/** `.lock` is called lock, `.(captured lock)` too. */
+/** Converts a path segment to a display name: `.lock` and `.(captured lock)` both become `lock`. */
 function nameOf(step: string): string {
   const bare = /^\.\((?:captured )?(.*)\)$/.exec(step)?.[1];
   return bare ?? (step === "" ? "(part)" : step.replace(/^\./, ""));

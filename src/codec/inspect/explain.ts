@@ -13,13 +13,13 @@ import { type Part, readTree } from "./tree.ts";
  * ```
  */
 export interface ExplainOptions {
-  /** The smallest size of a buffer that is shared, not copied, in bytes. Default: 512. */
+  /** Minimum size in bytes of a buffer that is shared instead of copied. Default: 512. */
   bufferThreshold?: number;
   /** Encodes functions and classes as source text. Default: false. */
   code?: boolean;
-  /** The number of levels in the result. Default: 4. */
+  /** Maximum depth of the result. Default: 4. */
   depth?: number;
-  /** The number of parts in each level. Default: 10. */
+  /** Maximum number of parts listed per container. Default: 10. */
   items?: number;
 }
 
@@ -33,13 +33,13 @@ export interface ExplainedPart {
   /** A short description: `Float64Array(1000)`, `object, 3 properties`. */
   readonly type: string;
   /**
-   * `shared`: its bytes are out of band, without a copy. `reducer`: a reduce method or serializer converts it. `code`: source text.
-   * `reference`: a name or a ref. `again`: a repeated object. `copied`: all other parts.
+   * `shared`: out of band, without a copy. `reducer`: converted by a reduce method or serializer. `code`: source text.
+   * `reference`: a name or a ref. `again`: a back reference to an earlier object. `copied`: everything else.
    */
   readonly how: How;
-  /** Its size in the message in bytes, with all its parts. */
+  /** Bytes in the message, including children. */
   readonly bytes: number;
-  /** Its size out of band in bytes, with all its parts. */
+  /** Bytes out of band, including children. */
   readonly shared: number;
 }
 
@@ -52,7 +52,7 @@ export class Explanation {
   constructor(
     /** The size of the message in bytes. */
     readonly bytes: number,
-    /** The size of the buffers out of band in bytes. */
+    /** The total size of the out-of-band buffers in bytes. */
     readonly shared: number,
     readonly parts: readonly ExplainedPart[],
     private readonly lines: readonly string[],
@@ -90,7 +90,7 @@ export function explain(value: unknown, options: ExplainOptions = {}): Explanati
 
 function collect(part: Part, path: string, name: string, level: number, parts: ExplainedPart[], lines: string[]): void {
   const inner = only(part);
-  // A view is what its buffer is.
+  // A view of a shared buffer is reported as shared.
   const how = inner?.how === "shared" ? "shared" : part.how;
   parts.push({ path, type: part.type, how, bytes: part.bytes, shared: part.shared });
   lines.push(`${"  ".repeat(level)}${name} ${partText({ ...part, how })}`);
@@ -100,7 +100,7 @@ function collect(part: Part, path: string, name: string, level: number, parts: E
   if (part.hidden > 0) lines.push(`${"  ".repeat(level + 1)}… ${grouped(part.hidden)} more`);
 }
 
-/** The only thing in a part, if it is that part by another name. */
+/** Returns a part's only child if the part merely wraps it, as a view wraps its buffer. */
 function only({ parts, hidden }: Part): Part | null {
   return parts.length === 1 && hidden === 0 && parts[0]!.step === "" ? parts[0]! : null;
 }

@@ -15,7 +15,7 @@ export class FailTuple {
   readonly obj: unknown;
   /** The object that contains it; undefined for the value itself. */
   readonly parent: unknown;
-  /** The reason, and a solution. */
+  /** Why it can't be encoded, and how to fix that. */
   readonly reason: string;
 
   constructor(name: string, path: string, obj: unknown, parent: unknown, reason: string) {
@@ -33,9 +33,9 @@ export class FailTuple {
 
 const LONGEST = 80;
 
-/** A value in one short line, with no code of its own run. */
+/** Formats a value on one short line without running its custom inspector. */
 export function show(value: unknown): string {
-  // The module takes 5 ms to load, and few programs print such a value.
+  // Loaded lazily, because it takes 5 ms and is rarely needed.
   const { inspect } = process.getBuiltinModule("node:util");
   let text: string;
   try {

@@ -9,17 +9,17 @@ import { EXTENSIONS, type How } from "./kinds.ts";
 /** An item of a message. */
 export interface Item {
   readonly type: string;
-  /** The value in few words; null if that says nothing. */
+  /** A short rendering of the value, or null if the type says it all. */
   readonly preview: string | null;
   readonly how: How;
-  /** The value, of texts and numbers: a key. */
+  /** The value of a string or number, in case it is a key. */
   readonly value?: unknown;
-  /** How many values follow that belong to it, and how to get to them. */
+  /** Number of children that follow. `step` formats their path segments. */
   readonly count: number;
   readonly step: Step;
-  /** Where it has to end; -1 if that depends on what is in it. */
+  /** The offset at which an extension must end; -1 if the header has no byte size. */
   readonly end: number;
-  /** Which buffer it stands for; -1 for none. */
+  /** Index of the out-of-band buffer it refers to, or -1. */
   readonly buffer: number;
 }
 
@@ -34,7 +34,7 @@ function container(type: string, count: number, step: Step, end = -1, how: How =
   return { type, preview: null, how, count, step, end, buffer: -1 };
 }
 
-/** Reads the next item, or the header of one. */
+/** Reads the next item; for a container, only its header. */
 export function readItem(bytes: Bytes): Item {
   const arrayCount = bytes.sizeOf(false);
   if (arrayCount >= 0) return container(plural(arrayCount, "array", "element"), arrayCount, elementStep);
@@ -80,7 +80,7 @@ function skipped(bytes: Bytes, size: number, name: string): Item {
   return leaf(`${name}(${size})`, null);
 }
 
-/** `array, 3 elements`. */
+/** Formats a label such as `array, 3 elements`. */
 function plural(count: number, name: string, unit: string): string {
   const units = unit === "property" ? "properties" : `${unit}s`;
   return `${name}, ${count} ${count === 1 ? unit : units}`;
@@ -110,7 +110,7 @@ const elements: PayloadReader = (bytes, size, name, how) => {
   return leaf(plural(count, name, "element"), viewName(kind), undefined, how);
 };
 
-/** Extensions that describe themselves, and extensions whose parts are no array or map. */
+/** Readers for extensions that need a custom label, or whose payload is not an array or map. */
 const READERS: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReader>([
   [c.EXT_CONSTANT, bytes => leaf(bytes.uint(1) === c.CONSTANT_HOLE ? "hole" : "undefined", null)],
   [

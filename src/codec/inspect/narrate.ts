@@ -4,12 +4,11 @@ import { show } from "./failure.ts";
 import { grouped, treeLines } from "./print-tree.ts";
 import { readTree } from "./tree.ts";
 
-/** What of `Encoder` is told of. */
 type Narrated = Pick<Encoder, "encode" | "encodeInto" | "encodeIntoOwn" | "buffers">;
 
 /**
- * Makes all encoders tell on the standard error what they do: with level 1 a line for each message, with 2 or more what it consists of,
- * too. Replaces their methods, so that other decoders pay nothing.
+ * Logs all encoding to stderr: a summary per message at level 1, plus its structure at level 2 and above. Patches the
+ * prototype, so there is no cost when logging is off.
  */
 export function narrate(prototype: Narrated, level: number): void {
   const { encode, encodeInto, encodeIntoOwn } = prototype;

@@ -1,6 +1,6 @@
 import type { MessageTree, Part } from "./tree.ts";
 
-/** The lines of a tree: what each part is and how many bytes it takes. */
+/** Formats a message tree, one line per part. */
 export function* treeLines({ isGraph, root }: MessageTree): Generator<string> {
   if (isGraph) yield "a graph: objects in it are referred to more than once";
   yield* partLines(root, "$", 0);
@@ -21,7 +21,7 @@ export function partText({ type, preview, how, bytes, shared }: Part): string {
   return `${said}${becomes}: ${grouped(bytes)} ${bytes === 1 ? "byte" : "bytes"}${beside}`;
 }
 
-/** A number with its thousands apart. */
+/** Formats a number with thousands separators. */
 export function grouped(count: number): string {
   return count.toLocaleString("en-US");
 }

@@ -11,16 +11,16 @@ import { type FailTuple, show } from "./failure.ts";
 export interface InspectOptions {
   /** The name of the value in the output. Default: `value`. */
   name?: string;
-  /** The number of levels in the output. It does not limit the search. Default: 3. */
+  /** Maximum depth of the printed tree. It does not limit the search. Default: 3. */
   depth?: number;
   /**
-   * Checks functions and unnamed classes as source text, like the option of `encode`. Default: true, because their captured variables are a
-   * common reason of failures.
+   * Checks functions and unregistered classes as source text, like `encode`'s `code` option. Default: true, because
+   * captured variables are a common cause of failures.
    */
   code?: boolean;
-  /** Accepts references to objects of a store, as stores do. Default: true. */
+  /** Accepts store refs, as `Store.put` does. Default: true. */
   references?: boolean;
-  /** Receives the output; null: no output. Default: `console`. */
+  /** Where to print the report, or null for no output. Default: `console`. */
   stream?: { write(text: string): unknown } | null;
 }
 
@@ -40,8 +40,9 @@ const INDENT = "    ";
 const SHOWN_FAILURES = 20;
 
 /**
- * Finds all parts of a value that cannot be encoded, and the reasons; `encode` stops at the first. It checks containers, members of instances,
- * captured variables of functions and static members of classes. It prints a tree like `ray.util.inspect_serializability`.
+ * Finds all parts of a value that cannot be encoded, and the reasons; `encode` stops at the first. It checks
+ * containers, members of instances, captured variables of functions and static members of classes. It prints a tree
+ * like `ray.util.inspect_serializability`.
  *
  * @example `inspectSerializability({ later: Promise.resolve(1) }); // prints the reason`
  */

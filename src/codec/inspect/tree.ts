@@ -5,39 +5,39 @@ import { Bytes } from "./bytes.ts";
 import { type Item, readItem } from "./item.ts";
 import type { How } from "./kinds.ts";
 
-/** A part of a message, and what is in it. */
+/** A node in a message's tree. */
 export interface Part {
-  /** How one gets to it from what holds it: `.name`, `[3]`. */
+  /** Path segment from its parent: `.name`, `[3]`. */
   readonly step: string;
   readonly type: string;
   readonly preview: string | null;
   readonly how: How;
-  /** Bytes in the message, all that is in it included. */
+  /** Bytes in the message, including children. */
   bytes: number;
-  /** Bytes in buffers out of band, all that is in it included; NaN if the buffers are not at hand. */
+  /** Bytes out of band, including children; NaN if the buffers were not provided. */
   shared: number;
   readonly parts: Part[];
-  /** The number of parts beyond those in `parts`. */
+  /** Number of children omitted from `parts`. */
   hidden: number;
 }
 
 /** The parts of a message. */
 export interface MessageTree {
-  /** Whether something in it is referred back to. */
+  /** Whether the message contains back references. */
   readonly isGraph: boolean;
   readonly root: Part;
 }
 
 export interface TreeOptions {
-  /** How many levels to keep; below them only bytes are counted. */
+  /** Maximum depth to keep. Deeper parts only count towards their ancestors' sizes. */
   depth: number;
-  /** How many parts of each to keep. */
+  /** Maximum number of children to keep per part. */
   items: number;
-  /** The buffers out of band, for their sizes. */
+  /** The out-of-band buffers, used only for their sizes. */
   buffers?: ArrayLike<{ readonly byteLength: number }>;
 }
 
-/** Trees are printed by recursion. */
+/** Limits the depth, because trees are printed recursively. */
 const MAX_DEPTH = 1000;
 
 interface Level {
@@ -45,15 +45,15 @@ interface Level {
   readonly part: Part;
   readonly start: number;
   next: number;
-  /** The value before the one that is being read, and that one: they may be keys. */
+  /** The previous child's value (`key`) and the current child's (`last`), for building paths in maps. */
   key: unknown;
   last: unknown;
 }
 
 /**
- * Reads through a message without making its value: no class needs to be known, no code is run, and memory is bounded by the options.
+ * Parses a message's structure without decoding it: needs no classes, runs no code, and uses bounded memory.
  *
- * @throws DecodeError if it is none
+ * @throws DecodeError if the message is invalid
  */
 export function readTree(message: Uint8Array, options: TreeOptions): MessageTree {
   const bytes = new Bytes(message);
@@ -108,7 +108,7 @@ function advance(bytes: Bytes, stack: Level[], options: TreeOptions): void {
   enter(bytes, stack, item.step(index, level.key), options);
 }
 
-/** Reads an item and hangs it below the level on top. */
+/** Reads an item and adds it to the container at the top of the stack. */
 function enter(bytes: Bytes, stack: Level[], step: string, options: TreeOptions): Part {
   const start = bytes.p;
   const above = stack.at(-1);
@@ -125,7 +125,7 @@ function enter(bytes: Bytes, stack: Level[], step: string, options: TreeOptions)
   return part;
 }
 
-/** Keys of an object are its steps. */
+/** Adds a part to its parent, within the limits. Keys are skipped, because they appear in their values' paths. */
 function keep(part: Part, item: Item, above: Level, depth: number, options: TreeOptions): void {
   const isKey = part.step === "" && item.count === 0 && item.buffer < 0;
   if (isKey) return;

@@ -1,14 +1,14 @@
 import { FIXSTR } from "../wire/constants.ts";
 
-/** Code for more keys, or longer ones, would be long and save little. */
+/** With more or longer keys, the generated code would be large and gain little. */
 export const MAX_KEYS = 64;
 const MAX_KEY_LENGTH = 100;
 
 let mayMake = true;
 
 /**
- * Keys as they may stand in code: as quoted texts, which JSON makes them. Null if there are too many, or if one is `__proto__`, which
- * would mean something else there.
+ * Quotes keys for use in generated code. Returns null if code generation is off, the keys exceed the limits, or one is
+ * `__proto__`, which is special in object literals.
  */
 export function quoteKeys(keys: readonly string[]): string[] | null {
   if (!mayMake || keys.length > MAX_KEYS) return null;
@@ -16,18 +16,18 @@ export function quoteKeys(keys: readonly string[]): string[] | null {
   return keys.map(key => JSON.stringify(key));
 }
 
-/** Runs a function body with the variables `known`, and returns the result. Null if the program forbids code from text. */
+/** Runs a function body with the entries of `known` as variables. Returns null if code generation is forbidden. */
 export function makeCode<T>(known: Readonly<Record<string, unknown>>, body: string): T | null {
   try {
     return new Function(...Object.keys(known), body)(...Object.values(known)) as T;
   } catch {
-    // Forbidden here, by a flag or a policy.
+    // A runtime flag or policy forbids code generation.
     mayMake = false;
     return null;
   }
 }
 
-/** The bytes of a text that is ASCII, with its header of one byte; null if it is none, or too long for that. */
+/** Encodes a string as a MessagePack fixstr. Returns null if it is not ASCII, or too long. */
 export function shortText(text: string): number[] | null {
   if (text.length > 31) return null;
   const bytes = Buffer.from(text, "utf8");

@@ -1,9 +1,9 @@
-/** So many are kept; when there are more, all are forgotten. */
+/** The cache is cleared when it reaches this size. */
 const KEPT = 256;
-/** The greatest total length of keys to cache, because keys can be as long as messages. */
+/** Longer key lists are not cached, because keys can be as large as a message. */
 const KEPT_LENGTH = 4096;
 
-/** A cache of results by lists of keys. */
+/** Memoizes a function of a key list. */
 export class Memoized<T, Context = void> {
   private readonly known = new Map<string, T>();
 

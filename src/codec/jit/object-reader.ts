@@ -4,10 +4,10 @@ import { makeCode, quoteKeys, shortText } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 
-/** Reads an object of one shape; where it has another key it leaves the rest to the decoder. */
+/** Reads an object of one shape. Falls back to the decoder at the first unexpected key. */
 export type ObjectReader = (decoder: ValueDecoder, depth: number) => object;
 
-/** How objects are read that are no records of a list. */
+/** Generated readers for objects outside packed lists. */
 export const objectReaders = new ShapeProfiles<ObjectReader>({
   make: new Memoized(compile).of,
   learner: profile => (decoder, depth) => {

@@ -6,7 +6,7 @@ import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 
 export const NOT_WRITTEN = -1;
 
-/** Writes a plain object with these keys at `p`; `NOT_WRITTEN` if they are other ones than it was made for. */
+/** Writes a plain object at `p`. Returns `NOT_WRITTEN` if `keys` don't match the shape it was generated for. */
 export type ObjectWriter = (
   encoder: ValueEncoder,
   object: object,
@@ -15,7 +15,7 @@ export type ObjectWriter = (
   depth: number,
 ) => number;
 
-/** How plain objects are written that are no records of a list. */
+/** Generated writers for plain objects outside packed lists. */
 export const objectWriters = new ShapeProfiles<ObjectWriter>({
   make: new Memoized(compile).of,
   learner: profile => (_encoder, _object, keys) => {

@@ -1,28 +1,28 @@
 import { MAX_KEYS } from "./code.ts";
 
-/** How many objects are passed over at most between two that are looked at, as long as there is no code for any with as many keys. */
+/** Maximum objects skipped between two samples, while no code exists for their key count. */
 const PASSED_OVER = 7;
-/** So many that were looked at have to be alike before code is made for them: making it takes as long as some hundred objects do without. */
+/** Matching samples required before code is generated. Compiling costs as much as handling a few hundred objects. */
 const ALIKE = 64;
 /** Compile only if at least 1 in 6 sampled objects has this shape, because code that rarely runs stays unoptimized. */
 const ONE_IN = 6;
-/** How many objects that the code was not for are borne with; then one for each so many that it was for. */
+/** Shape misses tolerated before the generated code is dropped: this many, plus one per `HITS_PER_MISS` hits. */
 const BORNE = 64;
 const HITS_A_MISS = 8;
-/** Code that handled fewer did not pay: it takes twice as many that are alike before any is made again, and so on up to a most. */
+/** If dropped code had fewer net hits than this, the required sample count doubles, up to `MAX_SAMPLES`. */
 const PAYS = 1024;
 const MOST_ALIKE = 1 << 20;
 const HABIT_BITS = 8;
 
-/** How code comes about that handles objects of one shape. */
+/** Generates the code that reads or writes objects of one shape. */
 export interface ShapeCompiler<Code> {
-  /** Code for objects with these keys, which tells the habit when it was for another one; null if there can be none. */
+  /** Returns code for objects with these keys, or null. The code calls `profile.miss` when the keys don't match. */
   make(keys: readonly string[], profile: ShapeProfile<Code>): Code | null;
-  /** Code that handles an object as if there were none for it, and gives its keys to `habit.learn`. */
+  /** Returns generic code that handles one object and passes its keys to `profile.learn`. */
   learner(profile: ShapeProfile<Code>): Code;
 }
 
-/** The usual shape of similar objects, and the code for it after enough of them. */
+/** Tracks the dominant shape among objects with one signature hash, and generates code for it once it is hot. */
 export class ShapeProfile<Code> {
   /** The signature of the objects; see `signatureOf`. */
   private sign = -1;
@@ -34,7 +34,7 @@ export class ShapeProfile<Code> {
   private misses = 0;
   private readonly learner: Code;
 
-  /** @param codes how many habits have code, by how many keys the objects have */
+  /** @param codes the number of profiles that have code, indexed by key count */
   constructor(
     private readonly craft: ShapeCompiler<Code>,
     private readonly codes: Uint16Array,
@@ -42,12 +42,14 @@ export class ShapeProfile<Code> {
     this.learner = craft.learner(this);
   }
 
-  /** How many keys the objects have. */
+  /** The shape's key count. */
   get count(): number {
     return this.sign >> 16;
   }
 
-  /** Code for an object with this sign, which may yet be of another shape; null if there is none. `looks` is how many looks there were. */
+  /**
+   * Returns code for this signature, or null. The code must still check the keys. `lookups` counts all lookups so far.
+   */
   codeFor(sign: number, looks: number): Code | null {
     if (sign === this.sign) {
       if (this.code === null) return this.meet(looks);
@@ -63,7 +65,7 @@ export class ShapeProfile<Code> {
     return null;
   }
 
-  /** The code was not for an object. Objects in it may have had it dropped meanwhile. */
+  /** Records a shape mismatch. A nested object may already have caused the code to be dropped. */
   miss(): void {
     if (this.code === null) return;
     if (++this.misses * HITS_A_MISS <= this.hits + BORNE * HITS_A_MISS) return;
@@ -73,7 +75,7 @@ export class ShapeProfile<Code> {
     this.sign = -1;
   }
 
-  /** The keys of an object that had the sign. They may be fewer than its members: then it had one twice, or was no object. */
+  /** Compiles code for a sampled object's keys. Their count is off if it had a duplicate key or decoded as a Map. */
   learn(keys: readonly string[]): void {
     if (this.code !== null || keys.length !== this.count) return;
     this.hits = this.misses = 0;
@@ -89,12 +91,12 @@ export class ShapeProfile<Code> {
   }
 }
 
-/** Returns the signature of an object: the number of its keys, and the size and first unit or byte of the first key. */
+/** Returns a cheap fingerprint of a shape: its key count, and the length and first character of its first key. */
 export function signatureOf(count: number, size: number, unit: number): number {
   return (count << 16) | ((size & 0xff) << 8) | (unit & 0xff);
 }
 
-/** ShapeProfiles by signs. */
+/** A hash table of profiles, keyed by signature. */
 export class ShapeProfiles<Code> {
   private readonly all: readonly ShapeProfile<Code>[];
   private readonly codes = new Uint16Array(MAX_KEYS + 1);
@@ -105,17 +107,17 @@ export class ShapeProfiles<Code> {
     this.all = Array.from({ length: 1 << HABIT_BITS }, () => new ShapeProfile(craft, this.codes));
   }
 
-  /** Whether to ask for code for an object with so many keys. That is asked of every object, and must cost next to nothing. */
+  /** Whether to call `codeFor` for an object with `count` keys. Runs for every object, so it must be cheap. */
   knows(count: number): boolean {
     if (count > MAX_KEYS) return false;
     if (this.codes[count] !== 0) return true;
     if (this.passOver-- > 0) return false;
-    // The number is random. With a fixed one, messages of that many objects would always have the same objects sampled.
+    // A fixed interval would always sample the same objects in messages with that many objects.
     this.passOver = Math.floor(Math.random() * (PASSED_OVER + 1));
     return true;
   }
 
-  /** Code for an object with this sign, which may yet be of another shape; null if there is none. */
+  /** Returns code for this signature, or null. The code must still check the keys. */
   codeFor(sign: number): Code | null {
     const profile = this.all[Math.imul(sign, 0x9e3779b1) >>> (32 - HABIT_BITS)]!;
     return profile.codeFor(sign, this.looks++);

@@ -4,37 +4,35 @@ import { areSparse, hasMembersAlone, setProperty } from "../types/property.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 
-/** A column: what the records have under one key, in their order. */
+/** The values of one property across a list of records. */
 export type Column = unknown[];
 
-/** From objects to columns: the objects, each looked at once, or null if one is not plain or has other keys. */
+/** Splits objects into columns, reading each once. Returns them, or null if one is not plain or has different keys. */
 type Gather = (objects: readonly unknown[], count: number, columns: readonly Column[]) => object[] | null;
-/** From columns to objects. */
+/** Builds objects from columns. */
 type Build = (columns: readonly Column[], count: number) => object[];
 /** Creates the objects without their values, so that columns can refer to them. */
 type Shells = (count: number) => object[];
 type Fill = (objects: readonly object[], columns: readonly Column[]) => void;
 
-/** Compiling takes as long as some hundred objects do without. */
+/** Objects seen before a shape is compiled. Compiling costs as much as handling a few hundred. */
 const COMPILED_OBJECTS = 500;
 
-/** Objects with the same keys in the same order: how to take them apart and to put them together, with code made for them if it pays. */
+/** Converts between columns and objects that have the same keys in the same order. Generates code for hot shapes. */
 export class Shape {
   private seen = 0;
   private code: { gather: Gather; build: Build; shells: Shells; fill: Fill } | null = null;
 
   private constructor(readonly keys: readonly string[]) {}
 
-  /** The shape of objects with these keys. */
   static readonly of = new Memoized(keys => new Shape(keys)).of;
 
-  /** Fills the columns, one for each key. Null if the objects are not all plain and of this shape; the columns are then worth nothing. */
+  /** Fills one column per key. Returns null, leaving the columns invalid, unless all objects are plain and match. */
   gather(objects: readonly unknown[], count: number, columns: readonly Column[]): object[] | null {
     const code = this.codeFor(count);
     return code === null ? gather(this.keys, objects, count, columns) : code.gather(objects, count, columns);
   }
 
-  /** The objects that the columns describe. */
   build(columns: readonly Column[], count: number): object[] {
     const code = this.codeFor(count);
     if (code !== null) return code.build(columns, count);
@@ -43,14 +41,13 @@ export class Shape {
     return objects;
   }
 
-  /** Objects that are to be filled later. */
+  /** Creates empty objects for `fill`. */
   shells(count: number): object[] {
     return this.codeFor(count)?.shells(count) ?? shells(count);
   }
 
-  /** Fills what `shells` made. */
   fill(objects: readonly object[], columns: readonly Column[]): void {
-    // The code that made them has given them their keys in order; without it they have none yet.
+    // Generated `shells` predefines the keys in order; the generic version leaves the objects empty.
     if (this.code === null) fill(this.keys, objects, columns);
     else this.code.fill(objects, columns);
   }
@@ -83,7 +80,7 @@ function gather(keys: readonly string[], objects: readonly unknown[], count: num
   return found;
 }
 
-/** The mark of a reference is a property of its own, which a plain object has not, or of its class. */
+/** Store refs need no separate check: their marker is either a symbol property or on their class's prototype. */
 function isPlain(value: unknown): boolean {
   return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
@@ -100,7 +97,7 @@ function fill(keys: readonly string[], objects: readonly object[], columns: read
   }
 }
 
-/** The four functions as one would write them for these keys. An object of the size of the one before it is no built-in. */
+/** Generates the four functions for fixed keys. An object the same size as its predecessor skips the built-in check. */
 function compile(keys: readonly string[]): Shape["code"] {
   const quoted = quoteKeys(keys);
   if (quoted === null || areSparse(keys)) return null;

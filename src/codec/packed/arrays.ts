@@ -5,14 +5,14 @@ import { emptiness } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
 import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
-/** Longer arrays than this, on average, are packed by themselves. */
+/** If the arrays are longer than this on average, each is packed on its own instead. */
 const MAX_MEAN_LENGTH = c.PACKED_MIN;
 
 /**
- * Arrays and nulls: the length of each, then one list of the elements of all. `depth` is where the arrays are. -1, with nothing written
- * or numbered, if something else is among them, one of them was met before, or they are long.
+ * Writes a list of arrays and nulls as their lengths, then one flattened list of elements. Returns -1 without side
+ * effects if it contains another value or a repeated array, or if the arrays are long.
  *
- * All elements are looked at, once, before the first of them is written.
+ * Each element is read once, before any is written.
  */
 export function writeArrays(
   encoder: ValueEncoder,
@@ -24,7 +24,7 @@ export function writeArrays(
   const arrays: object[] = [];
   const lengths: number[] = new Array(count);
   const elements = gather(values, count, arrays, lengths);
-  // A table of their own costs half as much as adding them to the memo's, which seldom is asked for them.
+  // Checking for duplicates with a Set costs half as much as hashing them into the memo, which rarely needs them.
   if (elements === null || new Set(arrays).size !== arrays.length) return -1;
   if (!encoder.memo.addAll(arrays, Array.prototype, true)) return -1;
   const kindAt = encoder.writeOpenExtHeader(c.EXT_ARRAYS, 0, p);
@@ -35,7 +35,7 @@ export function writeArrays(
   return q;
 }
 
-/** Fills `arrays`, and `lengths`, -1 for null. The elements of all; null if there is no such list of these values. */
+/** Fills `arrays` and `lengths` (-1 for null). Returns the flattened elements, or null if the list can't be packed. */
 function gather(values: readonly unknown[], count: number, arrays: object[], lengths: number[]): unknown[] | null {
   const elements: unknown[] = [];
   let left = count * MAX_MEAN_LENGTH;
@@ -73,9 +73,7 @@ function writeLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt:
   return p + count;
 }
 
-/**
- * Arrays and nulls from the payload that ends at `end`. `depth` is where they are, `slot` the number kept for the array that they are in.
- */
+/** Reads a list of arrays and nulls that ends at `end`. `slot` is the back-reference number reserved for the list. */
 export function readArrays(decoder: ValueDecoder, end: number, depth: number, slot: number): (unknown[] | null)[] {
   const start = decoder.p;
   if (depth >= decoder.recursion) decoder.failDepth();
@@ -83,7 +81,7 @@ export function readArrays(decoder: ValueDecoder, end: number, depth: number, sl
   const { of, none } = lengths;
   const count = of.length;
   const total = sumLengths(lengths, 0, count);
-  // Empty as yet: lists in lists, each of which announces more than ever comes, must not get memory for it.
+  // Start the arrays empty: preallocating would let nested lists with false lengths exhaust memory.
   const arrays: (unknown[] | null)[] = new Array(count);
   for (let i = 0; i < count; i++) arrays[i] = of[i] === none ? null : decoder.admit<unknown[]>([]);
   if (slot >= 0) decoder.settle(slot, arrays);

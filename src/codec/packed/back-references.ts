@@ -5,14 +5,14 @@ import { BufferPart } from "../tables/back-reference-reader.ts";
 import { failPart } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
 
-/** The greatest number of a kind stands for null. */
+/** The maximum value of each integer width represents null. */
 const NULLS: Readonly<Record<number, number>> = {
   [KIND_UINT8]: 0xff,
   [KIND_UINT16]: 0xffff,
   [KIND_UINT32]: 0xffffffff,
 };
 
-/** Objects that were all met before, and nulls: their numbers. -1, with nothing written, if something else is among them. */
+/** Writes a list of already encoded objects and nulls as object numbers. Returns -1 if it contains anything else. */
 export function writeBackReferences(
   encoder: ValueEncoder,
   values: readonly unknown[],
@@ -29,7 +29,7 @@ export function writeBackReferences(
     const value = values[i];
     if (value !== null && typeof value !== "object") return -1;
     const number = value === null ? NULLS[kind]! : memo.find(value);
-    // A part of an ArrayBuffer may have to become more of it; only the common way sees to that.
+    // A reference to an ArrayBuffer may widen its written range, which only the unpacked path handles.
     if (number < 0 || value instanceof ArrayBuffer || (encoder.usedRanges.any && isArrayBuffer(value))) return -1;
     encoder.checkMade(number);
     bytes[q] = number;
@@ -43,7 +43,6 @@ export function writeBackReferences(
   return q;
 }
 
-/** Objects, and nulls, from the payload of `size` bytes at `decoder.p`. */
 export function readBackReferences(decoder: ValueDecoder, size: number): unknown[] {
   const start = decoder.p;
   const kind = decoder.readByte();

@@ -3,21 +3,22 @@ import { sizeOfMap } from "../types/collections.ts";
 import * as c from "../wire/constants.ts";
 import { readList, readPacked, writeList, writePacked } from "./list.ts";
 
-/** The containers that packed lists stand in. Their objects have their numbers already; -1, with nothing written, if it does not pay. */
+/**
+ * Containers that hold packed lists. The writers expect an already numbered object, and return -1 if it can't be
+ * packed.
+ */
 
-/** An array. */
 export function writePackedArray(encoder: ValueEncoder, array: readonly unknown[], p: number, depth: number): number {
   const q = writePacked(encoder, array, array.length, encoder.writeOpenExtHeader(c.EXT_PACKED_ARRAY, 0, p), depth);
   if (q >= 0) encoder.closeExt(p, q);
   return q;
 }
 
-/** A Map. */
 export function writePackedMap(encoder: ValueEncoder, map: Map<unknown, unknown>, p: number, depth: number): number {
   const count = sizeOfMap(map);
   const keys: unknown[] = new Array(count);
   const values: unknown[] = new Array(count);
-  // Half the time of `forEach`.
+  // for-of is twice as fast as `forEach` here.
   let i = 0;
   for (const key of mapKeys.call(map)) keys[i++] = key;
   if (!isScalar(keys[0])) return -1;
@@ -30,7 +31,6 @@ export function writePackedMap(encoder: ValueEncoder, map: Map<unknown, unknown>
   return q;
 }
 
-/** A Set, of its members. */
 export function writePackedSet(encoder: ValueEncoder, members: readonly unknown[], p: number, depth: number): number {
   if (!isScalar(members[0])) return -1;
   const q = writePacked(encoder, members, members.length, encoder.writeOpenExtHeader(c.EXT_PACKED_SET, 0, p), depth);
@@ -38,16 +38,16 @@ export function writePackedSet(encoder: ValueEncoder, members: readonly unknown[
   return q;
 }
 
-// A class that extends Map may say otherwise.
+// Captured because a subclass may override them.
 const mapKeys = Map.prototype.keys;
 const mapValues = Map.prototype.values;
 
-/** A list that starts with one of these holds nothing that could refer to the Map or Set which is being made. */
+/** A packed list that starts with a string or number can't refer back to the Map or Set being decoded. */
 function isScalar(value: unknown): boolean {
   return typeof value === "string" || typeof value === "number";
 }
 
-/** Readers by extension type; `depth` is where the container is. */
+/** Readers by extension code. `depth` is the container's nesting depth. */
 export const packedReaders: ReadonlyMap<number, (decoder: ValueDecoder, depth: number) => object> = new Map<
   number,
   (decoder: ValueDecoder, depth: number) => object

@@ -9,8 +9,8 @@ const MAX_DATE_MS = 8.64e15;
 const TWO_32 = 0x100000000;
 
 /**
- * Writes Dates as times since 1970: 32 bits of seconds if all are whole seconds, otherwise doubles of milliseconds, with NaN for an invalid
- * one. Returns -1 without writing or numbering anything if another value is among them, or one of them is repeated.
+ * Writes Dates as Unix times: uint32 seconds if all fit, otherwise float64 milliseconds, with NaN for an invalid Date.
+ * Returns -1 without side effects if the list contains another value or a repeated Date.
  */
 export function writeDates(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const dates: Date[] = new Array(count);
@@ -41,7 +41,7 @@ export function writeDates(encoder: ValueEncoder, values: readonly unknown[], co
   return end;
 }
 
-/** Undefined for what only has the prototype of a Date. */
+/** Returns undefined for an object that inherits from Date but is not one. */
 function timeOf(date: Date): number | undefined {
   try {
     return getTime.call(date);
@@ -50,7 +50,6 @@ function timeOf(date: Date): number | undefined {
   }
 }
 
-/** Dates from the payload of `size` bytes at `decoder.p`. */
 export function readDates(decoder: ValueDecoder, size: number): Date[] {
   const start = decoder.p;
   const kind = decoder.readByte();

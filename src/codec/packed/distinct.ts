@@ -1,10 +1,10 @@
-/** The most columns that go into a hash. A long list takes as few of them as tell a sample of its objects apart. */
+/** Maximum number of columns hashed. Long lists stop as soon as a sample of their hashes has no duplicates. */
 const HASHED_COLUMNS = 2;
 const HASHED_IN_LONG_LISTS = 4;
-/** How often a list may look at a full slot, for each object, before hashing what is in the objects is given up. */
+/** Average collisions allowed per object before content hashing is abandoned. */
 const PROBES = 4;
 const KEPT_SLOTS = 1 << 17;
-/** The size of a sample, and of the shortest list for which it pays. */
+/** The sample size, and the minimum list length for which sampling is worthwhile. */
 const SAMPLES = 32;
 const SAMPLED_OBJECTS = 500;
 
@@ -16,11 +16,10 @@ let slots = new Int32Array(1024);
 let hashes = new Int32Array(512);
 
 /**
- * Returns whether all objects of a list are different; null if their contents are too similar to decide. The engine's hash of an object is
- * the most expensive part of encoding a list. The same object has the same contents, so this hashes the contents, and compares only objects
- * with the same hash by identity.
+ * Whether a list has no repeated object; null if the contents are too similar to tell cheaply. Identity hashing is the
+ * most expensive part of encoding a list, so this hashes the contents and compares identities only on collisions.
  *
- * `columns` contain the values that were read. An object whose getters return new values each time counts as two.
+ * `columns` holds the property values already read. An object whose getters return varying values counts as two.
  */
 export function areDistinct(objects: readonly object[], columns: readonly Column[]): boolean | null {
   const count = objects.length;
@@ -43,7 +42,7 @@ export function areDistinct(objects: readonly object[], columns: readonly Column
   return answer;
 }
 
-/** Whether each value is a greater number than the one before it, as ids and times often are. Most other columns end this at once. */
+/** Whether a column is strictly increasing numbers, as ids and timestamps often are. Most others fail immediately. */
 function isRising(column: Column): boolean {
   let last = Number.NEGATIVE_INFINITY;
   for (let i = 0; i < column.length; i++) {
@@ -73,7 +72,7 @@ function probe(objects: readonly object[], table: Int32Array, mask: number): boo
   return true;
 }
 
-/** The columns to take hashes from: numbers first, because they cost less than texts. */
+/** Picks the columns to hash. Numbers come first, because they are cheaper to hash than strings. */
 function hashedColumns(columns: readonly Column[], most: number): readonly Column[] {
   const hashed: Column[] = [];
   for (const type of ["number", "string"]) {
@@ -115,7 +114,7 @@ function hashNumbers(column: Column, count: number): void {
   }
 }
 
-/** The length, the ends and the middle. */
+/** Hashes only each string's length and its first, middle and last four characters. */
 function hashTexts(column: Column, count: number): void {
   const into = hashes;
   for (let i = 0; i < count; i++) {

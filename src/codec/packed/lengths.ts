@@ -1,28 +1,28 @@
 import { KIND_UINT8, KIND_UINT16 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 
-/** The lengths of things in a list, and which of them stands for null. */
+/** The lengths of a list's strings or arrays. `none` is the value that represents null. */
 export interface Lengths {
   readonly of: Uint8Array | Uint16Array;
   readonly none: number;
 }
 
-/** The greatest length of each kind stands for null. */
+/** The maximum value of each width represents null. */
 export const NO_BYTE = 0xff;
 export const NO_WORD = 0xffff;
 
-/** Replaces lengths of one byte by lengths of two bytes, and their kind at `kindAt`. -1 represents null. */
+/** Rewrites one-byte lengths as two-byte lengths, and updates the kind byte at `kindAt`. -1 represents null. */
 export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt: number, p: number): number {
   const count = lengths.length;
   encoder.need(p, count * 2);
   const { view } = encoder;
   encoder.bytes[kindAt] = KIND_UINT16;
-  // The last 16 bits of -1 are those of NO_WORD.
+  // -1 truncates to NO_WORD.
   for (let i = 0; i < count; i++) view.setUint16(p + i * 2, lengths[i]!, true);
   return p + count * 2;
 }
 
-/** The kind, the count, which is claimed, and the lengths. */
+/** Reads the kind byte, the count and the lengths, and charges the count to the element budget. */
 export function readLengths(decoder: ValueDecoder): Lengths {
   const start = decoder.p;
   const kind = decoder.readByte();
@@ -49,7 +49,7 @@ function readWords(decoder: ValueDecoder, count: number): Lengths {
   return { of, none: NO_WORD };
 }
 
-/** The lengths `[start, end)` together. */
+/** Sums the lengths in `[start, end)`, skipping nulls. */
 export function sumLengths({ of, none }: Lengths, start: number, end: number): number {
   let sum = 0;
   for (let i = start; i < end; i++) if (of[i] !== none) sum += of[i]!;

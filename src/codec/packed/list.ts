@@ -10,13 +10,10 @@ import { readRecords, writeRecords } from "./records.ts";
 import { readStrings, writeStrings } from "./strings.ts";
 import { writeViews } from "./views.ts";
 
-/** The greatest number of nulls before the value that decides the kind of a list. */
+/** Maximum number of leading nulls skipped to find the value that determines a list's type. */
 const NULLS_PASSED = 1000;
 
-/**
- * Writes values as a packed list; `depth` is their depth in the value. Returns -1 if no packed list exists for such values, or it would save
- * nothing. It has then written, numbered and shared nothing.
- */
+/** Writes values as a packed list. Returns -1 without side effects if they can't be packed or packing saves nothing. */
 export function writePacked(
   encoder: ValueEncoder,
   values: readonly unknown[],
@@ -38,7 +35,7 @@ export function writePacked(
   return writeRecords(encoder, values, count, p, depth);
 }
 
-/** Writes values as a list, packed or one by one. */
+/** Writes values as a packed list if possible, otherwise as a plain array. */
 export function writeList(
   encoder: ValueEncoder,
   values: readonly unknown[],
@@ -55,7 +52,7 @@ export function writeList(
   return p;
 }
 
-/** Reads the list that comes next; `depth` is where its elements are. */
+/** Reads a packed or plain list. `depth` is the nesting depth of its elements. */
 export function readList(decoder: ValueDecoder, depth: number): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
@@ -64,7 +61,7 @@ export function readList(decoder: ValueDecoder, depth: number): unknown[] {
   return readPacked(decoder, depth, -1);
 }
 
-/** Reads the packed list that comes next; `slot` is the number kept for the array that it becomes, -1 if it takes none. */
+/** Reads a packed list. `slot` is the back-reference number reserved for the resulting array, or -1. */
 export function readPacked(decoder: ValueDecoder, depth: number, slot: number): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
@@ -92,7 +89,7 @@ export function readPacked(decoder: ValueDecoder, depth: number, slot: number): 
   }
 }
 
-/** Reads single values. Most of them are booleans, null and small integers, which have one byte. */
+/** Reads a plain array, with a fast path for one-byte values: booleans, null and small integers. */
 function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
   const count = decoder.readArrayCount();
   const { bytes, end } = decoder;

@@ -10,14 +10,14 @@ import {
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
 
-/** Integers on their way from the one look at each to as few bytes as hold them all. */
+/** Scratch array that holds the integers until their narrowest common width is known. */
 let integers: Int32Array | null = null;
 const LEAST_INTEGERS = 1024;
 const KEPT_INTEGERS = 1 << 16;
 
 /**
- * Writes numbers as the elements of one typed array: integers of the smallest sufficient width, or doubles. Returns -1 without writing
- * anything if another value is among them, or if plain MessagePack is shorter.
+ * Writes numbers as the elements of one typed array: integers of the smallest sufficient width, or doubles. Returns -1
+ * without writing anything if another value is among them, or if plain MessagePack is shorter.
  *
  * It reads each element only once, because an accessor may return another value the next time.
  */
@@ -50,7 +50,7 @@ function writeIntegers(
   most: number,
   p: number,
 ): number {
-  // One byte each, as plain MessagePack has them.
+  // Plain MessagePack already stores these in one byte each.
   if (least >= -0x20 && most < 0x80) return -1;
   const kind = narrowest(least, most);
   let q = writeHeader(encoder, kind, count, p);
@@ -73,7 +73,7 @@ function narrowest(least: number, most: number): number {
   return KIND_INT32;
 }
 
-/** Doubles, the first `known` of which are integers that were looked at already. */
+/** Writes the list as doubles. The first `known` elements were already read into `from`. */
 function writeDoubles(
   encoder: ValueEncoder,
   values: readonly unknown[],
@@ -92,7 +92,7 @@ function writeDoubles(
     if ((value | 0) !== value) wide++;
     view.setFloat64(q, value, true);
   }
-  // Small integers are mostly shorter one by one, even beside some that take nine bytes.
+  // If most elements are integers, plain MessagePack is usually shorter, even at nine bytes per double.
   return wide * 2 >= count ? q : -1;
 }
 
@@ -103,7 +103,6 @@ function writeHeader(encoder: ValueEncoder, kind: number, count: number, p: numb
   return q;
 }
 
-/** Numbers from the payload of `size` bytes at `decoder.p`. */
 export function readNumbers(decoder: ValueDecoder, size: number): number[] {
   const start = decoder.p;
   const kind = decoder.readByte();
@@ -121,9 +120,9 @@ export function readNumbers(decoder: ValueDecoder, size: number): number[] {
   return decoder.fail(`a list of numbers of kind ${kind}`, start);
 }
 
-// One function a kind: so each makes arrays of one sort only, and the compiler knows which.
+// One function per kind keeps each loop monomorphic for the JIT.
 
-/** Four at a time, which takes three quarters of the time. */
+/** Unrolling by four saves 25%. */
 function readDoubles(view: DataView, p: number, count: number): number[] {
   const numbers: number[] = new Array(count);
   let i = 0;

@@ -8,8 +8,8 @@ const MIN_KEYS = 2;
 const MAX_KEYS = 1000;
 
 /**
- * Plain objects with the same keys in the same order: the keys once, then for each key the list of values. `depth` is where the objects
- * are. -1, with nothing written or numbered, if something else is among them or one of them was met before.
+ * Writes plain objects of one shape by column: the keys once, then a list of values per key. Returns -1 without side
+ * effects if the list contains another value or a repeated object.
  */
 export function writeRecords(
   encoder: ValueEncoder,
@@ -34,24 +34,23 @@ export function writeRecords(
   return q;
 }
 
-/** A quick look, so that a long list of different things is not gone through in vain. */
+/** A spot check that rejects most mixed lists before they are scanned in full. */
 function hasKeys(value: unknown, count: number): boolean {
   return typeof value === "object" && value !== null && Object.keys(value).length === count;
 }
 
 /**
- * Records from the payload that ends at `end`. `depth` is where they are, `slot` the number kept for the array that they are in.
+ * Reads a list of records that ends at `end`. `slot` is the back-reference number reserved for the list.
  *
- * A record takes no byte of its own, only its values do. As it has two of them at least, there can't be more records than bytes,
- * however they are nested.
+ * Only a record's values occupy bytes. Requiring two keys ensures that records can't outnumber bytes, even if nested.
  */
 export function readRecords(decoder: ValueDecoder, end: number, depth: number, slot: number): object[] {
   const start = decoder.p;
   if (depth >= decoder.recursion) decoder.failDepth();
   const keys = readKeys(decoder);
   const count = decoder.readUint();
-  // The objects are created before their lists are read, so their elements are claimed here, until each list claims its own. Otherwise, nested
-  // records without contents could request too much memory at each level.
+  // The objects are allocated before their columns are read, so charge the element budget now and refund it column by
+  // column. Otherwise nested records with false counts could exhaust memory.
   decoder.claim(count * keys.length);
   const shape = Shape.of(keys);
   const objects = decoder.isGraph ? shape.shells(count) : null;

@@ -4,30 +4,30 @@ import * as c from "../wire/constants.ts";
 import { readText, utf8Length } from "../wire/text.ts";
 import { type Lengths, NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
-/** Longer ones than this, in units of all together or on average, gain nothing and are written one by one. */
+/** Limits on the total and mean length in code units. Longer strings gain nothing from packing. */
 const MAX_UNITS = 1 << 24;
 const MAX_MEAN_UNITS = 512;
-/** Up to this mean of some of them, joining costs more than taking each unit. */
+/** Up to this sampled mean length, copying code units is faster than joining the strings. */
 const SHORT_UNITS = 16;
 const LOOKS = 16;
-/** Texts that are cut from one string keep all of it alive; so it has no more texts than this, or bytes unless a text itself has more. */
+/**
+ * A substring keeps its parent string alive, so strings are sliced from bounded windows: at most `WINDOW` strings, or
+ * `WINDOW_BYTES` unless a single string is longer.
+ */
 const WINDOW = 128;
 const WINDOW_BYTES = 4096;
-/** The greatest number of bytes after the first byte of a UTF-8 character. */
+/** Maximum number of continuation bytes in a UTF-8 character. */
 const MAX_TRAIL = 3;
 
 const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
 
-/**
- * Texts and nulls: the length of each in UTF-16 units, then all of them as one text. -1, with nothing written, if something else is among
- * them.
- */
+/** Writes strings and nulls as their UTF-16 lengths, then one concatenated string. Returns -1 for any other list. */
 export function writeStrings(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const short = areShort(values, count) ? writeShort(encoder, values, count, p) : -1;
   return short < 0 ? writeJoined(encoder, values, count, p) : short;
 }
 
-/** By a look at some. */
+/** Estimated from a sample. */
 function areShort(values: readonly unknown[], count: number): boolean {
   let units = 0;
   for (let i = 0; i < LOOKS; i++) {
@@ -37,7 +37,7 @@ function areShort(values: readonly unknown[], count: number): boolean {
   return units <= LOOKS * SHORT_UNITS;
 }
 
-/** In one go, unit by unit, if they are ASCII and of less than 255 units. */
+/** Single-pass fast path for ASCII strings shorter than 255 characters. */
 function writeShort(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const lengths = writeHead(encoder, count, p);
   const text = lengths + count;
@@ -51,8 +51,8 @@ function writeShort(encoder: ValueEncoder, values: readonly unknown[], count: nu
 }
 
 /**
- * Writes the lengths of texts at `lengths`, then, after space for a header, the texts. Returns their end; -1 if a text is too long, or not
- * ASCII. The loop calls only functions that grow the memory, because other calls would require a check of the memory after each.
+ * Writes the lengths at offset `lengths`, leaves room for a header, then writes the strings. Returns the end offset, or
+ * -1 if a string is too long or not ASCII. The loop avoids calls, which would force the JIT to recheck the buffer.
  */
 function copyAscii(encoder: ValueEncoder, values: readonly unknown[], lengths: number, count: number): number {
   let { bytes, capacity } = encoder;
@@ -101,7 +101,7 @@ function writeHead(encoder: ValueEncoder, count: number, p: number): number {
   return q;
 }
 
-/** By one native call for all, which costs less than one each. */
+/** Joins the strings, because one native UTF-8 conversion is cheaper than one per string. */
 function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const texts: (string | null)[] = new Array(count);
   const lengths = writeHead(encoder, count, p);
@@ -117,7 +117,7 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
       bytes[lengths + i] = length;
       units += length;
       if (length > most) most = length;
-      // Reading one unit of a concatenated string flattens it. A join would do that each time.
+      // Reading a character flattens a rope once; `join` alone would resolve it again on every encode.
       if (length > 0) union |= value.charCodeAt(0);
     } else {
       if (value !== null) return -1;
@@ -125,7 +125,7 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
       bytes[lengths + i] = NO_BYTE;
     }
   }
-  // Always false, but the compiler does not know.
+  // Never true; it stops the JIT from eliminating the `charCodeAt` calls above.
   if (union > 0xffff) return -1;
   if (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || most >= NO_WORD) return -1;
   let q = lengths + count;
@@ -133,13 +133,12 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
     const long = texts.map(text => text?.length ?? -1);
     q = writeLongLengths(encoder, long, p + 6, lengths);
   }
-  // Nulls join as nothing.
+  // `join` treats null as an empty string.
   const end = encoder.writeUtf8(texts.join(""), q);
   if (end >= 0) encoder.closeExt(p, end);
   return end;
 }
 
-/** Texts and nulls from the payload of `size` bytes at `decoder.p`. */
 export function readStrings(decoder: ValueDecoder, size: number): (string | null)[] {
   const start = decoder.p;
   const end = start + size;
@@ -150,13 +149,13 @@ export function readStrings(decoder: ValueDecoder, size: number): (string | null
   const p = decoder.p;
   if (p + bytes !== end) decoder.fail("a list of texts whose contents end elsewhere", start);
   decoder.p = end;
-  // As many bytes as units: ASCII, if it is UTF-8 at all.
+  // Valid UTF-8 with one byte per code unit is ASCII.
   if (bytes === units)
     return cutAscii(decoder, lengths, p) ?? decoder.fail("texts of other lengths than announced", body);
   return cutWide(decoder, lengths, p) ?? decoder.fail("texts of other lengths than announced", body);
 }
 
-/** Texts from ASCII at `p`; null if they are not. */
+/** Splits the ASCII data at `p` into strings. Returns null if it is not ASCII. */
 function cutAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
   const count = lengths.of.length;
   const texts: (string | null)[] = new Array(count);
@@ -164,7 +163,7 @@ function cutAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string |
     const behind = Math.min(i + WINDOW, count);
     const units = sumLengths(lengths, i, behind);
     const window = utf8Slice.call(decoder.bytes, p, p + units);
-    // Bytes that are no UTF-8 come back as one unit each, too.
+    // Invalid UTF-8 bytes also decode to one code unit each: U+FFFD.
     if (window.length !== units || window.includes("\uFFFD")) return null;
     cut(window, lengths, i, behind, texts);
     p += units;
@@ -173,8 +172,8 @@ function cutAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string |
 }
 
 /**
- * Texts from UTF-8 from `p` to `decoder.p`; null if they are of other lengths. A window ends between two characters, but anywhere in a
- * text, which the next one then begins with.
+ * Splits the UTF-8 data in `[p, decoder.p)` into strings. Returns null if the lengths don't match. A window ends on a
+ * character boundary, possibly inside a string; the next window then starts with that string.
  */
 function cutWide(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
   const { bytes, p: end } = decoder;
@@ -194,15 +193,15 @@ function cutWide(decoder: ValueDecoder, lengths: Lengths, p: number): (string | 
   return p === end ? texts : null;
 }
 
-/** The next position at or before `p` at which a character begins, if there is one. */
+/** Returns the nearest UTF-8 character boundary at or before `p`, or `p` if the data is invalid. */
 function betweenCharacters(bytes: Uint8Array, p: number): number {
   for (let back = 0; back <= MAX_TRAIL; back++) if ((bytes[p - back]! & 0xc0) !== 0x80) return p - back;
   return p;
 }
 
 /**
- * Returns the end of the texts, from the i-th on, that are completely in the window and end between two characters. Two texts can contain the
- * halves of a surrogate pair, which are one character in the window.
+ * Returns the index after the last string, counting from `i`, that fits in the window and ends on a character boundary.
+ * Adjacent strings can hold the two halves of a surrogate pair, which form one character in the window.
  */
 function wholeIn(window: string, { of, none }: Lengths, i: number): number {
   let whole = i;
@@ -216,7 +215,7 @@ function wholeIn(window: string, { of, none }: Lengths, i: number): number {
   return whole;
 }
 
-/** Cuts texts `[start, end)` from what begins with them, and says how much of it they are. */
+/** Slices strings `[start, end)` from the start of `window`. Returns the number of code units consumed. */
 function cut(window: string, { of, none }: Lengths, start: number, end: number, texts: (string | null)[]): number {
   let at = 0;
   for (let i = start; i < end; i++) {
@@ -231,7 +230,7 @@ function cut(window: string, { of, none }: Lengths, start: number, end: number, 
   return at;
 }
 
-/** ASCII texts of two units: the engine has a table for them too, but a slower one. */
+/** Cache of two-character ASCII strings. It is faster than JavaScriptCore's own. */
 const pairs: (string | undefined)[] = new Array(128 * 128).fill(undefined);
 
 function pairAt(window: string, at: number): string {

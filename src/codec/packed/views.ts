@@ -11,8 +11,8 @@ import { areDistinct } from "./distinct.ts";
 export const MIN_VIEWS = 8;
 
 /**
- * Writes typed arrays of one kind that each cover a whole buffer of their own. The bytes are the same as for single values, but checking and
- * numbering all of them first takes a third of the time. Returns -1 without writing or numbering anything if another value is among them.
+ * Writes typed arrays of one kind that each cover their own whole buffer. Produces the same bytes as writing them one
+ * by one, three times faster. Returns -1 without side effects if the list contains another value.
  */
 export function writeViews(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   // A filter is the caller's code, which may detach buffers that were checked already.
@@ -35,7 +35,7 @@ export function writeViews(encoder: ValueEncoder, values: readonly unknown[], co
   return p;
 }
 
-/** The buffer of a view that shows all of it, and is no more than such a view; else null. */
+/** Returns the buffer of a view that has no extras and covers the whole buffer, otherwise null. */
 function bufferOf(view: Uint8Array, prototype: object, kind: number): ArrayBuffer | null {
   if (!ArrayBuffer.isView(view) || Object.getPrototypeOf(view) !== prototype) return null;
   try {

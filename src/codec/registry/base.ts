@@ -6,7 +6,9 @@ import { instance } from "../types/instance.ts";
 import { opaqueType } from "../types/opaque.ts";
 import { equivalentType, typeByPrototype } from "./by-prototype.ts";
 
-/** Returns the built-in type of an object, whatever its class and properties are; null for an array or a plain object. */
+/**
+ * Returns the built-in type of an object, whatever its class and properties are; null for an array or a plain object.
+ */
 export function baseTypeOf(value: object): Leaf | Composite | null {
   if (Array.isArray(value)) return null;
   const prototype = Object.getPrototypeOf(value) as object | null;
@@ -21,7 +23,7 @@ export function baseTypeOf(value: object): Leaf | Composite | null {
   return instance as unknown as Composite;
 }
 
-/** The prototype of the nearest type that a class extends; null if there is none. */
+/** Returns the nearest prototype in the chain that is Array's or has an extension type, or null. */
 export function basePrototypeOf(prototype: object): object | null {
   for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
     if (at === Array.prototype || typeByPrototype.has(at)) return at;

@@ -39,7 +39,6 @@ export const objectTypes = [
   builtinType,
 ] as unknown as readonly (Leaf | Composite)[];
 
-/** How objects with a given prototype are written. */
 export const typeByPrototype: ReadonlyMap<object, Leaf | Composite> = new Map(
   objectTypes.flatMap(type => type.prototypes.map(prototype => [prototype, type] as const)),
 );
@@ -55,13 +54,13 @@ typeByName.set("File", blob as unknown as Composite);
 const equivalents = new WeakMap<object, Leaf | Composite | null>();
 
 /**
- * The type whose own prototype this one is equivalent to. It belongs to a class that replaces the global, as fake timers and DOM emulations
- * do, or to the engine's own class, of another context or replaced before the codec loaded. Undefined for all others.
+ * Returns the type for a prototype that stands in for a built-in one: that of a replacement class (fake timers, DOM
+ * emulation), or of the built-in class from another realm or from before the global was replaced.
  */
 export function equivalentType(prototype: object): Leaf | Composite | undefined {
   let known = equivalents.get(prototype);
   if (known === undefined) {
-    // The program may restore a replaced global, but the objects of the replacement stay.
+    // Cache the result: the replacement's instances may outlive its time as the global.
     known = findEquivalent(prototype) ?? null;
     equivalents.set(prototype, known);
   }
@@ -81,9 +80,9 @@ function findEquivalent(prototype: object): Leaf | Composite | undefined {
   return undefined;
 }
 
-/** Whether a prototype is one that the type itself has, or is equivalent to one. */
+/** Whether `prototype` is one of the type's prototypes, or equivalent to one. */
 export function isPrototypeOfType(prototype: object, type: Leaf | Composite): boolean {
-  // Some types have no prototypes, and so no equivalents.
+  // A type without prototypes has no equivalents.
   if (type.prototypes.length === 0) return false;
   return type.prototypes.includes(prototype) || equivalentType(prototype) === type;
 }

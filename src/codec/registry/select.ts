@@ -30,20 +30,20 @@ import { baseTypeOf } from "./base.ts";
 import { isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
 import { hasExtras, isArrayPrototype, isOwnArrayPrototype, withExtras } from "./with-extras.ts";
 
-/** Whether an array is no more than that. */
+/** Whether an array has no subclass and no named properties, and is extensible. */
 export function isPlainArray(array: readonly unknown[]): boolean {
   return isArrayPrototype(Object.getPrototypeOf(array)) && isOrdinaryArray(array);
 }
 
-/** Whether an object with `Object.prototype` is no more than that. */
+/** Whether an object that inherits from `Object.prototype` can be written as a plain MessagePack map. */
 export function isPlainObject(object: object): boolean {
   return isOrdinaryObject(object, Object.keys(object));
 }
 
 /**
- * How an object is written, all told: null if as a plain array or object, which the encoder does by itself.
+ * Selects an object's extension type. Returns null for a plain array or object, which the encoder writes directly.
  *
- * @throws UnsupportedValue if it can't be.
+ * @throws UnsupportedValue if the object can't be encoded.
  */
 export function typeOf(value: object, prototype: object | null, allowed: Allowed): Leaf | Composite | null {
   if (typeof value === "function") return functionTypeOf(value as Callable, allowed.code);
@@ -63,12 +63,12 @@ export function typeOf(value: object, prototype: object | null, allowed: Allowed
   checkClass(value, prototype, base, native, allowed);
   if (!hasExtras(value, base, allowed)) return base;
   if (base !== (sharedBuffer as unknown)) return withExtras;
-  // Only its place in the list of shared buffers is written, and a lock can't be removed from it.
+  // A SharedArrayBuffer is written only as a table index, so its integrity level is ignored rather than rejected.
   if (Reflect.ownKeys(value).length === 0 && isOwnPrototype(value, prototype as object, base)) return base;
   throw new UnsupportedValue(SHARED);
 }
 
-/** A function goes by its name if it has one; else by value, if code is allowed. */
+/** Registered functions are encoded by name, and others by value if `code` is set. */
 function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
   if (registeredName(value) !== undefined) return named as unknown as Leaf;
   const name = nameOf(value);
@@ -77,14 +77,16 @@ function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
   return named as unknown as Leaf;
 }
 
-/** Whether an object is of a type that holds nothing but its properties. */
+/**
+ * Whether an object's prototype implies no internal state, so that it could be a built-in with a replaced prototype.
+ */
 function mayBeMisplaced(value: object, base: Leaf | Composite | null, native: string | null): boolean {
   if (base === null) return !Array.isArray(value);
   if (base === (error as unknown)) return isMadeByFunction(value);
   return base === (nullObject as unknown) || (base === (instance as unknown) && native === null);
 }
 
-/** An object has to be one of a class that the other side can be told. */
+/** Throws unless the decoder will be able to restore the object's class. */
 function checkClass(
   value: object,
   prototype: object | null,
@@ -97,12 +99,12 @@ function checkClass(
   const maker = constructorOf(value);
   const isKnown = base !== (instance as unknown);
   const canBeTold = maker !== undefined && (allowed.code || nameOf(maker) !== undefined);
-  // Say so at once, also of a class without a name: to register it would not help.
+  // Check private state first, because advising the user to register such a class would not help.
   if (maker !== undefined && hidesState(maker)) throw new UnsupportedValue(HIDDEN);
   if (!canBeTold || native !== null) throw new UnsupportedValue(objectReason(value, isKnown));
 }
 
-/** Whether a prototype is the one that objects of the type have if they are of no class of their own. */
+/** Whether `prototype` is the base type's own, as opposed to a subclass's. */
 function isOwnPrototype(value: object, prototype: object, base: Leaf | Composite | null): boolean {
   if (base !== null) return isPrototypeOfType(prototype, base);
   return Array.isArray(value) ? isOwnArrayPrototype(prototype) : isObjectPrototype(prototype);

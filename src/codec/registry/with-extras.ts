@@ -26,7 +26,7 @@ const CONFIGURABLE = 4;
 
 const FIRST_KEY = 4;
 
-/** The property of an object whose class had no name here that keeps it, so that it is written as it was read. */
+/** Holds the class name of a decoded object whose subclass is unknown here, so that it encodes back unchanged. */
 const OPAQUE_CLASS = Symbol.for("plasmid.class");
 
 const step: Step = (index, key) => {
@@ -35,11 +35,11 @@ const step: Step = (index, key) => {
 };
 
 /**
- * An object with extras that its type does not write: `[object, class, lock, flags, key, value, key, value …]`.
+ * Wraps an object with extras that its base type does not write: `[object, class, level, flags, key, value, …]`.
  *
- * The object is first, as it would be without extras, and gets its number there, so that cycles work. The class is null if it is that of the
- * type. The lock is closed, sealed or frozen. The properties are those that the type does not write: named ones of an array, symbols and
- * hidden ones. `flags` has a digit for each.
+ * `object` is the bare value. It comes first and carries the back-reference number, so that cycles work. `class` is
+ * null unless it is a subclass. `level` is the integrity level: non-extensible, sealed or frozen. The properties are an
+ * array's named ones, symbol keys and non-enumerable ones; `flags` has one attribute digit for each.
  */
 export const withExtras: Composite = {
   kind: "composite",
@@ -94,7 +94,7 @@ export const withExtras: Composite = {
     } else if (type !== null) {
       const prototype = typeof type === "function" ? (type.prototype as unknown) : undefined;
       if (typeof prototype !== "object" || prototype === null) return false;
-      // An object of the class that is something else underneath would be none.
+      // The class must extend the built-in type that was actually decoded.
       if (basePrototypeOf(prototype) !== Object.getPrototypeOf(object)) return false;
       Object.setPrototypeOf(object, prototype);
     }
@@ -108,7 +108,7 @@ export const withExtras: Composite = {
 
 const NONE = Symbol("none");
 
-/** The value of a property. A hidden accessor that throws can't be encoded, and so is left out; errors of others reach the caller. */
+/** Reads a property. Returns `NONE` if a non-enumerable getter throws; errors from enumerable getters propagate. */
 function memberOf(value: object, key: string | symbol, { get, enumerable }: PropertyDescriptor): unknown {
   if (get === undefined || enumerable === true) return (value as Record<string | symbol, unknown>)[key];
   try {
@@ -118,7 +118,7 @@ function memberOf(value: object, key: string | symbol, { get, enumerable }: Prop
   }
 }
 
-/** Returns the key of the hidden property whose value is part `index` of an object with extras; undefined for other parts. */
+/** Returns the key if part `index` of a `withExtras` payload is the value of a non-enumerable property. */
 export function hiddenAt(parts: readonly unknown[], index: number): unknown {
   const member = index - FIRST_KEY;
   if (member < 0 || member % 2 === 0) return undefined;
@@ -126,7 +126,7 @@ export function hiddenAt(parts: readonly unknown[], index: number): unknown {
   return (flags & ENUMERABLE) === 0 ? parts[index - 1] : undefined;
 }
 
-/** Whether an object has more to it than its base type writes. */
+/** Whether an object has state that its base type does not write. */
 export function hasExtras(value: object, base: Leaf | Composite | null, allowed: Allowed): boolean {
   if (value instanceof OpaqueValue) return value.around !== null;
   if (!Object.isExtensible(value)) return true;
@@ -144,32 +144,34 @@ function classBeside(value: object, base: Leaf | Composite | null, allowed: Allo
   return isPrototypeOfType(prototype as object, base) || isPlainError(value, allowed) ? null : constructorOf(value);
 }
 
-/** The prototype of arrays is an array itself, here and in other contexts; a subclass's is not. */
+/** Tests for `Array.prototype` of any realm. Unlike a subclass's prototype, it is itself an array. */
 export function isArrayPrototype(prototype: object | null): boolean {
   if (prototype === Array.prototype) return true;
   return Array.isArray(prototype) && isEngineClass(ownConstructor(prototype), "Array");
 }
 
-/** Whether arrays with a prototype come back as plain ones: results of Bun.sql do, because a reader can't get their class. */
+/**
+ * Whether arrays with this prototype decode as plain arrays. Bun.sql results do, because their class is not exported.
+ */
 export function isOwnArrayPrototype(prototype: object | null): boolean {
   if (isArrayPrototype(prototype)) return true;
   const maker = prototype === null ? undefined : ownConstructor(prototype);
   return maker?.name === "SQLResultArray" && nameOf(maker) === undefined;
 }
 
-/** Own properties that the base type does not write, but for hidden ones that can't be encoded. */
+/** Returns the own keys that the base type does not write, except for those that `isOmitted` drops. */
 function ownKeysBeside(value: object, base: Leaf | Composite | null, code: boolean): (string | symbol)[] {
   return allKeysBeside(value, base).filter(key => !isLeftOut(value, key, code));
 }
 
 /**
- * Returns whether a hidden property is left out, because it certainly cannot be encoded: its name or value is a symbol of this process, or its
- * value is a function. The encoder checks the contents of other values.
+ * Whether a non-enumerable property is omitted because it is certainly unencodable: its key or value is a unique
+ * symbol, or its value is a function. The encoder checks other values later.
  */
 function isLeftOut(value: object, key: string | symbol, code: boolean): boolean {
   const descriptor = Object.getOwnPropertyDescriptor(value, key);
   if (descriptor === undefined) return false;
-  // The buffers of a ShellError have such a method.
+  // The buffers of a ShellError have a native, enumerable `toJSON`.
   if (key === "toJSON" && ArrayBuffer.isView(value) && typeof descriptor.value === "function") {
     if (isNative(descriptor.value as Callable)) return true;
   }
@@ -192,8 +194,8 @@ function allKeysBeside(value: object, base: Leaf | Composite | null): (string | 
 }
 
 /**
- * Properties that the base type writes, but not that they are read-only or fixed: they are said again, with their flags. To ask each
- * property of every object would cost more than all else, so this is said only of objects that are out of the ordinary anyway.
+ * Returns the read-only or non-configurable keys among those the base type writes; they are repeated with their flags.
+ * Checking every descriptor is too slow, so this runs only for objects that already have extras.
  */
 function fixedKeys(value: object, base: Leaf | Composite | null, lock: number): string[] {
   const holdsMembers = base === null || base.prototypes.length === 0;
@@ -211,7 +213,7 @@ function hasFixedLength(array: readonly unknown[]): boolean {
 }
 
 function flagsOf({ writable, get, enumerable, configurable }: PropertyDescriptor): number {
-  // An accessor becomes what it gave.
+  // An accessor is encoded as a writable data property.
   const isWritable = writable === true || get !== undefined;
   return (
     (isWritable ? WRITABLE : 0) + (enumerable === true ? ENUMERABLE : 0) + (configurable === true ? CONFIGURABLE : 0)
@@ -220,7 +222,8 @@ function flagsOf({ writable, get, enumerable, configurable }: PropertyDescriptor
 
 function define(object: object, key: unknown, value: unknown, flags: number): boolean {
   if ((typeof key !== "string" && typeof key !== "symbol") || !(flags >= 0 && flags < 8)) return false;
-  // A message may not add elements to an array here, or change its length: a few bytes could ask for any number of slots.
+  // A message may not add elements to an array here, or change its length: a few bytes could ask for any number of
+  // slots.
   if (Array.isArray(object) && typeof key === "string" && !mayDefine(object, key, value)) return false;
   if (typeof key === "string" && isFarIndex(key) && !Object.hasOwn(object, key)) {
     setProperty(object as Record<string, unknown>, key, value);
@@ -235,7 +238,7 @@ function define(object: object, key: unknown, value: unknown, flags: number): bo
   });
 }
 
-/** Whether a property of an array is a name, or says what the array already is. */
+/** Whether defining `key` leaves an array's length and set of indexes unchanged. */
 function mayDefine(array: readonly unknown[], key: string, value: unknown): boolean {
   if (key === "length") return value === array.length;
   return String(Number(key) >>> 0) !== key || key === "4294967295" || Object.hasOwn(array, key);
@@ -255,7 +258,7 @@ function close(object: object, lock: unknown): boolean {
   return true;
 }
 
-/** -1 for an array, map or bin of MessagePack's own; the extension type otherwise, or NaN if nothing follows. */
+/** Peeks at the next item. Returns its extension code, -1 for a plain array, map or bin, and NaN otherwise. */
 function codeAhead(decoder: DecodeContext): number {
   const { bytes, p, end } = decoder;
   const lead = p < end ? bytes[p]! : Number.NaN;
@@ -274,7 +277,10 @@ function isContainer(lead: number): boolean {
 
 const SHARED_CODES: readonly number[] = [c.EXT_NAMED, c.EXT_OUT_OF_BAND, c.EXT_SHARED, c.EXT_REDUCED, c.EXT_SERIALIZED];
 
-/** Returns whether values of a type can have extras. References, and objects built by code of this process, cannot, because they are shared. */
+/**
+ * Whether a type may have extras. Values that the message does not create itself may be shared, so must not be
+ * modified.
+ */
 function isAdornable(code: number): boolean {
   if (code === -1 || code === c.EXT_TIMESTAMP) return true;
   return code >= c.FIRST_NUMBERED && code < c.EXT_FUNCTION && !SHARED_CODES.includes(code);

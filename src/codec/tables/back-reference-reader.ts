@@ -1,46 +1,45 @@
 import { placeOf } from "../buffers/typed-array.ts";
 import { Input } from "../wire/input.ts";
 
-/** The place of an object that has a number but is not made yet. */
+/** Placeholder for an object that has a number but has not been created yet. */
 const UNMADE = Symbol("not made yet");
-/** The place of the buffer of the view before it: the engine makes an ArrayBuffer when it is asked for, and it takes 300 bytes. */
+/** Placeholder for the preceding view's buffer. Reading `.buffer` allocates 300 bytes, so it is deferred. */
 const VIEWED = Symbol("the buffer of the view before");
 
-/** The input of a message with back references, and with buffers and references out of band. */
+/** Adds back references, out-of-band buffers and store refs to `Input`. */
 export abstract class BackReferenceReader extends Input {
-  /** Objects by number, in a message that refers back; null in all others. */
+  /** Decoded objects by back-reference number; null if the message has no back references. */
   protected objects: unknown[] | null = null;
   protected buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null = null;
   protected references: ArrayLike<unknown> | null = null;
 
-  /** Whether the message refers back to objects in it. */
+  /** Whether the message contains back references. */
   get isGraph(): boolean {
     return this.objects !== null;
   }
 
-  /** Gives an object its number, if the message refers to any. */
+  /** Assigns the next back-reference number to `object`. */
   admit<T>(object: T): T {
     if (this.objects !== null) this.objects.push(object);
     return object;
   }
 
-  /** Gives each of some objects its number. */
   admitAll(objects: readonly object[]): void {
     if (this.objects === null) return;
     for (const object of objects) this.objects.push(object);
   }
 
-  /** A view that brought its own bytes takes two numbers: its own and its buffer's. */
+  /** An inline view takes two numbers: one for itself and one for its buffer. */
   admitView(view: ArrayBufferView): void {
     if (this.objects !== null) this.objects.push(view, VIEWED);
   }
 
-  /** Keeps a number for an object that can't be made yet. */
+  /** Reserves a number for an object that can't be created yet. */
   reserve(): number {
     return this.objects === null ? -1 : this.objects.push(UNMADE) - 1;
   }
 
-  /** The object of a number that was kept. */
+  /** Stores the object for a reserved number. */
   settle(slot: number, object: unknown): void {
     if (this.objects !== null) this.objects[slot] = object;
   }
@@ -59,11 +58,7 @@ export abstract class BackReferenceReader extends Input {
     return this.objectOf(this.readIndex(size), start);
   }
 
-  /**
-   * The object of a number, which was read at `start`.
-   *
-   * @internal
-   */
+  /** @internal Resolves a back-reference number. `start` is the byte offset to report in errors. */
   objectOf(number: number, start: number): unknown {
     if (this.objects === null) return this.fail("a back reference in a message that does not announce any", start);
     if (number >= this.objects.length) {
@@ -84,11 +79,7 @@ export abstract class BackReferenceReader extends Input {
     return this.fail(`reference ${index} is not among the ${references?.length ?? 0} given; give it a store`, start);
   }
 
-  /**
-   * Returns the given buffer for a buffer out of band.
-   *
-   * @internal
-   */
+  /** @internal Reads an out-of-band buffer index and returns the caller's buffer. */
   readOutOfBand(size: number): ArrayBuffer | BufferPart {
     const start = this.p;
     const index = this.readIndex(size);
@@ -103,7 +94,9 @@ export abstract class BackReferenceReader extends Input {
   }
 }
 
-/** A buffer out of band that is part of a larger ArrayBuffer. It can become a view, but not an ArrayBuffer. */
+/**
+ * An out-of-band buffer that is a slice of a larger ArrayBuffer. It can back a view, but not be an ArrayBuffer itself.
+ */
 export class BufferPart {
   constructor(readonly bytes: Uint8Array) {}
 

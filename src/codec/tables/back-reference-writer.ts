@@ -6,7 +6,7 @@ import { ReusableOutput } from "../wire/reusable-output.ts";
 import { Memo } from "./memo.ts";
 
 /**
- * Numbers references for a table of the caller.
+ * Maps store refs to indexes in a table that the caller maintains.
  *
  * @example
  * ```ts
@@ -16,22 +16,25 @@ import { Memo } from "./memo.ts";
  * ```
  */
 export interface ReferenceEncoder {
-  /** Returns the index of a reference in the decoder's table, 0 to 2^32 - 1. It must return the same index for the same reference. */
+  /**
+   * Returns the index of a reference in the decoder's table, 0 to 2^32 - 1. It must return the same index for the same
+   * reference.
+   */
   index(reference: object): number;
 }
 
-/** The output of a message with back references, and with buffers and references out of band. */
+/** Adds back references, out-of-band buffers and store refs to the output. */
 export abstract class BackReferenceWriter extends ReusableOutput {
-  /** From how many bytes on a buffer is handed out. */
+  /** Minimum size in bytes of an out-of-band buffer. */
   bufferThreshold = c.DEFAULT_BUFFER_THRESHOLD;
-  /** The buffers out of band of the last message, by their indexes. They are valid until the next call. */
+  /** The last message's out-of-band buffers, in index order. Valid until the next call. */
   buffers: Uint8Array[] = [];
-  /** The references in the last message, each once, in the order of the indexes in it. Good until the next call. */
+  /** The last message's distinct refs, in index order. Valid until the next call. */
   references: object[] = [];
 
-  /** @internal Whether a buffer that is large enough is handed out. */
+  /** @internal Decides whether a buffer that reaches the threshold goes out of band. */
   bufferFilter: ((bytes: Uint8Array) => boolean) | null = null;
-  /** @internal What other messages handed out: indexes go on from there. */
+  /** @internal Out-of-band buffers of earlier messages that share the list. New indexes follow theirs. */
   before: BufferList | null = null;
 
   /** @internal */
@@ -41,16 +44,15 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** Whether the message so far holds a back reference. */
   protected refersBack = false;
   protected referenceEncoder: ReferenceEncoder | null = null;
-  /** The numbers of objects that a decoder cannot have created yet, because they need the current part. */
+  /** Numbers of the objects that the decoder can't have created yet, because creating them needs the current part. */
   protected readonly unmade: number[] = [];
   private readonly referenceMemo = new Memo();
-  // Those of the call that is under way: after one inside of it, `buffers` and `references` are that one's.
+  // The current call's tables. A reentrant call overwrites `buffers` and `references` with its own.
   private ownBuffers = this.buffers;
   private ownReferences = this.references;
-  /** How many buffers were handed out before the first tentative view. */
+  /** Number of out-of-band buffers added before the first view that may be rewritten. */
   private finalBuffers = 0;
 
-  /** Starts with empty tables. */
   protected openTables(): void {
     if (this.ownBuffers.length > 0) this.ownBuffers.length = 0;
     if (this.ownReferences.length > 0) this.ownReferences.length = 0;
@@ -58,7 +60,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     if (this.unmade.length > 0) this.unmade.length = 0;
   }
 
-  /** Shows the tables to the caller, and forgets all objects. */
+  /** Publishes the tables as `buffers` and `references`, and releases all tracked objects. */
   protected closeTables(): void {
     this.buffers = this.ownBuffers;
     this.references = this.ownReferences;
@@ -72,24 +74,20 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     this.rewrites.clear();
   }
 
-  /** Writes the views of the message again, now that all are known. Returns its new end. */
+  /** Rewrites the message's views once all of them are known. Returns the new end offset. */
   protected rewriteViews(end: number): number {
     this.usedRanges.settle(this.bufferThreshold);
-    // Later buffers are handed out again, so that the list keeps the order of the message.
+    // Later buffers are added again during the rewrite, so that the list stays in message order.
     this.ownBuffers.length = this.finalBuffers;
     return this.rewrites.apply(this, this.ownChunks, end);
   }
 
-  /**
-   * Writes a view with `write`, which is called again if later views show more of its buffer.
-   *
-   * @internal
-   */
+  /** @internal Writes a view with `write`, which is called again if later views cover more of its buffer. */
   writeTentatively(write: (p: number) => number, p: number, extent?: Extent): number {
     const buffers = this.ownBuffers.length;
     if (this.rewrites.lastStart < 0) this.finalBuffers = buffers;
     const end = write(p);
-    // The index of a buffer out of band also depends on the other extents.
+    // Always rewrite a view with an out-of-band buffer, because its index depends on the other extents.
     this.rewrites.add({ start: p, end, write, extent: this.ownBuffers.length === buffers ? extent : undefined });
     return end;
   }
@@ -101,39 +99,31 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     return this.writeIndexExt(c.EXT_BACK_REFERENCE, number, p);
   }
 
-  /**
-   * The message holds back references.
-   *
-   * @internal
-   */
+  /** @internal */
   noteBackReference(): void {
     this.refersBack = true;
   }
 
-  /**
-   * Refuses a back reference that a decoder could not follow.
-   *
-   * @internal
-   */
+  /** @internal Rejects a back reference to an object that the decoder won't have created yet. */
   checkMade(number: number): void {
     if (this.unmade.length > 0 && this.unmade.includes(number)) this.refuseCycle();
   }
 
-  /** Says where a value is needed to make itself. */
+  /** Throws an EncodeError for an object that is needed to construct itself. */
   protected abstract refuseCycle(): never;
 
-  /** Refers back to an object that is met again. */
+  /** Writes a back reference to a repeated object. */
   protected writeAgain(value: object, number: number, p: number): number {
     if (this.usedRanges.any && isAnyBuffer(value)) this.bufferAgain(value);
     return this.writeBackReference(number, p);
   }
 
-  /** An ArrayBuffer of which views wrote only a part is wanted whole. */
+  /** Widens a buffer's written range to all of it, because the value refers to the ArrayBuffer itself. */
   protected bufferAgain(value: ArrayBuffer): void {
     this.usedRanges.again(value, 0, lengthOfEither(value));
   }
 
-  /** The place of a reference in the table. */
+  /** Returns a ref's index, adding it to the table if necessary. */
   protected indexOf(reference: object): number {
     const known = this.referenceMemo.add(reference);
     if (known < 0) this.ownReferences.push(reference);
@@ -143,11 +133,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     throw new RangeError(`references.index() gave ${index}, which is no index; give an integer from 0 to 2^32 - 1`);
   }
 
-  /**
-   * Takes a buffer out of band. Its index.
-   *
-   * @internal
-   */
+  /** @internal Adds an out-of-band buffer and returns its index. */
   handOut(bytes: Uint8Array): number {
     const { before } = this;
     if (before === null) return this.ownBuffers.push(bytes) - 1;
@@ -155,11 +141,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     return known >= 0 ? known : before.length + this.ownBuffers.push(bytes) - 1;
   }
 
-  /**
-   * Whether `[start, end)` of a buffer goes out of band.
-   *
-   * @internal
-   */
+  /** @internal Whether `[start, end)` of a buffer goes out of band. */
   takesOut(buffer: ArrayBuffer, start: number, end: number): boolean {
     if (end - start < this.bufferThreshold) return false;
     return this.bufferFilter === null || this.bufferFilter(new Uint8Array(buffer, start, end - start));

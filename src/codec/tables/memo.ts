@@ -1,45 +1,44 @@
 /**
- * Up to here, a scan of an array is faster than hashing. A message of 16 nested objects takes three quarters of the time with a hash table; one
- * of more takes 3% longer than with a limit of 8.
+ * Up to this many objects, a linear scan beats hashing: 16 nested objects encode 25% faster than with a hash table,
+ * while larger messages take 3% longer than with a limit of 8.
  */
 const FEW = 16;
 
 /**
- * Single objects, such as those of a tree, go into a WeakMap. It keeps no order, and takes a third less time to fill and to release. Objects in
- * lists are searched for more often than they are added, which takes half the time in a Map.
+ * Objects added one by one, as in a tree, go into a WeakMap, which is a third faster to fill and release. Objects from
+ * lists are looked up more often than added, and a Map does that twice as fast.
  */
 type Numbers = Map<object, number> | WeakMap<object, number>;
 
-/** A list of objects that were added together, all different from each other and from those added before. */
+/**
+ * A batch of objects that are numbered but not yet hashed. They are distinct from each other and from earlier objects.
+ */
 interface Pending {
   readonly objects: readonly object[];
-  /** The prototype of all of them. */
+  /** Their common prototype. */
   readonly kind: object;
-  /** The number of the first. */
+  /** The first object's number. */
   readonly start: number;
-  /** From one number to the next. */
+  /** The increment between consecutive objects' numbers. */
   readonly step: number;
 }
 
 /**
- * Numbers objects from 0 in the order they are added, and knows one it has seen.
+ * Numbers objects from 0 in insertion order, and detects repeats.
  *
- * Adding an object to a hash table is the most expensive step; a search costs a fifth of it. The first few objects are therefore not hashed.
- * Long lists without repeated objects are pending until the first search, which many messages never need.
- *
- *     numbers is null:   few[0, stored) are the objects, each under its number
- *     numbers is there:  it holds all objects but those in the pending lists
- *     count:             all, with those in the pending lists
+ * A hash table insert costs five times as much as a lookup, so the first few objects stay in the array `few`. Long
+ * lists without repeats stay in `pending` until the first lookup, which many messages never need. Once `numbers`
+ * exists, it holds every object that is not pending.
  */
 export class Memo {
-  /** How many objects have a number: the next one's number. */
+  /** Number of objects so far, including pending ones. Also the next object's number. */
   count = 0;
   private stored = 0;
   private readonly few: (object | null)[] = new Array(FEW).fill(null);
   private numbers: Numbers | null = null;
   private pending: Pending[] | null = null;
 
-  /** The object's number if it was added before; otherwise adds it and gives -1. */
+  /** Returns the object's number if it was added before; otherwise adds it and returns -1. */
   add(object: object): number {
     if (this.pending !== null) this.storePending(null);
     const count = this.count;
@@ -63,7 +62,7 @@ export class Memo {
     return -1;
   }
 
-  /** The object's number; -1 if it has none. */
+  /** Returns the object's number, or -1. */
   find(object: object): number {
     if (this.pending !== null) this.storeKind(Object.getPrototypeOf(object) as object | null);
     if (this.numbers !== null) return this.numbers.get(object) ?? -1;
@@ -72,8 +71,8 @@ export class Memo {
   }
 
   /**
-   * Adds all of some objects with one prototype, in order. False, and nothing is added, if one of them was there before or is there
-   * twice. `distinct` says that none is there twice.
+   * Adds objects that share the prototype `kind`, in order. Returns false and adds nothing if one is already known or
+   * is repeated. Pass `distinct` if the list is known to have no repeats.
    */
   addAll(objects: readonly object[], kind: object, distinct: boolean): boolean {
     if (this.pending !== null) this.storeKind(kind);
@@ -88,10 +87,7 @@ export class Memo {
     return this.storeAll(objects, start, 1);
   }
 
-  /**
-   * Adds views with one prototype, each with its buffer right behind it. False, and nothing is added, if one of the buffers was there
-   * before or is there twice; if none is, no view is either. `distinct` says that none is there twice.
-   */
+  /** Like `addAll`, for views, each numbered just before its buffer. Distinct new buffers imply distinct new views. */
   addViews(views: readonly object[], kind: object, buffers: readonly object[], distinct: boolean): boolean {
     if (this.pending !== null) this.storePending(null);
     const start = this.count;
@@ -104,16 +100,16 @@ export class Memo {
     return true;
   }
 
-  /** Forgets everything, so that no object outlives the message it was in. */
+  /** Releases all objects, so that the memo does not keep them alive after their message. */
   clear(): void {
     for (let i = this.stored - 1; i >= 0; i--) this.few[i] = null;
-    // A new table costs less than one that was cleared: that has to grow again, too.
+    // Allocating a new table is cheaper than clearing this one, which would have to grow again anyway.
     this.numbers = null;
     this.pending = null;
     this.stored = this.count = 0;
   }
 
-  /** Whether any of these objects with one prototype is stored. */
+  /** Whether any of `objects`, which share the prototype `kind`, is already stored. */
   private areStored(objects: readonly object[], kind: object): boolean {
     const { numbers } = this;
     if (numbers !== null) {
@@ -127,7 +123,7 @@ export class Memo {
     return false;
   }
 
-  /** Stores objects from the number `start` on, each `step` after the one before. False, with nothing stored, at a repetition. */
+  /** Hashes objects with the numbers `start`, `start + step` and so on. On a repeat, rolls back and returns false. */
   private storeAll(objects: readonly object[], start: number, step: number): boolean {
     const numbers = this.hashed();
     for (let i = 0; i < objects.length; i++) {
@@ -143,7 +139,7 @@ export class Memo {
     return true;
   }
 
-  /** The hash table, with the few in it; if it is not there yet, `alone` says what comes first. */
+  /** Returns the hash table, creating it from `few` if needed. `alone` selects a WeakMap; see `Numbers`. */
   private hashed(alone = false): Numbers {
     if (this.numbers !== null) return this.numbers;
     this.numbers = alone ? new WeakMap() : new Map();
@@ -151,7 +147,7 @@ export class Memo {
     return this.numbers;
   }
 
-  /** Stores the pending lists of a kind, of which there mostly are none. */
+  /** Hashes the pending lists with this prototype. Usually there are none. */
   private storeKind(kind: object | null): void {
     for (const list of this.pending!) {
       if (list.kind !== kind) continue;
@@ -160,7 +156,7 @@ export class Memo {
     }
   }
 
-  /** Stores the pending lists of a kind, or all. */
+  /** Hashes the pending lists with this prototype, or all of them if `kind` is null. */
   private storePending(kind: object | null): void {
     let left: Pending[] | null = null;
     for (const list of this.pending!) {

@@ -18,7 +18,7 @@ export abstract class BlobSource {
   abstract link(clone: Blob, placeholder: Uint8Array): void;
 }
 
-/** A Blob or File: its type, name and time of change (nil for a Blob), and its bytes, which were read before. */
+/** A Blob or File: `[type, name, lastModified, bytes]`. The middle two are null for a Blob. */
 export const blob: Composite<Blob> = {
   kind: "composite",
   code: c.EXT_BLOB,
@@ -47,7 +47,7 @@ export const blob: Composite<Blob> = {
   fill: (_, parts) => parts.length === 4,
 };
 
-/** Type, name and time of change; a Blob has only the first. The classes of both have one prototype in this engine. */
+/** Returns a Blob's metadata. In Bun, Blob and File share one prototype. */
 export function describeBlob(value: Blob): readonly [type: string, name: string | null, lastModified: number | null] {
   if (isForeign(EngineBlob, value)) {
     const { type, name, lastModified } = value as File;
@@ -57,7 +57,7 @@ export function describeBlob(value: Blob): readonly [type: string, name: string 
   return value instanceof EngineFile ? [type, nameOfFile.call(value), timeOfFile.call(value)] : [type, null, null];
 }
 
-/** The bytes. A subclass may have a method of its own for them; a property of the object is no such method. */
+/** Reads a Blob's bytes. Honors a subclass's `arrayBuffer` method, but not an own property of that name. */
 export function bytesOfBlob(value: Blob): Promise<ArrayBuffer> {
   return Object.hasOwn(value, "arrayBuffer") ? readBytes.call(value) : value.arrayBuffer();
 }

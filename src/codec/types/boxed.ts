@@ -5,7 +5,7 @@ import * as c from "../wire/constants.ts";
 
 const PRIMITIVES = ["number", "string", "boolean", "bigint", "symbol"];
 
-// A program may have replaced the globals, but a box always has the engine's prototype.
+// The globals may have been replaced, but a boxed primitive always has the built-in prototype.
 const prototypeOf = (primitive: unknown) => Object.getPrototypeOf(primitive) as object;
 const NUMBER = prototypeOf(0);
 const STRING = prototypeOf("");
@@ -13,7 +13,7 @@ const BOOLEAN = prototypeOf(false);
 const BIGINT = prototypeOf(0n);
 const SYMBOL = prototypeOf(Symbol.iterator);
 
-/** A primitive in an object: `Object(5)`. */
+/** A boxed primitive, such as `Object(5)`. */
 export const boxed: Composite = {
   kind: "composite",
   code: c.EXT_BOXED,

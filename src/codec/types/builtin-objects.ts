@@ -59,8 +59,8 @@ function candidateOf(name: BuiltinName): Candidate {
 }
 
 /**
- * Whether a plain object with these enumerable properties named by text has no others, nor a lock on it, and is no built-in. The code
- * uses only the count of all own keys, so the engine makes no array of them.
+ * Whether an object has no own keys besides `keys`, is extensible, and is not a built-in. Only the length of
+ * `Reflect.ownKeys` is used, so JavaScriptCore does not allocate that array.
  */
 export function isOrdinaryObject(object: object, keys: readonly string[]): boolean {
   if (!hasMembersAlone(object, keys.length)) return false;
@@ -69,7 +69,7 @@ export function isOrdinaryObject(object: object, keys: readonly string[]): boole
   return isNoBuiltin(bytes, keys) || isOrdinaryOfSize(object, keys, bytes);
 }
 
-/** Like `isOrdinaryObject`, but checks only the first of similar wide objects completely; see `isOrdinaryWide`. */
+/** Like `isOrdinaryObject`, but skips the full check if a similar object passed it; see `isOrdinaryWide`. */
 export function isOrdinaryMember(object: object, keys: readonly string[]): boolean {
   if (!hasMembersAlone(object, keys.length)) return false;
   if (keys.length === 0) return isEmptyObject(object);
@@ -81,9 +81,9 @@ export function isOrdinaryMember(object: object, keys: readonly string[]): boole
 export const BUILTIN = -1;
 
 /**
- * Returns the size of a plain object with these own keys, one at least, or `BUILTIN`. In a list, other objects with the same keys and size
- * need no further check: only if the keys are more than six can a built-in have that size, and then by a rare accident. The result is NaN,
- * which equals no size, if this does not hold.
+ * Returns the estimated size of a plain object with these own keys (at least one), or `BUILTIN`. Other objects in a
+ * list with the same keys and size need no check: a built-in can match only by rare coincidence, with more than six
+ * keys. Returns NaN, which equals no size, if that shortcut does not apply.
  */
 export function ordinarySize(object: object, keys: readonly string[]): number {
   const bytes = shallowSizeOf(object);
@@ -100,18 +100,15 @@ function isOrdinaryWide(object: object, keys: readonly string[], bytes: number):
   return isSeen || isOrdinaryOfSize(object, keys, bytes);
 }
 
-/** The complete check. */
+/** The full, uncached check. */
 function isOrdinaryOfSize(object: object, keys: readonly string[], bytes: number): boolean {
   const names = keys.length - indexCount(keys);
   return typeOfSize(object, bytes - names) === undefined && hasNoNativeState(object, keys, bytes, names);
 }
 
-/**
- * The type that an object with these own keys is of by its internal slots, whatever it inherits from; undefined if it has none that the
- * codec knows.
- */
+/** Identifies a supported built-in by its internal slots, ignoring its prototype. `keys` are its own keys. */
 export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]): Type | undefined {
-  // These have a hidden property that takes no space.
+  // RegExps and boxed strings have a non-enumerable property that does not count towards the size.
   if (keys.length !== Object.keys(object).length) {
     if (types.isRegExp(object)) return regexp as unknown as Type;
     if (types.isStringObject(object)) return boxed;
@@ -119,19 +116,16 @@ export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]
   return typeOfSize(object, shallowSizeOf(object) - keys.length + indexCount(keys));
 }
 
-/**
- * The engine's name for the class of an object with these own keys, one at least, if the codec does not know its type and it holds more than
- * its properties; null otherwise.
- */
+/** Returns the native class name if an object with these own keys (at least one) has unsupported native state. */
 export function strangerClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
   const names = keys.length - indexCount(keys);
   return hasNoNativeState(object, keys, shallowSizeOf(object), names) ? null : nativeClassOf(object);
 }
 
-/** `size`: the estimate, less 1 for each property that is no index, because indexes take no space that counts. */
+/** `size` is the estimate minus 1 per named property. Index properties don't count towards the estimate. */
 function typeOfSize(object: object, size: number): Type | undefined {
   if (ArrayBuffer.isView(object)) return view as unknown as Type;
-  // A Proxy may have more keys than its own size.
+  // Clamp the size: it is negative for a Proxy that reports many keys.
   const sized = bySize[Math.min(Math.max(size, 0), MAX_SIZE)]!;
   for (let i = 0; i < sized.length; i++) if (sized[i]!.is(object)) return sized[i]!.type;
   return undefined;

@@ -8,13 +8,13 @@ import { hasMembersAlone, hasNothingOfItsOwn, setProperty } from "./property.ts"
 const mapPrototype = engineClass<MapConstructor>("Map").prototype;
 const setPrototype = engineClass<SetConstructor>("Set").prototype;
 
-// A class that extends these may say otherwise.
+// Captured because a subclass may override them.
 const forEachEntry = mapPrototype.forEach;
 const forEachMember = setPrototype.forEach;
 const mapSize = getterOf<ReadonlyMap<unknown, unknown>, number>(mapPrototype, "size");
 const setSize = getterOf<ReadonlySet<unknown>, number>(setPrototype, "size");
 
-/** How many entries a Map has; 0 for what only has the prototype of one. */
+/** Returns a Map's size, or 0 for an object that only inherits from Map. */
 export function sizeOfMap(value: object): number {
   return types.isMap(value) ? mapSize.call(value) : 0;
 }
@@ -98,7 +98,7 @@ export const nullObject: Composite<Record<string, unknown>> = {
   },
 };
 
-/** The enumerable properties named by text: key, value, key, value. */
+/** Returns the enumerable string-keyed properties as a flat list of keys and values. */
 export function membersOf(value: Record<string, unknown>): unknown[] {
   const members: unknown[] = [];
   for (const key of Object.keys(value)) members.push(key, value[key]);

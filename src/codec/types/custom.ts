@@ -16,12 +16,15 @@ const serializeStep: Step = index => (index === 0 ? ".constructor" : ".serialize
 
 let built = 0;
 
-/** Grows with each object that a program's own function builds for a decoder. Only that function can make its like. */
+/** Counts the objects built by reduce functions and serializers. Only those functions can copy such objects. */
 export function builtObjects(): number {
   return built;
 }
 
-/** The result of an object's reduce method: `[build, args]` or `[build, args, state]`. Only the state may refer back to the object. */
+/**
+ * The result of an object's reduce method: `[build, args]` or `[build, args, state]`. Only the state may refer back to
+ * the object.
+ */
 export const reduced: Composite = {
   kind: "composite",
   code: c.EXT_REDUCED,
@@ -66,7 +69,7 @@ export const reduced: Composite = {
   },
 };
 
-/** Sets a property of the state. It becomes the object's own if its class has only a getter of this name. */
+/** Assigns a state property. Defines an own property instead if the class has only a getter with that name. */
 function setState(object: Record<string, unknown>, key: string, value: unknown): void {
   if (!(key in object) && Object.isExtensible(object)) {
     setProperty(object, key, value);
@@ -119,7 +122,7 @@ function whatIsWrong(given: unknown): string | null {
   return Array.isArray(given[1]) ? null : "arguments that are no array";
 }
 
-/** Calls a function of the user. Its error becomes the `cause` of an EncodeError with the path. */
+/** Calls a user-supplied function. An exception becomes the `cause` of an EncodeError. */
 function asked(name: string, give: () => unknown): unknown {
   try {
     return give();
@@ -139,7 +142,7 @@ function expectObject(value: unknown, source: string): object {
 
 const classes = new WeakMap<Callable, boolean>();
 
-/** Whether a callable wants `new`. A function of the old kind is called without. */
+/** Whether a callable must be invoked with `new`. ES5-style constructor functions are called without it. */
 function isClass(callable: Callable): boolean {
   let known = classes.get(callable);
   if (known === undefined) {

@@ -7,7 +7,7 @@ import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
 import { hasNothingOfItsOwn } from "./property.ts";
 
-// Fake timers replace the global by a class that extends it.
+// Fake timers replace the global with a subclass.
 export const EngineDate = engineClass<DateConstructor>("Date");
 const getTime = EngineDate.prototype.getTime;
 const sample = new EngineDate(0);
@@ -15,7 +15,7 @@ const MAX_DATE_MS = 8.64e15;
 const TWO_32 = 0x100000000;
 const TWO_34 = 0x400000000;
 
-/** A Date is MessagePack's timestamp, in the shortest of its three forms; an invalid one is an extension of ours. */
+/** A valid Date is a MessagePack timestamp; an invalid one has its own extension code. */
 export const date: Leaf<Date> = {
   kind: "leaf",
   prototypes: [EngineDate.prototype],
@@ -38,12 +38,11 @@ export const date: Leaf<Date> = {
   },
 };
 
-/** Whether a Date has no properties of its own, and can have some. */
 export function isBareDate(date: object): boolean {
   return hasNothingOfItsOwn(date);
 }
 
-/** A valid Date as MessagePack's timestamp, in the shortest of its three forms. */
+/** Writes a valid Date as a MessagePack timestamp, in the shortest of its three forms. */
 export function writeTimestamp(output: Output, value: Date, p: number): number {
   const time = getTime.call(value);
   const seconds = Math.floor(time / 1000);
@@ -87,7 +86,7 @@ function readTimestamp(decoder: DecodeContext, size: number): Date {
     decoder.fail(`a timestamp has 4, 8 or 12 bytes, not ${size}`, start);
   }
   if (nanoseconds >= 1e9) decoder.fail(`a timestamp with ${nanoseconds} nanoseconds`, start);
-  // Finer than a millisecond a Date can't be.
+  // Dates have millisecond precision.
   const time = seconds * 1000 + Math.floor(nanoseconds / 1e6);
   if (Math.abs(time) > MAX_DATE_MS) decoder.fail("a timestamp beyond what a Date can hold", start);
   decoder.p = start + size;
@@ -99,18 +98,18 @@ function readInvalidDate(decoder: DecodeContext, size: number): Date {
   return decoder.admit(new EngineDate(Number.NaN));
 }
 
-/** Whether a value is Date, or replaces it. Fake timers note it in each Date. */
+/** Whether a value is Date or a replacement for it. Fake timers set it as each Date's own `constructor`. */
 function isDateClass(value: unknown): boolean {
   if (typeof value !== "function") return false;
   return value.prototype === EngineDate.prototype || standsForDate(value as Callable);
 }
 
-/** Whether a class replaces Date, as those of fake timers do: they extend it, and take every Date for an object of theirs. */
+/** Whether a class replaces Date, as fake timers do: it extends Date, and `instanceof` accepts every Date. */
 export function standsForDate(type: Callable): boolean {
   const prototype = (type as { prototype?: unknown }).prototype;
   if (type === EngineDate || !Object.prototype.isPrototypeOf.call(EngineDate.prototype, prototype as object))
     return false;
-  // A class that extends the replacement inherits its test, but is one of the program's.
+  // An application's subclass of the replacement inherits `Symbol.hasInstance`, but is not itself a replacement.
   if (!Object.hasOwn(type, Symbol.hasInstance)) return false;
   try {
     return sample instanceof (type as unknown as DateConstructor);

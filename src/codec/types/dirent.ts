@@ -2,7 +2,7 @@ import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
 import { reduced } from "./custom.ts";
 
-/** The methods that say the kind of file, in the order of the constants `UV_DIRENT_FILE` to `UV_DIRENT_BLOCK`, which begin at 1. */
+/** File type tests, in the order of the constants `UV_DIRENT_FILE` (1) to `UV_DIRENT_BLOCK`. */
 const KINDS = [
   "isFile",
   "isDirectory",
@@ -16,7 +16,9 @@ const KINDS = [
 type DirentLike = Readonly<Record<(typeof KINDS)[number], () => boolean>> & Readonly<Record<string, unknown>>;
 type DirentClass = new (name: unknown, kind: number, path: unknown) => DirentLike;
 
-/** An entry of a directory. Its kind is no property, so a reader constructs it. Properties that it has beside those are its state. */
+/**
+ * A directory entry, encoded as a constructor call because its file type is not a property. Extra properties are state.
+ */
 export const dirent: Composite = {
   ...reduced,
 

@@ -16,7 +16,7 @@ import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
 
-/** The engine's classes of errors, by what messages call them. */
+/** The built-in error classes, by name. */
 const KINDS: ReadonlyMap<string, ErrorConstructor> = new Map(
   [
     ...["", "Eval", "Range", "Reference", "Syntax", "Type", "URI", "Aggregate", "Suppressed"].map(prefix =>
@@ -32,18 +32,18 @@ const kindOfPrototype = new Map<object, string>([...KINDS].map(([name, kind]) =>
 const EngineError = engineClass<ErrorConstructor>("Error");
 const isError = Error.isError as (value: unknown) => boolean;
 
-/** Hidden properties that errors have of their own, where they have them. */
+/** The standard non-enumerable own properties of errors. */
 const HIDDEN = ["message", "cause", "errors", "error", "suppressed"];
-/** Errors with a code of Node's inherit these properties. A decoded one has its own. */
+/** Errors with a Node error code inherit these properties. On a decoded error they are own properties. */
 const INHERITED = ["code", "name"];
-/** The place where the engine created the error. It is not part of the value, and each new error gets its own. */
+/** Properties in which JavaScriptCore records where an error was created. They are not encoded. */
 const ORIGIN: ReadonlySet<string | symbol> = new Set(["line", "column", "sourceURL", "originalLine", "originalColumn"]);
-/** The errors that a decoder has made. They have no place of the engine's, so their line and column are those of a program. */
+/** Decoded errors. Their origin properties were deleted, so any `line` or `column` came from the application. */
 const decoded = new WeakSet<object>();
 
 const step: Step = (index, key) => (index < 2 ? "" : memberStep(index, key));
 
-/** An Error: a map from `null` to the name of the engine's class, then the properties that errors hide. */
+/** An Error, as a map: null to the built-in class name, then its standard non-enumerable properties. */
 export const error: Composite<Error> = {
   kind: "composite",
   code: c.EXT_ERROR,
@@ -83,7 +83,7 @@ export const error: Composite<Error> = {
       if (key !== "stack" && !HIDDEN.includes(key as string) && !INHERITED.includes(key as string)) return false;
       hide(object, key as string, parts[i + 1]);
     }
-    // Without its own, the stack would be that of the decoder.
+    // If no stack was sent, replace the one that points into the decoder.
     if (parts.lastIndexOf("stack") % 2 !== 0) hide(object, "stack", Error.prototype.toString.call(object));
     return true;
   },
@@ -100,8 +100,8 @@ function createError(name: string): Error | null {
 }
 
 /**
- * Whether a property holds the place where the engine created the error. The errors of parsers have a `line` and `column` of their own: an
- * assignment leaves these hidden, but the stack then names another place.
+ * Whether a property is JavaScriptCore's record of where the error was created. Parsers often assign their own `line`
+ * and `column`, which stay non-enumerable but then disagree with the stack.
  */
 export function isOrigin(value: object, key: string | symbol): boolean {
   if (!ORIGIN.has(key) || decoded.has(value) || !isHidden(value, key as string)) return false;
@@ -113,23 +113,23 @@ export function isOrigin(value: object, key: string | symbol): boolean {
   return named === undefined || +named === position;
 }
 
-/** Whether a function made the object and only inherits from Error, as classes did before ES2015. It is decoded as a real error. */
+/** Whether an ES5-style constructor created the object, which only inherits from Error. It decodes as a real error. */
 export function isMadeByFunction(value: object): boolean {
   const maker = isError(value) ? undefined : constructorOf(value);
   return maker !== undefined && !isNative(maker) && KINDS.has(nativeAncestor(value) ?? "");
 }
 
-/** Whether an error is written as one of the engine's, because a reader may not know its class. */
+/** Whether `plainErrors` applies, so that an error of an unregistered class is written as a built-in error. */
 export function isPlainError(value: object, { plainErrors }: Allowed): boolean {
   if (!plainErrors || !(value instanceof EngineError) || kindOfPrototype.has(Object.getPrototypeOf(value) as object))
     return false;
   const maker = constructorOf(value);
   if (maker === undefined || nameOf(maker) !== undefined) return false;
-  // The errors of modules that Bun cannot load have no data of an Error, but getters for the same properties.
+  // Bun's module loading errors lack Error's internal slots, but have getters for the same properties.
   return isError(value) || isNative(maker) || isMadeByFunction(value) || accepts(domName, value);
 }
 
-/** The properties that an error inherits from its class, and would lose without it. */
+/** Returns the inherited properties that an error would lose along with its class. */
 function inheritedParts(value: Error & { readonly code?: unknown }, kind: string): unknown[] {
   const parts: unknown[] = [];
   if (!Object.hasOwn(value, "message") && value.message !== "") parts.push("message", value.message);
@@ -140,8 +140,8 @@ function inheritedParts(value: Error & { readonly code?: unknown }, kind: string
 }
 
 /**
- * Whether a prototype is that of the engine's errors with a code of Node's, such as ERR_INVALID_ARG_TYPE. Each code has a prototype without a
- * constructor, above which is that of the error's class.
+ * Whether this is the prototype of errors with a Node error code, such as ERR_INVALID_ARG_TYPE. Each code has its own
+ * prototype, which has no `constructor` and inherits from a built-in error class.
  */
 export function isCodedPrototype(prototype: object): boolean {
   if (kindOfPrototype.has(prototype) || Object.hasOwn(prototype, "constructor")) return false;
@@ -155,7 +155,7 @@ const EngineDOMException = domExceptionClass();
 const domName = getterOf<DOMException, string>(EngineDOMException.prototype, "name");
 const domMessage = getterOf<DOMException, string>(EngineDOMException.prototype, "message");
 
-/** The engine's class, by an exception that the engine throws: a preload may have replaced the global. */
+/** Gets the built-in DOMException from a thrown instance, because a preload may have replaced the global. */
 function domExceptionClass(): typeof DOMException {
   try {
     structuredClone(Symbol());
@@ -166,7 +166,7 @@ function domExceptionClass(): typeof DOMException {
   return DOMException;
 }
 
-/** A DOMException: its name and its message, which it is made with, and its stack if it has one. */
+/** A DOMException: `[name, message]`, plus its stack if it has one. */
 export const domException: Composite<DOMException> = {
   kind: "composite",
   code: c.EXT_DOM_EXCEPTION,
@@ -196,14 +196,16 @@ export const domException: Composite<DOMException> = {
   },
 };
 
-/** Returns an error of the nearest built-in class, without own properties. Returns null if the value is not an error. */
+/**
+ * Returns an error of the nearest built-in class, without own properties. Returns null if the value is not an error.
+ */
 export function emptyErrorLike(value: object): object | null {
   if (accepts(domName, value))
     return new EngineDOMException(domMessage.call(value as DOMException), domName.call(value as DOMException));
   return isError(value) || value instanceof EngineError ? createError(kindOf(value as Error)) : null;
 }
 
-/** The class of the engine's that an error is of, or that its class extends. */
+/** Returns the name of the nearest built-in error class in the prototype chain. */
 function kindOf(value: Error): string {
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at) as object | null) {
     const kind = kindOfPrototype.get(at) ?? kindOfOtherContext(at);
@@ -212,7 +214,7 @@ function kindOf(value: Error): string {
   return "Error";
 }
 
-/** The name of the class whose prototype this is, if it is one of the engine's in another context. */
+/** Returns the class name if `prototype` belongs to a built-in error class of another realm. */
 function kindOfOtherContext(prototype: object): string | undefined {
   const maker = ownConstructor(prototype);
   return maker !== undefined && KINDS.has(maker.name) && isEngineClass(maker, maker.name) ? maker.name : undefined;

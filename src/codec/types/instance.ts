@@ -9,8 +9,7 @@ import { hasMembersAlone, setProperty } from "./property.ts";
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 
 /**
- * An object of a class with a name, that holds nothing but its properties: a map from `null` to the class, then its own. No constructor
- * runs when it is decoded.
+ * An instance of a registered class, as a map: null to the class, then its properties. Decoding runs no constructor.
  */
 export const instance: Composite<Record<string, unknown>> = {
   kind: "composite",
@@ -51,14 +50,14 @@ export const instance: Composite<Record<string, unknown>> = {
   },
 };
 
-/** The class may have a setter of this name. */
+/** Defines an own property, bypassing any inherited setter. */
 function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {
   if (key in object)
     Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
   else setProperty(object, key, value);
 }
 
-/** The rest of the parts of an object whose class is not known. */
+/** Appends the remaining parts to an OpaqueValue. */
 export function keepParts(object: OpaqueValue, parts: readonly unknown[]): boolean {
   const kept = object.parts as unknown[];
   for (let i = kept.length; i < parts.length; i++) kept.push(parts[i]);

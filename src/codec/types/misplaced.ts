@@ -4,12 +4,12 @@ import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import { builtinTypeOf, strangerClassOf } from "./builtin-objects.ts";
 
-/** The name of a typed array's class, whatever its prototype; undefined for all else. */
+/** Returns a typed array's class name whatever its prototype, and undefined for other values. */
 const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);
 
 /**
- * Why an object that seems to hold nothing but its properties can't be encoded: it is a built-in without its class's prototype.
- * Only its properties would be written, and its internal data would be lost. Null if it is no such object.
+ * Detects a built-in whose prototype was replaced, which would otherwise be encoded as a plain object and lose its
+ * internal data. Returns the reason to reject it, or null.
  */
 export function misplacedReason(value: object): string | null {
   if (isCertainlyPlain(value)) return null;
@@ -30,7 +30,7 @@ export function misplacedReason(value: object): string | null {
       name && `it lost its prototype, and holds the native state of class ${name}; copy its properties: { ...value }`
     );
   }
-  // An object without properties that is none of JavaScript's own holds what only the engine sees.
+  // No properties, yet it failed the plain object check, so it probably has native state.
   const parent = Object.getPrototypeOf(value) as object | null;
   if (parent !== null && parent !== Object.prototype && nativeClassOf(value) === null) return null;
   return "it lost its prototype, and holds native state, which no other process can have; leave it out";

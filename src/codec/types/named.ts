@@ -5,7 +5,7 @@ import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
-/** A class or function that has a name here: the name, and the module's if it is a module's binding. */
+/** A registered class or function: its name, then the module specifier if it came from `registerModule`. */
 export const named: Leaf<Callable> = {
   kind: "leaf",
   prototypes: [],

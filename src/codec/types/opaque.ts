@@ -5,7 +5,7 @@ import * as c from "../wire/constants.ts";
 import { reduced, serialized } from "./custom.ts";
 import { instance } from "./instance.ts";
 
-/** Objects of classes that are not known here, as they were read: by extension type. */
+/** Types that write an OpaqueValue back as it was read, by extension code. */
 const byCode = new Map<number, Composite>(
   [instance as unknown as Composite, reduced, serialized].map(type => [type.code, asRead(type)]),
 );
@@ -19,12 +19,11 @@ function asRead(type: Composite): Composite {
   };
 }
 
-/** How an OpaqueValue is written. */
 export function opaqueType(value: OpaqueValue): Composite {
   return byCode.get(value.type) ?? (instance as unknown as Composite);
 }
 
-/** A name that means nothing here. */
+/** Writes an unresolved name back as it was read. */
 export const opaqueName: Leaf<OpaqueName> = {
   kind: "leaf",
   prototypes: [OpaqueName.prototype],

@@ -1,26 +1,26 @@
-/** Up to here an index without neighbours takes no more slots than objects have anyway. */
+/** Indexes below this fit in the element slots that JavaScriptCore allocates anyway. */
 const DENSE_INDEXES = 10;
-/** Slots that any message may take for nothing, and then as many as it has bytes. */
+/** A message may allocate this many empty element slots, plus one per byte of its size. */
 const SPARE_SLOTS = 4096;
-/** The engine keeps an object that has had such an index as a table, however few others it has. */
+/** Setting this index switches an object to sparse (hash table) element storage for good. */
 const SPARSE_INDEX = 100_000;
 
 let slots = 0;
 
-/** Names that begin below this unit may need `setProperty`. */
+/** Keys whose first character code is below this may need `setProperty`. */
 let oddBelow = 0x3a;
 const ALL = 0x10000;
 
-/** A message of so many bytes comes next. One inside of it only gives it more slots. */
+/** Resets the slot budget for a message of this size. A nested decode resets it too, which is harmless. */
 export function allowSlots(bytes: number): void {
   slots = SPARE_SLOTS + bytes;
 }
 
 /**
- * Finds out whether the program froze `Object.prototype` since the last call: then assignments to `constructor` and its other names fail for
- * all objects. From then on `setProperty` sets them.
+ * Detects that the application has frozen `Object.prototype`, which makes assignments to `constructor` and similar keys
+ * throw. From then on, all keys go through `setProperty`.
  *
- * @returns whether it did, so that a message that failed is decoded again
+ * @returns true on first detection, in which case the failed message should be decoded again
  */
 export function learnOfFreeze(): boolean {
   if (oddBelow === ALL || Object.isExtensible(Object.prototype)) return false;
@@ -29,9 +29,8 @@ export function learnOfFreeze(): boolean {
 }
 
 /**
- * Sets a property of a decoded object. Assigning `__proto__` would change what the object inherits instead of making a property: the
- * door through which prototypes get polluted. For an index such as 999 the engine would reserve a thousand slots: a short message could ask
- * for any amount of memory.
+ * Safely sets a property of a decoded object. Assigning `__proto__` would allow prototype pollution, and an index such
+ * as 999 makes JavaScriptCore allocate 1,000 slots, which would let a short message exhaust memory.
  */
 export function setProperty(object: Record<string, unknown>, key: string, value: unknown): void {
   if (key === "__proto__" || (oddBelow === ALL && key in object)) {
@@ -48,13 +47,13 @@ export function setProperty(object: Record<string, unknown>, key: string, value:
   object[key] = value;
 }
 
-/** Whether a property's name may need `setProperty`: it begins as `__proto__` does, or as an index. All do if the program froze `Object.prototype`. */
+/** Whether a key may need `setProperty`: it starts with `_` or may be an index, or `Object.prototype` is frozen. */
 export function isOddKey(key: string): boolean {
   const unit = key.charCodeAt(0);
   return unit < oddBelow || unit === 0x5f;
 }
 
-/** Whether a property is an index that takes more than a few slots if it has no neighbours. */
+/** Whether a key is an index that would allocate many empty slots if its neighbors are unset. */
 export function isFarIndex(key: string): boolean {
   const unit = key.charCodeAt(0);
   if (!(unit < 0x3a && unit > 0x30)) return false;
@@ -62,12 +61,12 @@ export function isFarIndex(key: string): boolean {
   return index >= DENSE_INDEXES && index < SPARSE_INDEX && String(index) === key;
 }
 
-/** Whether objects with these names take slots that hold nothing, so that code that makes them at once must not. */
+/** Whether these keys would allocate empty slots. Generated code bypasses the slot budget, so must not handle them. */
 export function areSparse(keys: readonly string[]): boolean {
   return keys.some(key => isFarIndex(key) && !keys.includes(String(Number(key) - 1)));
 }
 
-/** How many of an object's keys are indexes, which come first. */
+/** Counts an object's index keys, which are listed before all others. */
 export function indexCount(keys: readonly (string | symbol)[]): number {
   if (!isIndex(keys[0])) return 0;
   let [last, end] = [0, keys.length];
@@ -80,7 +79,7 @@ export function indexCount(keys: readonly (string | symbol)[]): number {
 }
 
 function isIndex(key: string | symbol | undefined): boolean {
-  // Most names are told by how they begin.
+  // The first character rules out most keys.
   if (typeof key !== "string" || !(key.charCodeAt(0) < 0x3a)) return false;
   return String(Number(key) >>> 0) === key && key !== "4294967295";
 }

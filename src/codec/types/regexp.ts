@@ -5,7 +5,7 @@ import * as c from "../wire/constants.ts";
 
 const { prototype } = engineClass<RegExpConstructor>("RegExp");
 const sourceOf = getterOf<RegExp, string>(prototype, "source");
-/** Each flag and its getter, in the order of `flags`, which itself asks the object's own properties. */
+/** Flag getters in canonical order. The `flags` getter is unsafe, because it reads overridable properties. */
 const FLAGS = [
   ["d", "hasIndices"],
   ["g", "global"],
@@ -18,7 +18,7 @@ const FLAGS = [
 ].map(([flag, name]) => [flag!, getterOf<RegExp, boolean>(prototype, name!)] as const);
 
 const FEW_NAMES = 50;
-/** The engine compares the name of each group with all before it. */
+/** Cost per pair of named groups: JavaScriptCore compares each name with all earlier ones. */
 const MS_A_PAIR = 80e-6;
 
 function countOf(text: string, part: string): number {
@@ -30,7 +30,7 @@ function countOf(text: string, part: string): number {
 const allFlags = getterOf<RegExp, string>(prototype, "flags");
 
 function flagsOf(value: RegExp): string {
-  // Most have nothing but their `lastIndex`, and no class of their own.
+  // Fast path: no subclass, and no own property except `lastIndex`.
   const isBare = Reflect.ownKeys(value).length === 1 && Object.getPrototypeOf(value) === prototype;
   if (isBare) return allFlags.call(value);
   let flags = "";
@@ -38,7 +38,7 @@ function flagsOf(value: RegExp): string {
   return flags;
 }
 
-/** A RegExp: its source, its flags, and where it goes on searching if that is not the start. */
+/** A RegExp: `[source, flags]`, plus `lastIndex` if it is not 0. */
 export const regexp: Composite<RegExp> = {
   kind: "composite",
   code: c.EXT_REGEXP,

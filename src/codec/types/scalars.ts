@@ -4,7 +4,7 @@ import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
 
-/** A BigInt, so that it comes back as one whatever its size; MessagePack's own integers come back as numbers. */
+/** Always uses an extension, because small MessagePack integers would decode as numbers. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {
   if (fitsInt64(value)) {
     const q = output.writeExtHeader(c.EXT_BIGINT, 8, p);
@@ -37,14 +37,14 @@ function readConstant(decoder: DecodeContext, size: number): undefined {
   return undefined;
 }
 
-/** UTF-16 units, little-endian: text that has no UTF-8. */
+/** Reads a little-endian UTF-16 string, the encoding for strings with lone surrogates. */
 export function readWideText(decoder: DecodeContext, size: number): string {
   const start = decoder.p;
   if (size % 2 === 1) decoder.fail(`UTF-16 of ${size} bytes`, start);
   const end = start + size;
   decoder.p = end;
   let text = "";
-  // One call refuses more bytes than a text can have units.
+  // Decode in chunks, because `ucs2Slice` rejects more bytes than the maximum string length.
   for (let p = start; p < end; p += PIECE_BYTES) {
     text += Buffer.prototype.ucs2Slice.call(decoder.bytes, p, Math.min(end, p + PIECE_BYTES));
   }

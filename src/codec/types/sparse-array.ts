@@ -2,17 +2,14 @@ import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 /**
- * Arrays up to here are written slot by slot, holes and all. The engine, too, keeps these as slots however few are filled: a short
- * message could ask for any amount of memory if they were taken in the sparse form.
+ * Arrays up to this length are always written densely, holes included. JavaScriptCore allocates all their slots, so
+ * accepting the sparse form would let a short message exhaust memory.
  */
 const DENSE_LENGTH = 100_000;
 const SAMPLES = 64;
 const MAX_LENGTH = 0xffffffff;
 
-/**
- * Whether an array is mostly holes, so that naming the elements is shorter than naming the holes. Looks at 64 places evenly apart:
- * a guess, but a wrong one costs bytes, never truth.
- */
+/** Whether an array is mostly holes, judging by 64 evenly spaced samples. A wrong guess only costs bytes. */
 export function isSparse(array: readonly unknown[]): boolean {
   const length = array.length;
   if (length <= DENSE_LENGTH) return false;
@@ -25,15 +22,18 @@ export function isSparse(array: readonly unknown[]): boolean {
 }
 
 /**
- * Returns the constant for an element that reads as undefined: undefined, or a hole. `hasOwn` makes a text of the index, which takes up to
- * 1 µs, so it is only asked if an index may be inherited.
+ * Returns the constant for an element that reads as undefined: undefined or a hole. `hasOwn` converts the index to a
+ * string, which takes up to 1 µs, so it is called only if the index may be inherited.
  */
 export function emptiness(array: readonly unknown[], index: number): number {
   if (!(index in array)) return c.CONSTANT_HOLE;
   return !(index in Array.prototype) || Object.hasOwn(array, index) ? c.CONSTANT_UNDEFINED : c.CONSTANT_HOLE;
 }
 
-/** An array that is mostly holes: a map from `null` to the length, then from each index to its element, in ascending order. */
+/**
+ * An array that is mostly holes: a map from `null` to the length, then from each index to its element, in ascending
+ * order.
+ */
 export const sparseArray: Composite<unknown[]> = {
   kind: "composite",
   code: c.EXT_SPARSE_ARRAY,

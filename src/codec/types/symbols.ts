@@ -20,7 +20,7 @@ export function symbolReason(value: symbol): string | null {
   return "nothing else is equal to it, so it can't leave its process; use Symbol.for(), or a string";
 }
 
-/** A registered or well-known symbol: which of the two, and its key or name. */
+/** Writes a registered or well-known symbol: a kind byte, then its key or name. */
 export function writeSymbol(encoder: EncodeContext, value: symbol, p: number): number {
   const key = Symbol.keyFor(value);
   const name = key ?? wellKnownNames.get(value);

@@ -2,7 +2,7 @@ import { accepts, getterOf } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
-/** A class of Temporal's, as far as the codec uses it. Not every engine has them, nor TypeScript's library. */
+/** The parts of a Temporal class used here. Some runtimes, and TypeScript's library, lack Temporal. */
 interface TemporalClass {
   readonly prototype: object;
   new (...args: never[]): object;
@@ -12,11 +12,11 @@ interface TemporalClass {
 interface Kind {
   readonly name: string;
   readonly type: TemporalClass;
-  /** Whether an object is one by its internal slots. */
+  /** Tests for an instance by its internal slots. */
   holds(value: object): boolean;
-  /** All there is to know of one, as text. */
+  /** Serializes an instance losslessly. */
   write(value: object): string;
-  /** Throws if the text can't be right. */
+  /** Throws if the string is invalid. */
   read(text: string): object;
 }
 
@@ -33,7 +33,7 @@ const UNITS = [
   "nanoseconds",
 ];
 
-/** A field to ask for, of classes without a calendar. */
+/** The getter used as a brand check, for classes that have no `calendarId`. */
 const FIELDS: Readonly<Record<string, string>> = {
   Instant: "epochMilliseconds",
   PlainTime: "hour",
@@ -67,7 +67,7 @@ export function isZonedDateTime(value: object): boolean {
   return kinds.get("ZonedDateTime")?.holds(value) === true;
 }
 
-/** The objects of Temporal: the name of the class, and the value as text. */
+/** A Temporal object: `[class name, string]`. */
 export const temporal: Composite = {
   kind: "composite",
   code: c.EXT_TEMPORAL,
@@ -101,8 +101,8 @@ function kindOf(value: object): Kind {
 }
 
 /**
- * Its own text says everything of most of them. Not of a Duration, which joins seconds and their parts; nor of a ZonedDateTime, whose text
- * is read by the rules of the reader's time zones.
+ * `toString` round-trips most classes. The exceptions are Duration, which merges seconds with smaller units, and
+ * ZonedDateTime, whose parsing depends on the reader's time zone data.
  */
 function formOf(name: string, type: TemporalClass): Pick<Kind, "write" | "read"> {
   const field = (value: object, key: string) => Reflect.get(type.prototype, key, value) as unknown;

@@ -1,4 +1,4 @@
-// The forms in which a message has a view: with its bytes, with a buffer out of band, or on a buffer that came before.
+// The encodings of a view: with inline bytes, with an out-of-band buffer, or with a back reference to its buffer.
 
 import { isDetached } from "../buffers/buffer-fields.ts";
 import type { BufferRanges } from "../buffers/buffer-ranges.ts";
@@ -14,11 +14,11 @@ interface Part {
   readonly kind: number;
   readonly start: number;
   readonly end: number;
-  /** The number of the buffer, or -1 if this view is the first. */
+  /** The buffer's back-reference number, or -1 if this is its first view. */
   readonly number: number;
 }
 
-/** A view and the bytes it shows. */
+/** Writes a view with its bytes inline. */
 export function writeInline(encoder: EncodeContext, kind: number, own: Uint8Array, p: number): number {
   const bytes = own.length;
   if (kind === KIND_UINT8) return encoder.writeBytes(own, encoder.writeBinHeader(bytes, p));
@@ -26,24 +26,24 @@ export function writeInline(encoder: EncodeContext, kind: number, own: Uint8Arra
   return encoder.writeBytes(own, q);
 }
 
-/** A view of all of these bytes, which are handed out. */
+/** Writes a view that covers all of `own`, which goes out of band. */
 export function writeOutOfBand(encoder: EncodeContext, kind: number, own: Uint8Array, p: number): number {
   const { length } = own;
   return writeIndexed(encoder, at => writeHandedOut(encoder, kind, 0, length, own, at), p);
 }
 
-/** A buffer: out of band, or a copy. */
+/** Writes an ArrayBuffer, out of band or inline. */
 export function writeBuffer(encoder: EncodeContext, bytes: Uint8Array, outOfBand: boolean, p: number): number {
   if (!outOfBand) return encoder.writeBytes(bytes, encoder.writeExtHeader(c.EXT_BUFFER, bytes.length, p));
   return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(bytes), at), p);
 }
 
-/** Writes a piece with the index of a buffer out of band. That index is tentative behind a tentative view. */
+/** Writes an item that contains an out-of-band index. After a view that may be rewritten, the index may change too. */
 function writeIndexed(encoder: EncodeContext, write: (p: number) => number, p: number): number {
   return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeTentatively(write, p);
 }
 
-/** A view on a buffer that is in the message already. */
+/** Writes a view whose buffer is already in the message. */
 export function writeViewAgain(
   encoder: EncodeContext,
   kind: number,
@@ -56,7 +56,7 @@ export function writeViewAgain(
   return closeShortView(encoder, p, encoder.writeBackReference(number, q));
 }
 
-/** A view on a buffer of which the message has only `extent`. */
+/** Writes a view on a buffer of which only `extent` is encoded. */
 export function writePart(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
   return encoder.writeTentatively(at => writeInExtent(encoder, part, extent, at), p, extent);
 }
@@ -75,7 +75,7 @@ function writeInExtent(encoder: EncodeContext, part: Part, extent: Extent, p: nu
   return writeWithBuffer(encoder, kind, at, bytes, all.length, [all], p);
 }
 
-/** A view on a buffer of which other views show other parts, far away: the bytes between them are left out. */
+/** Writes a view whose buffer is compacted to `ranges`, omitting the gaps between its views. */
 function writeApart(
   encoder: EncodeContext,
   kind: number,
@@ -104,7 +104,7 @@ function writeHandedOut(
   return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(all), q));
 }
 
-/** A view that contains its buffer: `size` bytes, which consist of `parts`. */
+/** Writes a view with a nested buffer of `size` bytes, concatenated from `parts`. */
 function writeWithBuffer(
   encoder: EncodeContext,
   kind: number,
@@ -127,7 +127,7 @@ function writeWithBuffer(
   return q;
 }
 
-/** A view whose buffer is named, not contained, fits the shortest header: its size goes into one byte. */
+/** Begins a view that refers to its buffer by index, so its size always fits an ext 8 header. */
 export function writeShortView(
   encoder: EncodeContext,
   kind: number,

@@ -63,12 +63,12 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
     if (!isBare) usedRanges.withExtras.add(value);
     if (isResizable(value)) return writeResizable(encoder, value, p);
     const bytes = lengthOfBuffer(value);
-    // One that was given to a decoder is the giver's: nothing is added to it.
+    // A buffer with extras is written inline, because the decoder must not modify a buffer that its caller supplied.
     return writeBuffer(encoder, new Uint8Array(value, 0, bytes), isBare && encoder.takesOut(value, 0, bytes), p);
   },
 };
 
-/** A SharedArrayBuffer, which stays what it is: only its place in a table is written. */
+/** A SharedArrayBuffer stays shared: only its index in the `shared` table is written. */
 export const sharedBuffer: Leaf<SharedArrayBuffer> = {
   kind: "leaf",
   prototypes: [engineClass<SharedArrayBufferConstructor>("SharedArrayBuffer").prototype],
@@ -79,8 +79,9 @@ export const sharedBuffer: Leaf<SharedArrayBuffer> = {
 };
 
 /**
- * Typed arrays, DataViews and Buffers. A message contains only the bytes of a buffer that the views in the value cover. If several views share
- * a buffer, the first one writes the range from the lowest to the highest covered byte, and the others refer to it.
+ * Typed arrays, DataViews and Buffers. A message contains only the bytes of a buffer that the views in the value cover.
+ * If several views share a buffer, the first one writes the range from the lowest to the highest covered byte, and the
+ * others refer to it.
  */
 export const view: Leaf<ArrayBufferView> = {
   kind: "leaf",
@@ -99,7 +100,7 @@ export const view: Leaf<ArrayBufferView> = {
   },
 
   write(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
-    // Perhaps a SharedArrayBuffer: a copy of its bytes is written in the same way.
+    // May be a SharedArrayBuffer, whose bytes are copied the same way.
     const buffer = value.buffer as ArrayBuffer;
     const bytes = value.byteLength;
     if (bytes === 0 && isDetached(buffer)) encoder.refuse(value);
@@ -136,7 +137,7 @@ export const loneView: Leaf<LoneView> = {
     const kind = viewKind(value);
     const { buffer, byteOffset, byteLength } = value;
     if (isDetached(buffer)) encoder.refuse(value);
-    // The number of the buffer, which is none that the writer has.
+    // The decoder numbers the view's buffer, so use up that number with a dummy object.
     encoder.memo.add({});
     const own = new Uint8Array(buffer, byteOffset, byteLength);
     if (!encoder.takesOut(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
@@ -144,7 +145,7 @@ export const loneView: Leaf<LoneView> = {
   },
 };
 
-/** A view that shows all of its buffer, both of them numbered already. */
+/** Writes a view that covers its whole buffer. Both must be numbered already. */
 export function writeWholeView(
   encoder: EncodeContext,
   kind: number,
@@ -159,16 +160,16 @@ export function writeWholeView(
 }
 
 /**
- * The message for a view of `length` elements that shows all of the only buffer out of band. There need be no such buffer yet.
+ * Builds the message for a view of `length` elements that covers out-of-band buffer 0, which need not exist yet.
  *
- * @returns its bytes, in the encoder's memory, which the next message of that encoder takes.
+ * @returns a view of the encoder's memory, valid until its next message.
  */
 export function wholeViewMessage(encoder: EncodeContext, kind: number, length: number): Uint8Array {
   const q = writeShortView(encoder, kind, 0, length, 0);
   return encoder.bytes.subarray(0, closeShortView(encoder, 0, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, 0, q)));
 }
 
-/** Whether a view has no properties but its elements, nor a lock on it. */
+/** Whether a view is extensible and has no named properties. */
 export function isBareView(value: object): boolean {
   if (types.isDataView(value)) return hasNothingOfItsOwn(value);
   try {
@@ -179,7 +180,7 @@ export function isBareView(value: object): boolean {
   }
 }
 
-/** Whether a view is a Uint8Array that has bytes and nothing else, on an ArrayBuffer of a fixed length. */
+/** Whether a view is a non-empty Uint8Array without extras, on a fixed-length ArrayBuffer. */
 export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
   if (Object.getPrototypeOf(value) !== Uint8Array.prototype || !types.isUint8Array(value)) return false;
   const { buffer } = value;
@@ -187,7 +188,7 @@ export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
   return value.length > 0 && isArrayBuffer(buffer) && !isResizable(buffer);
 }
 
-/** Whether an ArrayBuffer is no more than its bytes. */
+/** Whether an ArrayBuffer has no subclass and no properties, and is extensible. */
 export function isBareBuffer(value: ArrayBuffer): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null;
   const isOwn = prototype === ArrayBuffer.prototype;
@@ -210,7 +211,7 @@ function viewRefusal(value: ArrayBufferView): string | null {
   return isOutOfBounds(value) ? "its buffer has shrunk below it; resize it, or leave the view out" : null;
 }
 
-/** A buffer that can grow: how far, and its bytes. It is always in the message. */
+/** Writes a resizable buffer, always inline: its maximum length, then its bytes. */
 function writeResizable(encoder: EncodeContext, value: ArrayBuffer, p: number): number {
   const q = encoder.writeUint(maxLengthOfBuffer(value), encoder.writeOpenExtHeader(c.EXT_RESIZABLE, 0, p));
   const end = encoder.writeBytes(new Uint8Array(value, 0, lengthOfBuffer(value)), q);
@@ -226,14 +227,14 @@ function writeShared(encoder: EncodeContext, value: SharedArrayBuffer, p: number
   return encoder.writeIndexExt(c.EXT_SHARED, known >= 0 ? known : table.push(value) - 1, p);
 }
 
-/** A SharedArrayBuffer that becomes an ArrayBuffer. */
+/** Writes a SharedArrayBuffer so that it decodes as an ArrayBuffer. */
 function writeCopy(encoder: EncodeContext, buffer: ArrayBuffer, p: number): number {
   encoder.usedRanges.any = true;
   const bytes = lengthOfEither(buffer);
   return writeBuffer(encoder, new Uint8Array(buffer, 0, bytes), encoder.takesOut(buffer, 0, bytes), p);
 }
 
-/** A view on a buffer of which all is wanted: one that can grow, or that is shared. */
+/** Writes a view on a resizable or shared buffer, which is never trimmed to the view's range. */
 function writeOnWhole(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
   if (isOutOfBounds(value)) encoder.refuse(value);
   const buffer = value.buffer;
@@ -304,7 +305,7 @@ function readBuffer(decoder: DecodeContext, size: number): ArrayBuffer {
   return decoder.admit(copyBuffer(decoder, start, size));
 }
 
-/** MessagePack's bin. */
+/** Reads a MessagePack bin as a Uint8Array. */
 export function readBin(decoder: DecodeContext, size: number): Uint8Array {
   const start = decoder.p;
   if (size > decoder.end - start) decoder.truncated();
@@ -370,7 +371,7 @@ function readOutOfBand(decoder: DecodeContext, size: number): ArrayBuffer {
   return buffer;
 }
 
-/** The buffer of a view: in the message, out of band, or met before. */
+/** Reads a view's buffer: inline, out of band, or a back reference. */
 function readBufferBelow(decoder: DecodeContext): ArrayBufferLike | BufferPart {
   const start = decoder.p;
   const lead = decoder.readByte();
@@ -388,7 +389,7 @@ function readBufferBelow(decoder: DecodeContext): ArrayBufferLike | BufferPart {
   return decoder.fail("the buffer of a view is expected", start);
 }
 
-/** A part of a buffer can have views, but it is not an ArrayBuffer, and making one would copy. */
+/** Rejects a slice of a buffer where an ArrayBuffer is needed, since converting it would silently copy. */
 export function failPart(decoder: DecodeContext, at: number): never {
   return decoder.fail(
     "the message needs a whole ArrayBuffer, but the given buffer is part of a larger one; pass a copy: .slice()",
@@ -402,10 +403,10 @@ function readKind(decoder: DecodeContext): number {
   return kind;
 }
 
-/** Bytes of their own: the message's are the caller's, who may write over them. */
+/** Copies bytes out of the message, whose memory the caller may reuse. */
 function copyBytes(decoder: DecodeContext, start: number, size: number): Uint8Array<ArrayBuffer> {
   const { bytes } = decoder;
-  // A Buffer's `slice` is no copy.
+  // A Buffer's `slice` does not copy.
   if (Object.getPrototypeOf(bytes) === Uint8Array.prototype) return uint8Slice.call(bytes, start, start + size);
   const short = shortView(KIND_UINT8, bytes, start, size);
   if (short !== null) return short as Uint8Array<ArrayBuffer>;

@@ -8,32 +8,32 @@ import { reduced } from "./custom.ts";
 import { hasNothingOfItsOwn } from "./property.ts";
 import { UrlLinks } from "./url-links.ts";
 
-// A preload such as happy-dom replaces these classes by its own, which have none of the engine's internal slots. Their objects are read
-// through their methods, and the reader makes what its own global of that name makes.
+// Preloads such as happy-dom replace these classes with polyfills that lack the internal slots. Their instances are
+// read through their methods, and the decoder constructs whichever class is the current global.
 
 const EngineURL = engineClass<typeof URL>("URL");
 const hrefOf = getterOf<URL, string>(EngineURL.prototype, "href");
-/** The methods that show objects of these classes. */
+/** These classes' inspect methods double as cheap brand checks; see `wrongReceiverTest`. */
 const SHOW = Symbol.for("nodejs.util.inspect.custom");
 const isNoURL = wrongReceiverTest(Reflect.get(EngineURL.prototype, SHOW));
 
 /**
- * Finds the host of a URL, with the user before it. The engine skips control characters at the start. The path of a file begins with the third
- * slash, and the hosts of other schemes take no time.
+ * Extracts a URL's authority as the URL parser does: leading control characters are skipped, and a file path starts at
+ * the third slash. Other schemes are ignored, because their hosts are cheap to parse.
  */
 const AUTHORITY = /^[^a-z]*(?:(?:https?|wss?|ftp):[/\\]*|file:[/\\]{2})([^/?#\\]*)/i;
-/** A character that is not ASCII, or may not be once it is unescaped. */
+/** Matches a non-ASCII character, or a percent escape that may decode to one. */
 const WIDE = /[%\u0080-\uffff]/;
 const LONG_HOST = 1000;
-/** The engine puts combining marks in order, each past those before it. */
+/** Cost per pair of characters in a host: sorting combining marks is quadratic. */
 const MS_A_MARK = 0.5e-6;
 
-/** Whether an object has the engine's data of a URL. */
+/** Whether an object is a native URL, not a polyfill. */
 function isEngineURL(value: object): value is URL {
   return !isForeign(EngineURL, value) && !isNoURL(value) && accepts(hrefOf, value);
 }
 
-/** A URL, as text. */
+/** A URL: `[href]`. */
 export const url: Composite<URL> = {
   kind: "composite",
   code: c.EXT_URL,
@@ -48,7 +48,7 @@ export const url: Composite<URL> = {
   create([href], decoder) {
     if (typeof href !== "string") return null;
     if (href.length > LONG_HOST) {
-      // The engine leaves these out.
+      // The URL parser strips tabs and newlines.
       const authority = AUTHORITY.exec(href.replace(/[\t\n\r]/g, ""))?.[1] ?? "";
       const host = authority.slice(authority.lastIndexOf("@") + 1);
       if (WIDE.test(host)) decoder.claimWork(host.length ** 2 * MS_A_MARK, "long hosts");
@@ -62,7 +62,7 @@ export const url: Composite<URL> = {
   },
 };
 
-/** Names and values in turn; a name may come more than once. */
+/** The interface common to Headers and URLSearchParams. Names may repeat. */
 interface Pairs {
   append(name: string, value: string): void;
   has(name: string): boolean;
@@ -78,13 +78,13 @@ export const searchParams: Composite<URLSearchParams> = {
 };
 export const headers = pairsType(c.EXT_HEADERS, engineClass<PairsClass<Headers>>("Headers"));
 
-/** The parameters of a URL that the value contains, too. A reader takes them from its URL. */
+/** The `searchParams` of a URL in the same message. The decoder gets them from that URL, so they stay linked. */
 const linkedParams: Composite = {
   ...reduced,
   parts: (value, encoder) => [searchParamsOf, [encoder.stateOf(UrlLinks).ownerOf(value)]],
 };
 
-/** The engine compares the name of each header with all before it. */
+/** Cost per pair of headers: Bun compares each name with all earlier ones. */
 const MS_A_NAME = 10e-6;
 
 function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composite<T> {
@@ -108,7 +108,7 @@ function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composit
         forEach.call(value, add);
         return parts;
       }
-      // The engine's Headers give each cookie by itself; others join them to a text that can't be taken apart.
+      // Native Headers yield each cookie separately, but polyfills join them into a string that can't be split.
       const cookies = value.getSetCookie?.() ?? [];
       value.forEach((entry, name) => {
         if (cookies.length === 0 || name.toLowerCase() !== "set-cookie") add(entry, name);

@@ -1,14 +1,13 @@
-// A BigInt is two's complement, big-endian, in as many bytes as the writer likes: eight where that is enough, else the fewest.
+// BigInts are big-endian two's complement. Readers accept any length; writers use 8 bytes, or the minimum if larger.
 
 const MIN_INT64 = -(2n ** 63n);
 const MAX_INT64 = 2n ** 63n - 1n;
 
-/** Whether eight bytes are enough. */
 export function fitsInt64(value: bigint): boolean {
   return value >= MIN_INT64 && value <= MAX_INT64;
 }
 
-/** The fewest bytes that hold the value; linear in its size, for base 16 needs no division. */
+/** Returns the shortest encoding. Runs in linear time, because converting to hex needs no division. */
 export function bigIntToBytes(value: bigint): Uint8Array {
   const magnitude = value < 0n ? -value - 1n : value;
   let digits = magnitude.toString(16);
@@ -21,9 +20,9 @@ export function bigIntToBytes(value: bigint): Uint8Array {
 }
 
 /**
- * The value of some bytes; none mean 0.
+ * An empty array decodes as 0.
  *
- * @throws RangeError if the engine can't hold a BigInt of that size.
+ * @throws RangeError if the value exceeds the maximum BigInt size.
  */
 export function bigIntFromBytes(bytes: Uint8Array): bigint {
   if (bytes.length === 0) return 0n;

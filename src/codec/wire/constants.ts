@@ -1,4 +1,4 @@
-// The bytes of the format, each named once. docs/format.md explains them.
+// Wire format constants, specified in docs/format.md.
 
 /** First bytes of MessagePack's own types. */
 export const NIL = 0xc0;
@@ -35,7 +35,7 @@ export const FIXMAP = 0x80;
 export const FIXARRAY = 0x90;
 export const FIXSTR = 0xa0;
 
-/** Extension types below this one are values without identity: they take no number. All others do. */
+/** Extension types from this code up are objects with identity, which get a back-reference number. */
 export const FIRST_NUMBERED = 0x10;
 
 /** Extension types without identity. */
@@ -45,10 +45,10 @@ export const EXT_WIDE_TEXT = 0x02;
 export const EXT_BACK_REFERENCE = 0x03;
 export const EXT_REFERENCE = 0x04;
 export const EXT_SYMBOL = 0x0a;
-/** Around an object that has one: what its type does not say of it. */
+/** Wraps an object to add its subclass, integrity level and extra properties. */
 export const EXT_WITH_EXTRAS = 0x0b;
 
-/** Packed lists: without identity themselves, but what is in them may have it. They stand in packed containers and in one another. */
+/** Packed lists, valid only in packed containers and other packed lists. Only their elements can have identity. */
 export const EXT_NUMBERS = 0x05;
 export const EXT_STRINGS = 0x06;
 export const EXT_DATES = 0x07;
@@ -83,21 +83,21 @@ export const EXT_REDUCED = 0x35;
 export const EXT_SERIALIZED = 0x36;
 export const EXT_DOM_EXCEPTION = 0x37;
 
-/** Packed containers, of packed lists. */
+/** Containers that hold packed lists. */
 export const EXT_PACKED_ARRAY = 0x19;
 export const EXT_PACKED_MAP = 0x1a;
 export const EXT_PACKED_SET = 0x1b;
 
-/** Code: written and read only where it is allowed. */
+/** Functions and classes by value; these require the `code` option. */
 export const EXT_FUNCTION = 0x50;
 export const EXT_ENVIRONMENT = 0x51;
 export const EXT_BINDINGS = 0x52;
 export const EXT_BUILTIN = 0x53;
 
-/** Around the whole of a message in which something is referred back to. */
+/** Wraps a whole message that contains back references. */
 export const EXT_GRAPH = 0x7f;
 
-/** MessagePack's timestamp, -1, as the byte it is written as. */
+/** MessagePack's timestamp type, -1, as an unsigned byte. */
 export const EXT_TIMESTAMP = 0xff;
 
 /** The payloads of `EXT_CONSTANT`. */
@@ -107,22 +107,22 @@ export const CONSTANT_HOLE = 1;
 /** The version that `EXT_GRAPH` carries. */
 export const FORMAT_VERSION = 1;
 
-/** The greatest size of a message in bytes, because its lengths have 32 bits. Buffers out of band do not count. */
+/** Lengths are 32 bits. Out-of-band buffers don't count towards this limit. */
 export const MAX_MESSAGE_BYTES = 0xffffffff;
 
-/** Nesting up to here recurses; below it explicit stacks take over, which only memory bounds. */
+/** Values nested deeper than this use an explicit stack, which is limited only by memory. */
 export const MAX_RECURSION = 128;
 
-/** From how many elements on a list may be packed; a shorter one is plain MessagePack whatever it holds. */
+/** Minimum length of a packed list. Shorter lists are always plain MessagePack. */
 export const PACKED_MIN = 64;
 
-/** From how many bytes on a buffer is handed out rather than copied into the message. */
+/** Minimum size in bytes of a buffer that goes out of band instead of being copied. */
 export const DEFAULT_BUFFER_THRESHOLD = 512;
 
-/** The property by which a reference to an object in a store is known. */
+/** The property that identifies a store ref. */
 export const REFERENCE_MARK = Symbol.for("plasmid.ref");
 
-/** Whether a first byte is an extension's. */
+/** Whether `lead` is the first byte of an extension. */
 export function isExt(lead: number): boolean {
   return (lead >= EXT8 && lead <= EXT32) || (lead >= FIXEXT1 && lead <= FIXEXT16);
 }

@@ -1,10 +1,13 @@
 import { ptr } from "bun:ffi";
 
 const PAGE_BYTES = 4096;
-/** The copies that are slow have sizes in this range: shorter ones use other instructions, and so do longer ones than the processor's cache. */
+/**
+ * Only copies in this size range are affected. Shorter ones, and those larger than the CPU cache, use other
+ * instructions.
+ */
 const SLOW_FROM_BYTES = 2048;
 const SLOW_TO_BYTES = 1 << 23;
-/** A copy is slow if its target begins fewer bytes than these behind the source, counted within a page. */
+/** A copy is slow if the target is less than this many bytes after the source, modulo the page size. */
 const SLOW_DISTANCE = 32;
 const PIECE_BYTES = 1 << 14;
 
@@ -16,14 +19,14 @@ const bufferCopy = Buffer.prototype.copy as (
   sourceEnd: number,
 ) => number;
 
-/** Made by the first copy that needs it. */
+/** Intermediate buffer, allocated on first use. */
 let between: Uint8Array | null = null;
 
 /**
- * Copies bytes to `target` from `at` on.
+ * Copies `source` to `target` at offset `at`.
  *
- * The C library copies with `rep movsb`, which takes 15 times as long if the target is just behind the source within a page. Large arrays begin
- * a page, and so does the message of a large array, where a header of 3 to 6 bytes precedes its bytes. Such a copy takes two steps.
+ * libc's `rep movsb` is 15 times slower if the target is just after the source, modulo the page size. That is common
+ * here: large arrays and messages are page-aligned, and the header has 3 to 6 bytes. Such copies use a bounce buffer.
  */
 export function copyBytes(source: Uint8Array, target: Uint8Array, at: number): void {
   const size = source.length;
@@ -39,7 +42,7 @@ export function copyBytes(source: Uint8Array, target: Uint8Array, at: number): v
 
 function copyInTwoSteps(source: Uint8Array, from: number, target: Uint8Array, at: number): void {
   between ??= new Uint8Array(PAGE_BYTES + PIECE_BYTES);
-  // Half a page behind the source, and so half a page before the target.
+  // Offset the bounce buffer by half a page from both source and target.
   const start = (from + PAGE_BYTES / 2 - ptr(between)) & (PAGE_BYTES - 1);
   for (let i = 0; i < source.length; i += PIECE_BYTES) {
     const size = Math.min(PIECE_BYTES, source.length - i);

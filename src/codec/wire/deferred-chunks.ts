@@ -7,32 +7,32 @@ export interface Gap {
   readonly at: number;
   readonly bytes: Uint8Array;
   readonly size: number;
-  /** Bytes in the gaps before. */
+  /** Total size of the preceding chunks. */
   readonly before: number;
 }
 
 /**
- * Large parts of a message that are copied only when the message is complete. Each is therefore copied once. Otherwise, growing the output
- * and slicing the message from it would copy it again.
+ * Large parts of a message that are copied only when the message is complete. Each is therefore copied once. Otherwise,
+ * growing the output and slicing the message from it would copy it again.
  */
 export class DeferredChunks {
   private readonly deferredChunks: Gap[] = [];
   private total = 0;
 
-  /** Leaves out bytes that belong at `at`, behind all that were left out before. */
+  /** Defers bytes that belong at offset `at`. Chunks must be added in message order. */
   add(at: number, bytes: Uint8Array, size = bytes.length): void {
     this.deferredChunks.push({ at, bytes, size, before: this.total });
     this.total += size;
     if (this.total > MAX_MESSAGE_BYTES) failSize();
   }
 
-  /** How many bytes are left out behind `start`. */
+  /** Returns the total size of the chunks after offset `start`. */
   since(start: number): number {
     const first = this.firstBehind(start);
     return first === this.deferredChunks.length ? 0 : this.total - this.deferredChunks[first]!.before;
   }
 
-  /** Removes the parts behind `start`, and returns them. */
+  /** Removes and returns the chunks after offset `start`. */
   takeSince(start: number): Gap[] {
     this.total -= this.since(start);
     return this.deferredChunks.splice(this.firstBehind(start));
@@ -49,7 +49,6 @@ export class DeferredChunks {
     return low;
   }
 
-  /** Whether nothing is left out. */
   get isEmpty(): boolean {
     return this.deferredChunks.length === 0;
   }
@@ -60,7 +59,7 @@ export class DeferredChunks {
     this.total = 0;
   }
 
-  /** As `fill`, but the parts that were left out stay views. `rest` must not change afterwards. */
+  /** Like `fill`, but returns a list of views instead of copying. `rest` must not change afterwards. */
   pieces(rest: Uint8Array, head: number): Uint8Array[] {
     if (rest.length + this.total > MAX_MESSAGE_BYTES) failSize();
     const pieces: Uint8Array[] = [];
@@ -73,10 +72,13 @@ export class DeferredChunks {
     return [...pieces, rest.subarray(from)];
   }
 
-  /** The message of which `written[0, end)` is the rest; `head` bytes were put before it later on. */
+  /**
+   * Merges `written[0, end)` with the chunks. `head` is the size of a header inserted after their offsets were
+   * recorded.
+   */
   fill(written: Uint8Array, end: number, head: number): Uint8Array<ArrayBuffer> {
     if (end + this.total > MAX_MESSAGE_BYTES) failSize();
-    // Every byte of it is written below.
+    // Uninitialized memory is safe here, because every byte is overwritten below.
     const message = new Uint8Array(Buffer.allocUnsafeSlow(end + this.total).buffer as ArrayBuffer);
     let from = 0;
     let p = 0;

@@ -2,12 +2,12 @@ import { nameErrors } from "../../base/error-names.ts";
 import { PlasmidError } from "../../base/errors.ts";
 
 /**
- * A value cannot be encoded. The message names the member, its type and a solution.
+ * A value cannot be encoded. The message gives the path and type of the offending part, and how to fix it.
  *
  * @example `encode({ later: Promise.resolve(1) }); // throws an EncodeError`
  */
 export class EncodeError extends PlasmidError {
-  /** The path of the member in the value: `$.workers[3].lock`. */
+  /** The path of the offending part: `$.workers[3].lock`. */
   readonly path: string;
 
   constructor(message: string, path: string, options?: ErrorOptions) {
@@ -17,14 +17,14 @@ export class EncodeError extends PlasmidError {
 }
 
 /**
- * The bytes are not a valid message, or this decoder does not know their version, type or class.
+ * The bytes are not a valid message, or use a format version, type or class that this decoder does not know.
  *
  * @example `decode(Uint8Array.of(0xc1)); // throws a DecodeError`
  */
 export class DecodeError extends PlasmidError {
-  /** The offset of the fault in the message, in bytes. */
+  /** The byte offset in the message at which decoding failed. */
   readonly offset: number;
-  /** The path of the member that contains the fault: `$.rows[3]`. */
+  /** The path of the value being decoded at that offset: `$.rows[3]`. */
   readonly path: string;
 
   constructor(message: string, offset: number, path: string, options?: ErrorOptions) {
@@ -41,8 +41,8 @@ function locationSuffix(offset: number, path: string): string {
 nameErrors({ EncodeError, DecodeError });
 
 /**
- * Returns the error with another start of its path, because a program knows the value at another place than the codec. Other errors stay as they
- * are.
+ * Replaces the prefix `from` of a codec error's path with `to`, to match how the caller names the value. Other errors
+ * are returned unchanged.
  */
 export function withPath(error: unknown, from: string, to: string): unknown {
   const isEncode = error instanceof EncodeError;
@@ -55,10 +55,10 @@ export function withPath(error: unknown, from: string, to: string): unknown {
   return new DecodeError(message.slice(0, -locationSuffix(offset, path).length), offset, moved, options);
 }
 
-/** Marks an error that a value stands for, such as the failure of a task. A decoder that reads such a value throws the error itself. */
+/** Marks an error stored in place of a value, such as a task's failure. The decoder rethrows it without wrapping it. */
 const STORED: unique symbol = Symbol("plasmid.stored");
 
-/** Returns the error. A printed error does not show the mark. */
+/** Adds the mark as a non-enumerable property, so that it is not printed. */
 export function storedError<E extends PlasmidError>(error: E): E {
   return Object.defineProperty(error, STORED, { value: true });
 }

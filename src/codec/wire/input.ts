@@ -3,56 +3,56 @@ import { DecodeError } from "./errors.ts";
 import { locate, type StepTable } from "./locate.ts";
 import { latin1Slice, readText } from "./text.ts";
 
-/** Any text that is cut from a window keeps all of it alive. */
+/** Strings are sliced from a decoded window of this size, which stays small because each slice keeps it alive. */
 const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
-/** Up to here looking a text up is as fast. */
+/** Up to this size, the string cache is as fast as slicing a window. */
 const SHORT_BYTES = 8;
-/** With fewer texts a window costs more than it saves: then the message gets no more of them. */
+/** A window that yields fewer strings than this is a net loss, and disables windows for the rest of the message. */
 const LEAST_USES = 3;
 
-/** A DataView of a message up to here would cost more than putting its few doubles together. */
+/** Up to this message size, assembling doubles byte by byte is cheaper than creating a DataView. */
 const SMALL_BYTES = 256;
 const double = new Float64Array(1);
 const doubleBytes = new Uint8Array(double.buffer);
 
 const NOTHING = new Uint8Array(0);
-/** The greatest total of the maximum sizes of all resizable buffers in a message. */
+/** Limit on the total `maxByteLength` of a message's resizable buffers. */
 const MAX_RESERVED_BYTES = 2 ** 33;
 const WORK_MS = 100;
 const WORK_MS_A_BYTE = 0.0005;
-/** Each resizable buffer is a mapping of its own, which takes the system 10 µs and more, and of which a process has 65,000. */
+/** Each resizable buffer needs its own memory mapping, which takes at least 10 µs; a process can have about 65,000. */
 const MAX_RESIZABLE = 4096;
 
-/** Bytes being read: where, up to where, and what to say when they make no sense. */
+/** A cursor over a message: reads MessagePack primitives, enforces resource limits and reports errors. */
 export abstract class Input {
   bytes: Uint8Array = NOTHING;
-  /** The next byte. */
+  /** Offset of the next byte. */
   p = 0;
-  /** Behind the last byte of the message. */
+  /** Offset just past the message. */
   end = 0;
   protected start = 0;
   /**
-   * The number of elements that further containers may announce. Each element takes at least one byte, so the total cannot exceed the size
-   * of the message. Without this limit, nested headers could request memory by the square of that size.
+   * Remaining number of elements that container headers may declare. Each takes at least one byte, so the total can't
+   * exceed the message size. Without this limit, nested headers could allocate quadratic memory.
    */
   protected budget = 0;
-  /** What `fail` threw last, to tell it from what the code of others throws. */
+  /** The last error thrown by `fail`, to distinguish it from errors thrown by user code. */
   protected failure: DecodeError | null = null;
-  /** Bytes that resizable buffers may still reserve. They take addresses only, but these can run out as well. */
+  /** Remaining bytes of address space that resizable buffers may reserve. */
   protected reservable = 0;
-  /** How many resizable buffers a message may have. */
+  /** Maximum number of resizable buffers per message. */
   protected maxResizable = MAX_RESIZABLE;
   private resizable = 0;
-  /** Milliseconds that the engine may take for what takes it longer than in proportion; by default some, and more with each byte. */
+  /** Time budget for superlinear work; null for the default, which grows with the message size. */
   protected maxWorkMs: number | null = null;
   private workMs = 0;
   private view: DataView | null = null;
-  /** Bytes `[windowStart, windowEnd)`, each as one unit. */
+  /** The bytes `[windowStart, windowEnd)`, decoded as Latin-1. */
   private window = "";
   private windowStart = 0;
   private windowEnd = 0;
-  /** How many texts were cut from it. */
+  /** Number of strings sliced from the current window. */
   private windowUses = 0;
   private windows = false;
   private viewed: Uint8Array = NOTHING;
@@ -72,7 +72,7 @@ export abstract class Input {
     this.windowStart = end;
   }
 
-  /** Lets go of the bytes. */
+  /** Releases the reference to the message's memory. */
   protected close(): void {
     this.bytes = NOTHING;
     this.window = "";
@@ -104,30 +104,18 @@ export abstract class Input {
     return this.fail("the message is cut off");
   }
 
-  /**
-   * Claims `count` elements for a container whose header was just read.
-   *
-   * @internal
-   */
+  /** @internal Charges `count` elements to the budget, for a container whose header was just read. */
   claim(count: number): void {
     this.budget -= count;
     if (this.budget < 0) this.fail(`${count} elements are more than may still come`, this.p - 1);
   }
 
-  /**
-   * Gives back elements that were claimed for containers whose headers now come: these claim them themselves.
-   *
-   * @internal
-   */
+  /** @internal Refunds elements charged in advance, before the nested container charges them itself. */
   unclaim(count: number): void {
     this.budget += count;
   }
 
-  /**
-   * The number of elements of the array that comes next, where the format asks for one. They are claimed.
-   *
-   * @internal
-   */
+  /** @internal Reads a required array header, charges its count to the budget and returns it. */
   readArrayCount(): number {
     const start = this.p;
     const lead = this.readByte();
@@ -139,17 +127,14 @@ export abstract class Input {
     return count;
   }
 
-  /**
-   * Claims time for what takes the engine longer than in proportion to its bytes, by an estimate: so that the answer is the same on any
-   * machine.
-   */
+  /** Charges superlinear work to the time budget. `ms` is an estimate, so the outcome is the same on every machine. */
   claimWork(ms: number, what: string): void {
     this.workMs -= ms;
     if (this.workMs < 0)
       this.fail(`${what} would take too long; if they are meant, decode with a higher \`maxWorkMs\``);
   }
 
-  /** Reserves the maximum size of a resizable buffer. */
+  /** Charges a resizable buffer and its maximum size to the limits. */
   claimReserve(bytes: number): void {
     if (++this.resizable > this.maxResizable) {
       this.fail(
@@ -180,7 +165,7 @@ export abstract class Input {
     return ((bytes[p]! << 24) | (bytes[p + 1]! << 16) | (bytes[p + 2]! << 8) | bytes[p + 3]!) >>> 0;
   }
 
-  /** A number of 64 bits, or a BigInt where a number would not be exact. */
+  /** Returns a BigInt if the value is not a safe integer. */
   protected readU64(): number | bigint {
     const p = this.p;
     const value = this.readU32() * 0x100000000 + this.readU32();
@@ -214,7 +199,7 @@ export abstract class Input {
     return double[0]!;
   }
 
-  /** An integer >= 0, in any width, where the format asks for one. */
+  /** Reads a required non-negative safe integer of any width. */
   readUint(): number {
     const start = this.p;
     const lead = this.readByte();
@@ -228,7 +213,7 @@ export abstract class Input {
     return value;
   }
 
-  /** The bytes that the text which comes next takes, where the format asks for UTF-8. */
+  /** Reads a required UTF-8 string header and returns the byte length. */
   readTextSize(): number {
     const start = this.p;
     const lead = this.readByte();
@@ -239,7 +224,7 @@ export abstract class Input {
     return this.fail("text is expected", start);
   }
 
-  /** Text of `size` bytes of UTF-8. */
+  /** Reads `size` bytes of UTF-8. */
   protected readString(size: number): string {
     const p = this.p;
     const end = p + size;
@@ -253,8 +238,8 @@ export abstract class Input {
   }
 
   /**
-   * Reads ASCII text as a slice of a longer string, which the next texts are slices of, too. That takes a fifth of the time of a new string.
-   * Returns null if the text is not ASCII, or no others follow.
+   * Reads an ASCII string as a slice of a window shared with the following strings, which is five times faster than
+   * allocating. Returns null if the string is not ASCII, or windows are not paying off.
    */
   private readWindowed(p: number, end: number): string | null {
     const { bytes } = this;

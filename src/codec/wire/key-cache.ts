@@ -1,14 +1,14 @@
 import { latin1Slice } from "./text.ts";
 
-/** Keys longer than this are read as any text is. */
+/** Longer keys are not cached. */
 const LONGEST = 31;
 const SLOTS = 4096;
 
 /**
- * A recently decoded key, and the slot of the key after it. Similar objects have their keys in the same order, so the next key is usually
- * the same as last time. A comparison then replaces a hash.
+ * A recently decoded key, and the slot of the key that followed it. Similar objects repeat their key order, so the next
+ * key can usually be predicted and compared without hashing.
  *
- * Keys name one another by slot, not by reference: a chain of references could keep any number of them alive.
+ * Keys link by slot, because a chain of references could keep any number of them alive.
  */
 export class Key {
   next = 0;
@@ -18,7 +18,7 @@ export class Key {
     readonly slot: number,
   ) {}
 
-  /** Returns whether the text is at `p`. The caller has compared the lengths. */
+  /** Whether the bytes at `p` match this key. The caller has already compared the lengths. */
   standsAt(bytes: Uint8Array, p: number): boolean {
     const { text } = this;
     for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[p + i]) return false;
@@ -26,13 +26,13 @@ export class Key {
   }
 }
 
-/** Keys by hash, all ASCII; the last one wins. The empty key belongs in slot 0, and stands for none in the others. */
+/** ASCII keys by hash; collisions overwrite. The empty key hashes to slot 0, and marks the other slots as unused. */
 export const recentKeys: Key[] = new Array(SLOTS).fill(new Key("", 0));
 
-/** The starts of the chains of keys, by the number of an object's keys modulo 16, which is equal for similar objects. */
+/** Predicts an object's first key from its key count modulo 16. */
 export const keyHeads: readonly Key[] = Array.from({ length: 16 }, () => new Key("", 0));
 
-/** The key of bytes `[start, end)`; null if it is not ASCII or too long to be kept. */
+/** Returns the cached key for bytes `[start, end)`, adding it if needed; null if it is not ASCII or too long. */
 export function findKey(bytes: Uint8Array, start: number, end: number): Key | null {
   const size = end - start;
   if (size > LONGEST) return null;

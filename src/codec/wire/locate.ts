@@ -2,10 +2,10 @@ import * as c from "./constants.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
 import { readText } from "./text.ts";
 
-/** How paths name the parts of each extension type that has parts, indexed by code. */
+/** Path segment formatters for composite types, indexed by extension code. */
 export type StepTable = readonly ({ readonly step: Step } | undefined)[];
 
-/** A container around the invalid byte. Keys count as children; `key` is the child before the last one. */
+/** A container that encloses the invalid byte. Keys count as children; `key` is the child before `last`. */
 interface Level {
   readonly step: Step;
   readonly count: number;
@@ -14,17 +14,18 @@ interface Level {
   last: unknown;
 }
 
-/** An item: its end, or the start of its children. */
+/** A parsed item. `next` is the offset of its end or, for a container, of its first child. */
 interface Item {
   readonly next: number;
   readonly level: Level | null;
-  /** The value, if it is one that a path can show. */
+  /** The value, if it can appear as a key in a path. */
   readonly value?: unknown;
 }
 
 /**
- * Returns the path of the value in `bytes[start, end)` that contains the byte `at`. The decoder does not record its path, because that would
- * slow down every value. After an error, this function reads the valid bytes again, and stops at the first item that it does not know.
+ * Returns the path of the value in `bytes[start, end)` that contains the byte `at`. The decoder does not record its
+ * path, because that would slow down every value. After an error, this function reads the valid bytes again, and stops
+ * at the first item that it does not know.
  */
 export function locate(bytes: Uint8Array, start: number, end: number, at: number, steps: StepTable): string {
   const stack: Level[] = [{ step: () => "", count: 1, next: 0, key: undefined, last: undefined }];
@@ -45,7 +46,7 @@ export function locate(bytes: Uint8Array, start: number, end: number, at: number
   return formatPath(stack.map(level => level.step(level.next - 1, level.key)));
 }
 
-/** Where the root starts: a graph has a header and a version before it. */
+/** Returns the root value's offset, skipping any `EXT_GRAPH` header and version byte. */
 function bytesBeforeRoot(bytes: Uint8Array, start: number, end: number): number {
   const lead = bytes[start]!;
   if (lead < c.EXT8 || lead > c.EXT32) return start;
@@ -89,7 +90,7 @@ function extension(bytes: Uint8Array, p: number, end: number, lead: number, step
   const size = width === 0 ? 1 << (lead - c.FIXEXT1) : bigEndian(bytes, p + 1, width);
   const body = p + width + 2;
   const code = bytes[body - 1];
-  // Paths name properties by symbols, too: after the byte for its kind, the symbol's name.
+  // A symbol can be a key in a path. Its name follows the kind byte.
   if (code === c.EXT_SYMBOL)
     return { next: body + size, level: null, value: Symbol(String(readItem(bytes, body + 1, end, steps)?.value)) };
   const type = steps[code!];
@@ -99,7 +100,7 @@ function extension(bytes: Uint8Array, p: number, end: number, lead: number, step
   return { next: parts.next, level: { ...parts.level, step: type.step } };
 }
 
-/** Bytes of the length that follows a first byte. */
+/** Size of the length field, by first byte. */
 const SIZE_BYTES: Readonly<Record<number, number>> = {
   [c.BIN8]: 1,
   [c.BIN16]: 2,
@@ -113,7 +114,7 @@ const SIZE_BYTES: Readonly<Record<number, number>> = {
   [c.MAP32]: 4,
 };
 
-/** Bytes of the number that follows a first byte. */
+/** Size of a number's payload, by first byte. */
 const SCALAR_BYTES: Readonly<Record<number, number>> = {
   [c.UINT8]: 1,
   [c.UINT16]: 2,

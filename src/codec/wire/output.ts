@@ -5,20 +5,26 @@ import { EncodeError } from "./errors.ts";
 import { Rewrites } from "./rewrites.ts";
 import { utf8Length, utf8Write } from "./text.ts";
 
-/** From how many bytes on copying once rather than twice is worth the bookkeeping. */
+/** Byte arrays of at least this size are deferred, so that they are copied once instead of twice. */
 const GAP_BYTES = 1 << 14;
 
-/** Thrown when a caller's memory is full; `Encoder.encodeInto` catches it. It is a constant without a stack, because it is not an error. */
+/**
+ * Thrown when a caller's memory is full; `Encoder.encodeInto` catches it. It is a constant without a stack, because it
+ * is not an error.
+ */
 export const FULL = Symbol("the target is full");
 
-/** Up to this size, `new Uint8Array` and a native copy take a third of the time of `slice`, which needs 40 ns for a single byte. */
+/**
+ * Up to this size, `new Uint8Array` and a native copy take a third of the time of `slice`, which needs 40 ns for a
+ * single byte.
+ */
 const SMALL_BYTES = 1000;
 /** Up to this size, a loop takes less time than a native copy. */
 const LOOP_BYTES = 24;
-/** Up to this length, copying ASCII text by units takes less time than a native call. */
+/** Up to this length, copying an ASCII string in a loop is faster than a native call. */
 const LOOP_UNITS = 20;
 
-/** From this size on, it is worth the time to find out early whether a message gets too large. */
+/** Once a message grows past this size, check early whether it will exceed the limit. */
 const LARGE_BYTES = 1 << 27;
 
 /** Returns true if encoding `root` will certainly take more than `limit` bytes. */
@@ -27,10 +33,10 @@ export type SizeCheck = (root: unknown, limit: number) => boolean;
 const bufferCopy = Buffer.prototype.copy as (this: Uint8Array, target: Uint8Array) => number;
 
 /**
- * Bytes being written: MessagePack's scalars and headers.
+ * Writes MessagePack scalars and headers.
  *
- * Methods take the position, and return the position after their output. An argument is in a register; a field would cost three times as
- * much. `grow` may replace `bytes`, so read that field again after each call that writes.
+ * Methods take a position and return the position after their output, which is three times faster than keeping it in a
+ * field. `grow` may replace `bytes`, so read that field again after each call that writes.
  */
 export class Output {
   bytes: Uint8Array;
@@ -41,9 +47,9 @@ export class Output {
   /** @internal */
   readonly rewrites = new Rewrites();
   protected areTextsCounted = false;
-  /** Whether the bytes are the caller's, which cannot grow. */
+  /** Whether `bytes` is the caller's memory, which cannot grow. */
   protected fixed = false;
-  /** The parts that are copied later; null if all parts must be written at once. */
+  /** Large chunks to copy at the end; null if everything must be written immediately. */
   protected deferredChunks: DeferredChunks | null = null;
   private readonly exceeds: SizeCheck;
 
@@ -89,14 +95,14 @@ export class Output {
     this.capacity = bytes.length;
   }
 
-  /** Whether the texts of the value certainly make the message too large. They are counted once per message. */
+  /** Whether the value's strings alone exceed the message size limit. Checked once per message. */
   private willPassLimit(): boolean {
     if (this.areTextsCounted) return false;
     this.areTextsCounted = true;
     return this.exceeds(this.root, c.MAX_MESSAGE_BYTES);
   }
 
-  /** Returns memory of at least so many bytes, from the start of a buffer. */
+  /** Allocates at least `size` bytes, starting at offset 0 of their buffer. */
   protected memoryOf(size: number): Uint8Array {
     return new Uint8Array(Math.min(Math.max(size, this.capacity * 2), c.MAX_MESSAGE_BYTES));
   }
@@ -112,7 +118,7 @@ export class Output {
         }
         return this.writeUint(value, p);
       }
-      // -0 | 0 is 0, which equals -0: the sign is lost unless it is asked for.
+      // -0 passes the integer test above, but must be written as a float to keep its sign.
       if (value === 0 && !Object.is(value, -0)) {
         bytes[p] = 0;
         return p + 1;
@@ -131,7 +137,7 @@ export class Output {
     return p + 9;
   }
 
-  /** A safe integer >= 0, as short as it gets. */
+  /** Writes a non-negative safe integer in its shortest form. */
   writeUint(value: number, p: number): number {
     this.need(p, 9);
     const bytes = this.bytes;
@@ -183,7 +189,7 @@ export class Output {
     return p + 5;
   }
 
-  /** Writes text. The loop for the shortest text is small, so that the compiler copies it to its callers. */
+  /** The fast path for short ASCII strings is kept small so that the JIT inlines it. */
   writeString(text: string, p: number): number {
     const length = text.length;
     if (length > 10) return this.writeLongString(text, p);
@@ -207,7 +213,7 @@ export class Output {
     return q < 0 ? this.writeWideText(text, p) : q;
   }
 
-  /** Writes ASCII text of less than 32 units, four at a time. Returns -1 for other text. */
+  /** Writes an ASCII string shorter than 32 characters. Returns -1 if it is not ASCII. */
   private copyAscii(text: string, p: number): number {
     const { length } = text;
     this.need(p, length + 1);
@@ -236,12 +242,12 @@ export class Output {
     return q;
   }
 
-  /** Text of any length; -1 if it has no UTF-8. */
+  /** Returns -1 if the string has a lone surrogate, which UTF-8 can't represent. */
   writeUtf8(text: string, p: number): number {
     const length = text.length;
-    // Three bytes per unit are always enough. The exact length is computed only if they do not fit.
+    // Three bytes per code unit always suffice. Compute the exact length only if that much does not fit.
     if (p + 5 + length * 3 > this.capacity) this.need(p, 5 + utf8Length(text));
-    // The header is for ASCII at first. The result shows whether that was right, because other text takes more bytes than units.
+    // Size the header assuming ASCII, and move the bytes if the string turns out to need a longer one.
     const guess = p + textHeaderBytes(length);
     const size = utf8Write.call(this.bytes, text, guess);
     const q = p + textHeaderBytes(size);
@@ -270,7 +276,7 @@ export class Output {
     }
   }
 
-  /** Text with a lone surrogate has no UTF-8: its UTF-16 units, little-endian. */
+  /** Writes a string with a lone surrogate as little-endian UTF-16. */
   private writeWideText(text: string, p: number): number {
     const length = text.length;
     let q = this.writeExtHeader(c.EXT_WIDE_TEXT, length * 2, p);
@@ -349,7 +355,7 @@ export class Output {
     return this.writeOpenExtHeader(code, size, p);
   }
 
-  /** Writes a header. `closeExt` sets its size after the payload. */
+  /** Writes an ext 32 header, whose size `closeExt` can patch after the payload is written. */
   writeOpenExtHeader(code: number, size: number, p: number): number {
     this.need(p, 6);
     this.bytes[p] = c.EXT32;
@@ -364,12 +370,12 @@ export class Output {
     if (start < this.rewrites.lastStart) this.rewrites.enclose(start);
   }
 
-  /** @internal The size in the message of all from `start` to the current position `p`. */
+  /** @internal Returns the encoded size of `[start, p)`, including deferred chunks. */
   sizeOf(start: number, p: number): number {
     return p - start + (this.deferredChunks === null ? 0 : this.deferredChunks.since(start));
   }
 
-  /** An extension whose payload is one index: a back reference, a reference, a buffer out of band. */
+  /** Writes an extension whose payload is an index: a back reference, a store ref or an out-of-band buffer. */
   writeIndexExt(code: number, index: number, p: number): number {
     this.need(p, 6);
     const bytes = this.bytes;
@@ -405,7 +411,7 @@ export class Output {
     return p + 1;
   }
 
-  /** Bytes as they are; large ones may go into a gap. */
+  /** Writes raw bytes. Copying large ones may be deferred. */
   writeBytes(source: Uint8Array, p: number): number {
     if (this.deferredChunks !== null && source.length >= GAP_BYTES) {
       this.deferredChunks.add(p, source);

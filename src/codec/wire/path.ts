@@ -1,32 +1,33 @@
-// How paths are spelt: `$` is the root, then `.name`, `["odd name"]`, `[3]`, `.get("key")` of a Map, `.values()[3]` of a Set.
+// Path syntax: `$` is the root, then `.name`, `["odd name"]`, `[3]`, `.get("key")` for a Map, `.values()[3]` for a Set.
 
-/** One step of a path: to child `index` of a container; with keys, the even children are keys and `key` is that of an odd one. */
+/**
+ * Formats the path segment for child `index`. In maps, even children are keys, and `key` is the key of an odd child.
+ */
 export type Step = (index: number, key: unknown) => string;
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 const LONGEST_TEXT = 60;
 const SHOWN_STEPS = 40;
 
-/** To an element of an array. */
 export const elementStep: Step = index => `[${index}]`;
 
-/** To a property. A bad key is the object's own fault. */
+/** An error in a key is reported at the object itself. */
 export const memberStep: Step = (index, key) => {
   if (index % 2 === 0) return "";
   return typeof key === "string" && IDENTIFIER.test(key) ? `.${key}` : `[${show(key)}]`;
 };
 
-/** To a value of a Map, or to one of its keys. */
+/** The segment for a Map's key or value. */
 export const entryStep: Step = (index, key) => {
   if (index % 2 === 0) return `.keys()[${index / 2}]`;
   const plain = key === null || ["string", "number", "boolean", "bigint"].includes(typeof key);
   return plain ? `.get(${show(key)})` : `.values()[${(index - 1) / 2}]`;
 };
 
-/** To a member of a Set. */
+/** The segment for a Set's member. */
 export const valueStep: Step = index => `.values()[${index}]`;
 
-/** The whole path; the middle of a very long one is left out. */
+/** Joins segments into a path, eliding the middle of a very long one. */
 export function formatPath(allSteps: readonly string[]): string {
   const steps = allSteps.filter(step => step !== "");
   if (steps.length <= SHOWN_STEPS) return `$${steps.join("")}`;

@@ -1,9 +1,9 @@
 import type { DeferredChunks, Gap } from "./deferred-chunks.ts";
 
-/** Up to this size, a loop takes less time than making a view for a native copy. */
+/** Up to this size, a loop is faster than creating a view for a native copy. */
 const LOOP_BYTES = 64;
 
-// The output may be a Buffer, whose own `slice` is no copy.
+// The output may be a Buffer, whose own `slice` does not copy.
 const { slice } = Uint8Array.prototype;
 
 /** The part of `Output` that is needed here. */
@@ -23,7 +23,7 @@ interface Piece {
   readonly extent: { readonly others: readonly unknown[] } | undefined;
 }
 
-/** An extension that begins at `start`, around the pieces from `first` until before `last`. */
+/** An extension that begins at `start` and contains the pieces `[first, last)`. */
 interface Enclosure {
   readonly start: number;
   readonly first: number;
@@ -31,8 +31,8 @@ interface Enclosure {
 }
 
 /**
- * The pieces of a message whose bytes depend on later parts of the value. They can be written again without a second look at the value, so
- * its getters run once. The bytes between them move, and the extensions around them get their new sizes.
+ * Tracks the pieces of a message whose bytes depend on later parts of the value. They are rewritten without reading the
+ * value again, so getters run once. The bytes between them are moved, and enclosing extensions are resized.
  */
 export class Rewrites {
   /** Where the last piece begins, or -1. */
@@ -40,13 +40,13 @@ export class Rewrites {
   private pieces: Piece[] = [];
   private enclosures: Enclosure[] = [];
 
-  /** Notes a piece behind the others. */
+  /** Pieces must be added in message order. */
   add(piece: Piece): void {
     this.pieces.push(piece);
     this.lastStart = piece.start;
   }
 
-  /** Notes an extension that has just ended, and that began before the last piece. */
+  /** Records an extension that has just been closed and contains at least the last piece. */
   enclose(start: number): void {
     const { pieces } = this;
     let first = 0;
@@ -72,7 +72,7 @@ export class Rewrites {
     this.clear();
     let p = pieces[0]!.start;
     const old = new OldOutput(output, deferred, p, end);
-    // The growth before each piece: of the written bytes, and of the message, which has the deferred chunks too.
+    // Cumulative growth before each piece: `moved` in the output buffer, `grown` including deferred chunks.
     const moved = [0];
     const grown = [0];
     for (const piece of pieces) {
@@ -97,7 +97,7 @@ export class Rewrites {
   }
 }
 
-/** The end of an output, which is taken from it and given back in order. */
+/** A snapshot of the output's tail, which is copied back in order during a rewrite. */
 class OldOutput {
   private readonly bytes: Uint8Array;
   private readonly gaps: Gap[];
@@ -115,7 +115,7 @@ class OldOutput {
     this.at = start;
   }
 
-  /** Writes all before `until` at `p`. */
+  /** Copies the old bytes up to offset `until` to position `p`. */
   copyUntil(until: number, p: number): number {
     for (let gap = this.nextGap(until); gap !== undefined; gap = this.nextGap(until)) {
       p = this.copyBytes(gap.at, p);
@@ -124,7 +124,7 @@ class OldOutput {
     return this.copyBytes(until, p);
   }
 
-  /** Leaves out all before `until`. Returns its size in the message. */
+  /** Skips the old bytes up to offset `until`. Returns their size, including deferred chunks. */
   skipUntil(until: number): number {
     let size = until - this.at;
     for (let gap = this.nextGap(until); gap !== undefined; gap = this.nextGap(until)) size += gap.size;
@@ -132,7 +132,7 @@ class OldOutput {
     return size;
   }
 
-  /** A chunk follows its header, so one at `until` belongs to the bytes before. */
+  /** A chunk follows its header, so a chunk at exactly `until` belongs to the preceding bytes. */
   private nextGap(until: number): Gap | undefined {
     const gap = this.gaps[this.gap];
     if (gap === undefined || gap.at > until) return undefined;

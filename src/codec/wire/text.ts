@@ -1,36 +1,31 @@
 /**
- * Writes a text from `offset` on, as far as the array has space, and returns the number of bytes. This method of Buffer's also accepts a plain
- * Uint8Array. It is the fastest way to UTF-8, and a third argument would take 5% more time.
+ * Writes as much of a string as fits at `offset`, and returns the byte count. This Buffer method also accepts a plain
+ * Uint8Array. It is the fastest UTF-8 encoder available; passing a length would cost 5%.
  */
 export const utf8Write = Buffer.prototype.utf8Write as (this: Uint8Array, text: string, offset: number) => number;
 
 const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
-/** Text of bytes that are known to be ASCII. */
+/** Decodes bytes that are known to be ASCII. */
 export const latin1Slice = Buffer.prototype.latin1Slice as (this: Uint8Array, start: number, end: number) => string;
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Bytes of a text in UTF-8, a lone surrogate counted as three. */
+/** Returns the UTF-8 byte length. A lone surrogate counts as three bytes. */
 export function utf8Length(text: string): number {
   return Buffer.byteLength(text, "utf8");
 }
 
-/** Texts up to here are looked up before they are made. */
+/** Strings up to this size go through the `recent` cache. */
 const CACHED_BYTES = 16;
-/** Up to here a loop finds out whether text is ASCII; beyond, the native decoder does. */
+/** Up to this size a loop checks for ASCII; longer strings go straight to the native decoder. */
 const SCANNED_BYTES = 48;
 const SLOTS = 2048;
-/** `utf8Slice` refuses more bytes than a text can have units, although text that is not ASCII has fewer units than bytes. */
+/** `utf8Slice` rejects more bytes than the maximum string length, even if they would decode to a shorter string. */
 const MOST_SLICED_BYTES = 0x7fffffff;
 
-/**
- * A cache of short ASCII texts, for keys and other repeated words: comparing ten bytes takes a fifth of the time of a new string. It has one
- * slot per hash, which keeps the last text, and at most 2,048 texts of 16 characters.
- */
+/** Direct-mapped cache of short ASCII strings. Comparing ten bytes is five times faster than allocating a string. */
 const recent: string[] = new Array(SLOTS).fill("");
 
-/**
- * The text of UTF-8 bytes `[start, end)`, or null if they are not UTF-8.
- */
+/** Decodes bytes `[start, end)`. Returns null if they are not valid UTF-8. */
 export function readText(bytes: Uint8Array, start: number, end: number): string | null {
   const size = end - start;
   if (size <= CACHED_BYTES) return readShort(bytes, start, end);
@@ -68,7 +63,7 @@ function readShort(bytes: Uint8Array, start: number, end: number): string | null
 function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
   if (end - start > MOST_SLICED_BYTES) return readStrictly(bytes, start, end);
   const text = utf8Slice.call(bytes, start, end);
-  // The decoder puts U+FFFD where it found no UTF-8; the text may also hold one of its own.
+  // U+FFFD either replaces invalid UTF-8 or was in the original string; strict decoding tells which.
   return text.includes("\uFFFD") ? readStrictly(bytes, start, end) : text;
 }
 
