@@ -22,7 +22,7 @@ test("inspect prints a file as a tree without running its code", () => {
     `${file}: ${Bun.file(file).size} bytes`,
     "a graph: objects in it are referred to more than once",
     `$ object, 3 properties: ${Bun.file(file).size - 4} bytes`,
-    '  .name text "é": 3 bytes',
+    '  .name string "é": 3 bytes',
     "  .twice array, 2 elements: 9 bytes",
   ]);
   expect(plasmid("inspect", "--depth", "1", "--items", "1", file).out).toContain("… 2 more");
@@ -52,13 +52,10 @@ test("inspect reports a damaged file, a missing file and a usage error with an e
   const twice = {};
   const graph = encode([twice, twice, "text"]);
   const damaged: [Uint8Array, string][] = [
-    [
-      graph.subarray(0, -3),
-      `the message is cut off: ${graph.length - 3} bytes are announced, ${graph.length - 6} are here`,
-    ],
-    [Buffer.concat([graph, graph]), `bytes behind the end of the value (byte ${graph.length}, at $)`],
-    [new Uint8Array(0), "nothing is here: no message is empty"],
-    [Buffer.from('{"a":1}'), "bytes behind the end of the value (byte 1, at $)"],
+    [graph.subarray(0, -3), `the message is cut off: ${graph.length - 3} bytes declared, ${graph.length - 6} present`],
+    [Buffer.concat([graph, graph]), `trailing bytes after the value (byte ${graph.length}, at $)`],
+    [new Uint8Array(0), "the message is empty"],
+    [Buffer.from('{"a":1}'), "trailing bytes after the value (byte 1, at $)"],
   ];
   for (const [bytes, why] of damaged) {
     writeFileSync(file, bytes);

@@ -73,7 +73,7 @@ describe("views and their buffers", () => {
     // A message cannot change the buffers that the decoder gets.
     const given = new Uint8Array(8);
     const hostile = Uint8Array.fromHex("c9000000090b96d41200c000a137a16101");
-    expect(() => decode(hostile, { buffers: [given] })).toThrow("only to what the message itself holds");
+    expect(() => decode(hostile, { buffers: [given] })).toThrow("only on objects that the message creates");
     expect(Object.keys(given.buffer)).toEqual([]);
   });
 
@@ -370,7 +370,7 @@ describe("buffers out of band", () => {
     expect(() => decode(viewFirst, { buffers: [moved] })).toThrow("part of a larger one");
     const doubles = encode(new Float64Array(100), { buffers: [] });
     expect(() => decode(doubles, { buffers: [new Uint8Array(801).subarray(1)] })).toThrow("not aligned");
-    expect(() => decode(doubles, { buffers: [new ArrayBuffer(799)] })).toThrow("passes the end");
+    expect(() => decode(doubles, { buffers: [new ArrayBuffer(799)] })).toThrow("extends past the end");
     expect(() => decode(doubles, { buffers: [] })).toThrow("buffer 0 is not among the 0 given");
     expect(() => decode(doubles)).toThrow("buffer 0 is not among the 0 given");
   });

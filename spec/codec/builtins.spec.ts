@@ -3,7 +3,7 @@ import { setTimeout } from "node:timers/promises";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { objectTypes } from "../../src/codec/registry/by-prototype.ts";
 import { isOrdinaryObject } from "../../src/codec/types/builtin-objects.ts";
-import { misplacedReason } from "../../src/codec/types/misplaced.ts";
+import { lostPrototypeReason } from "../../src/codec/types/lost-prototype.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";
 
@@ -248,7 +248,7 @@ describe("built-in objects with a changed prototype", () => {
         for (const count of [1, 2, 6, 7, 8, 12, 18, 26]) {
           const value = Object.setPrototypeOf(make(length), Object.prototype) as Record<string, number>;
           for (let i = 0; i < count; i++) value[`p${i}`] = i;
-          expect([name, length, count, misplacedReason(value)]).toEqual([name, length, count, expect.any(String)]);
+          expect([name, length, count, lostPrototypeReason(value)]).toEqual([name, length, count, expect.any(String)]);
           expect(isOrdinaryObject(value, Object.keys(value))).toBe(false);
         }
       }
@@ -373,6 +373,8 @@ describe("Node.js errors with a code", () => {
 
   test("an error whose prototype belongs to no class is refused", () => {
     const prototype = Object.assign(Object.create(TypeError.prototype), { code: "E_MINE", toString: () => "mine" });
-    expect(() => encode(Object.setPrototypeOf(new TypeError("x"), prototype))).toThrow("its prototype is no class's");
+    expect(() => encode(Object.setPrototypeOf(new TypeError("x"), prototype))).toThrow(
+      "its prototype does not belong to a class",
+    );
   });
 });

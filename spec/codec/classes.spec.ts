@@ -134,16 +134,16 @@ describe("an object with a reduce method", () => {
 
   test("is refused when the method returns no valid [build, args] array", () => {
     const cases: [unknown, string][] = [
-      [null, "null, no array"],
-      [{}, "no array (object)"],
-      [[], "an array of 0"],
-      [[Database, [], 1, 2], "an array of 4"],
-      [[1, []], "no function or class to build it by"],
-      [[Database, 1], "arguments that are no array"],
+      [null, "null"],
+      [{}, "a non-array (object)"],
+      [[], "an array of length 0"],
+      [[Database, [], 1, 2], "an array of length 4"],
+      [[1, []], "a builder that is not a function or class"],
+      [[Database, 1], "arguments that are not an array"],
     ];
     for (const [bad, what] of cases) {
       const { message } = encodeError([{ [REDUCE]: () => bad }]);
-      expect(message).toContain(`its reduce gives ${what}; return [build, args]`);
+      expect(message).toContain(`its reduce method returned ${what}; return [build, args]`);
     }
   });
 
@@ -156,7 +156,7 @@ describe("an object with a reduce method", () => {
       const opened = () => made;
       name("opened", opened);
       const error = decodeError(encode([{ [REDUCE]: () => [opened, []] }]));
-      expect(error.message).toMatch(new RegExp(`^opened gives .*${what}; let it return the object`));
+      expect(error.message).toMatch(new RegExp(`^opened returned .*${what}; it must return an object`));
       expect(error.path).toBe("$[0]");
       unregister("opened");
     }
@@ -435,7 +435,7 @@ describe("a registered class", () => {
     expect(encodeError([Task.resolve(1)]).message).toContain("await it first");
     class Weak extends WeakMap {}
     name("Weak", Weak);
-    expect(encodeError([new Weak()]).message).toContain("strong counterpart");
+    expect(encodeError([new Weak()]).message).toContain("use a Map, a Set or the target object");
   });
 
   test("keeps an own property without calling the setter of the same name", () => {
@@ -532,7 +532,7 @@ describe("an unknown class", () => {
     unregister("gone");
     const error = decodeError(bytes);
     expect(error.path).toBe("$.a[0].constructor");
-    expect(error.message).toContain('"gone" is not known here; register()');
+    expect(error.message).toContain('"gone" is not registered; register()');
   });
 
   test("is kept as an OpaqueValue on request, and encodes to the same bytes", () => {

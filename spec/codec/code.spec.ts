@@ -495,7 +495,7 @@ describe("classes", () => {
     expect([new Old2().hi(), Object.hasOwn(Old2.prototype, "constructor")]).toEqual([1, false]);
     function Young() {}
     Object.setPrototypeOf(Young.prototype, Old.prototype);
-    expect(refusal(Young)).toContain("no class's");
+    expect(refusal(Young)).toContain("not a class prototype");
   });
 
   test("keep members whose names come from captured variables", () => {
@@ -685,9 +685,9 @@ describe("unsupported code is refused with its path, the reason and what to do",
     ],
     ["a free variable of a nested function", () => () => [1].map(x => x + other), "other is neither"],
     ["a free variable in a default value", (x = other) => x, "other is neither"],
-    ["a variable that has no value yet", unread, "can't be read now"],
+    ["a variable that has no value yet", unread, "can't be read yet"],
     ["native code", Object.getOwnPropertyDescriptor(Map.prototype, "size")!.get, "native code"],
-    ["a bound function", helper.bind(null), "a bound function has no text"],
+    ["a bound function", helper.bind(null), "a bound function has no source"],
     ["a Proxy", new Proxy(helper, {}), "native code, or a Proxy"],
     ["a #private method", new Private().m, "#private"],
     ["a method that reads a #private field", Private.prototype.n, "#private"],
@@ -700,16 +700,20 @@ describe("unsupported code is refused with its path, the reason and what to do",
       new Function("return text => eval(text) + outside")(),
       "outside is neither",
     ],
-    ["a thunk that returns null", capture(helper, (() => null) as never), "what it captures is null"],
-    ["a thunk that returns undefined", capture(new Function("return helper") as never, (() => undefined) as never), "is undefined; give the variables by name"], // biome-ignore format: a case is a line
-    ["a thunk that returns a number", capture(new Function("return 1") as never, (() => 5) as never), "is a number"],
+    ["a thunk that returns null", capture(helper, (() => null) as never), "its captures function returns null"],
+    ["a thunk that returns undefined", capture(new Function("return helper") as never, (() => undefined) as never), "returns undefined; return the variables in an object"], // biome-ignore format: a case is a line
+    [
+      "a thunk that returns a number",
+      capture(new Function("return 1") as never, (() => 5) as never),
+      "returns a number",
+    ],
     [
       "a captured name that is not an identifier",
       capture(
         () => 1,
         () => ({ "a-b": 1 }),
       ),
-      "no name for a variable",
+      "not a valid variable name",
     ],
   ];
   for (const [name, value, reason] of cases) {
@@ -720,7 +724,7 @@ describe("unsupported code is refused with its path, the reason and what to do",
   }
 
   test("capture() refuses a value that is not a function, and a call without a thunk", () => {
-    expect(() => capture(5 as never, () => ({}))).toThrow("capture() takes a function or class first");
+    expect(() => capture(5 as never, () => ({}))).toThrow("capture() needs a function or class as its first argument");
     expect(() => capture(() => 5, { other } as never)).toThrow("capture(fn, () => ({ a, b }))");
   });
 

@@ -5,7 +5,7 @@ import type { Composite } from "../../src/codec/extension.ts";
 import { builtinType } from "../../src/codec/functions/builtin-type.ts";
 import { bindingsType, environmentType } from "../../src/codec/functions/environment-type.ts";
 import { functionType } from "../../src/codec/functions/function-type.ts";
-import { goesByName } from "../../src/codec/functions/unsupported-code.ts";
+import { isEncodedByName } from "../../src/codec/functions/unsupported-code.ts";
 import { type Callable, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
 import { basePrototypeOf } from "../../src/codec/registry/base.ts";
 import { temporal } from "../../src/codec/types/temporal.ts";
@@ -89,7 +89,7 @@ class Describer {
   private callable(value: Callable): Record<string, Description> {
     const name = nameOf(value);
     if (name !== undefined) return { type: "name", ...describeName(name) };
-    return goesByName(value)
+    return isEncodedByName(value)
       ? { type: "builtin", parts: this.all(builtinType.parts(value, null as never)) }
       : { type: "function", parts: this.all(functionType.parts(value, null as never)) };
   }

@@ -185,7 +185,7 @@ describe("buffers and references of the last call", () => {
     table[70_000] = ref;
     expect(decode(message, { references: table })).toEqual([ref]);
     for (const index of [-1, 1.5, 2 ** 32, Number.NaN]) {
-      expect(() => encode([ref], { references: { index: () => index } })).toThrow("no index");
+      expect(() => encode([ref], { references: { index: () => index } })).toThrow("must return an integer");
     }
   });
 

@@ -111,7 +111,7 @@ test("a message can't call the constructor of AssertionError, which may take lon
       return [AssertionError, [{ actual: "a", expected: "b", operator: "strictEqual" }]];
     }
   }
-  expect(decodeError(encode(new Attack())).message).toContain("don't fit together");
+  expect(decodeError(encode(new Attack())).message).toContain("invalid contents for extension type");
 });
 
 test("a subclass of Dirent is refused", () => {

@@ -122,7 +122,7 @@ describe("the tree of a message", () => {
     const lines = [...treeLines(readTree(encode(records), { depth: 3, items: 9 }))];
     expect(lines[0]).toBe(`$ array: ${encode(records).length} bytes`.replace(/(\d)(\d{3}) /, "$1,$2 "));
     expect(lines.filter(line => line.includes("packed")).map(line => line.trim().split(":")[0])).toEqual([
-      "[].name texts, packed, 100 elements",
+      "[].name strings, packed, 100 elements",
       "[].when Dates, packed, 100 elements Uint32Array",
       "[].x numbers, packed, 100 elements Float64Array",
     ]);

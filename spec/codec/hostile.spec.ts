@@ -242,7 +242,7 @@ describe("memory stays in proportion to the message", () => {
       }
     });
     const before = process.memoryUsage().rss;
-    expect(() => decode(bytes)).toThrow("more than may still come");
+    expect(() => decode(bytes)).toThrow("elements exceed the message size");
     expect(process.memoryUsage().rss - before).toBeLessThan(150e6);
   });
 
@@ -326,7 +326,7 @@ describe("memory stays in proportion to the message", () => {
   test("`maxElements` limits the number of elements", () => {
     const limited = new Decoder({ maxElements: 10 });
     expect(limited.decode(encode([1, 2, [3, 4, { a: 5 }], 6, 7]))).toEqual([1, 2, [3, 4, { a: 5 }], 6, 7]);
-    expect(() => limited.decode(encode([1, 2, [3, 4, { a: 5 }], 6, 7, 8]))).toThrow("more than may still come");
+    expect(() => limited.decode(encode([1, 2, [3, 4, { a: 5 }], 6, 7, 8]))).toThrow("elements exceed the message size");
     expect(() => decode(encode([1, [2]]), { maxElements: 2 })).toThrow(DecodeError);
   });
 });

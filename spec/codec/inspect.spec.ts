@@ -23,7 +23,7 @@ describe("inspectSerializability", () => {
     expect(failure!.path).toBe("$.job.workers[3].lock");
     expect(failure!.obj).toBe(lock);
     expect(failure!.parent).toBe(job.workers[3]);
-    expect(failure!.reason).toContain("strong counterpart");
+    expect(failure!.reason).toContain("use a Map, a Set or the target object");
     expect(String(failure)).toBe(
       "FailTuple(lock [path=$.job.workers[3].lock, obj=WeakMap { <items unknown> }, parent={ lock: [WeakMap], name: 'w3' }])",
     );
@@ -48,7 +48,7 @@ describe("inspectSerializability", () => {
       "",
       `    ${failuresOf(job)[0]}`,
       "",
-      "can't be serialized. Leave them out, make them where they are used, or do what the lines above say.",
+      "can't be serialized. Leave them out, create them where they are used, or follow the advice above.",
       "=".repeat(66),
       "",
     ]);

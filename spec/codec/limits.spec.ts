@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { hasTextsBeyond } from "../../src/codec/graph/text-bytes.ts";
+import { stringsExceed } from "../../src/codec/graph/string-bytes.ts";
 import { DecodeError, decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { setProperty } from "../../src/codec/types/property.ts";
 import { be32 } from "./bytes.ts";
@@ -27,7 +27,7 @@ describe("strings that exceed the size limit of a message", () => {
     const text = "x".repeat(2 ** 26);
     const many = Array.from({ length: 65 }, () => text);
     for (const standard of [false, true]) {
-      expect(encodeError({ many }, { standard }).message).toContain("would pass 4 GiB");
+      expect(encodeError({ many }, { standard }).message).toContain("would exceed 4 GiB");
     }
   });
 
@@ -36,11 +36,11 @@ describe("strings that exceed the size limit of a message", () => {
     const pair = [text, text];
     const value: unknown[] = [pair, pair, new Map([[text, { a: text }]]), new Set([text])];
     value.push(value);
-    expect(hasTextsBeyond(value, 499)).toBe(true);
-    expect(hasTextsBeyond(value, 500)).toBe(false);
+    expect(stringsExceed(value, 499)).toBe(true);
+    expect(stringsExceed(value, 500)).toBe(false);
     const others = { [Symbol.for("plasmid.reduce")]: () => [], text };
     expect(
-      hasTextsBeyond(
+      stringsExceed(
         [
           others,
           new (class {
@@ -62,7 +62,7 @@ describe("a short message cannot make the decoder allocate a long array", () => 
       "c70d0b9690c000a137a5393939393801",
       "c7090b9690c000a137a13001",
     ]) {
-      expect(decodeError(hex).message).toContain("don't fit together");
+      expect(decodeError(hex).message).toContain("invalid contents for extension type");
     }
   });
 
@@ -125,7 +125,7 @@ describe("data that is disproportionately slow to decode is refused unless an op
 
   for (const [what, bytes] of cases) {
     test(what, () => {
-      const message = `${what} would take too long; if they are meant, decode with a higher \`maxWorkMs\``;
+      const message = `${what} would take too long; if this is intended, decode with a higher \`maxWorkMs\``;
       expect(decodeError(bytes).message).toContain(message);
       expect(() => decode(bytes, { maxWorkMs: 0 })).toThrow(message);
       // These hosts are invalid, so they never decode.

@@ -75,7 +75,7 @@ describe("several messages can share one list of buffers", () => {
         return [encode(new Uint8Array(2000), { buffers }), new Uint8Array(3000)];
       },
     };
-    expect(() => encode(getter, { buffers })).toThrow("give it a list of its own");
+    expect(() => encode(getter, { buffers })).toThrow("use a separate list in the getter");
   });
 
   test("a failed encoding leaves the list unchanged", () => {
@@ -169,7 +169,7 @@ describe("alignment", () => {
     for (const view of back) expect(view.buffer).toBe(whole.buffer);
     expect(() =>
       decode(message, { buffers: buffers.map(bytes => new Uint8Array(bytes.length + 1).subarray(1)) }),
-    ).toThrow("multiples of 8");
+    ).toThrow("8-byte aligned");
   });
 });
 

@@ -321,36 +321,40 @@ describe("the decoder of packed data", () => {
   const array = (code: string, payload: string) => ext("19", ext(code, payload));
   const refused: [string, string, RegExp][] = [
     ["a packed list outside of a container", "c7 02 05 01 01", /outside of a packed container/],
-    ["a packed array with a plain array inside", ext("19", "91 01"), /a packed list is expected/],
+    ["a packed array with a plain array inside", ext("19", "91 01"), /expected a packed list/],
     ["a packed array with another extension inside", array("00", "00 00"), /extension type 0 where a packed list/],
     ["numbers without a kind", array("05", ""), /without a payload/],
     ["numbers of an unknown kind", array("05", "07 01 01"), /of kind 7/],
-    ["an incomplete number", array("05", "09 01"), /no whole number/],
-    ["more strings than bytes", array("06", "01 ce ff ff ff ff a0"), /more than may still come/],
-    ["strings with wrong lengths", array("06", "01 02 01 05 a2 61 62"), /other lengths/],
-    ["strings that are not UTF-8", array("06", "01 02 01 01 a2 61 80"), /other lengths/],
-    ["strings of an unknown kind", array("06", "09 02 01 01 a2 61 62"), /of kind 9/],
-    ["strings that end before the payload does", array("06", "01 02 01 01 a1 61 62"), /end elsewhere/],
-    ["a date beyond the range of Date", array("07", "09 00 00 00 00 00 00 f0 7f"), /beyond what a Date can hold/],
+    ["an incomplete number", array("05", "09 01"), /not a whole number/],
+    ["more strings than bytes", array("06", "01 ce ff ff ff ff a0"), /elements exceed the message size/],
+    ["strings with wrong lengths", array("06", "01 02 01 05 a2 61 62"), /their declared lengths/],
+    ["strings that are not UTF-8", array("06", "01 02 01 01 a2 61 80"), /their declared lengths/],
+    ["strings of an unknown kind", array("06", "09 02 01 01 a2 61 62"), /kind 9 in a packed list/],
+    ["strings that end before the payload does", array("06", "01 02 01 01 a1 61 62"), /don't match the declared size/],
+    ["a date beyond the range of Date", array("07", "09 00 00 00 00 00 00 f0 7f"), /outside the range of Date/],
     ["dates of an unknown kind", array("07", "05 00 00 00 00"), /of kind 5/],
-    ["records with only one key", array("08", "91 a1 61 01 91 01"), /keys; they have 2/],
+    ["records with only one key", array("08", "91 a1 61 01 91 01"), /keys; the minimum is 2/],
     ["records with a repeated key", array("08", "92 a161 a161 01 91 01 91 01"), /repeated key/],
     ["records with columns of different lengths", array("08", `${keys} 01 91 01 92 01 01`), /2 values for 1 records/],
-    ["more records than bytes", array("08", `${keys} ce ff ff ff ff 91 01`), /more than may still come/],
-    ["arrays of an unknown kind", array("0c", "02 01 00 90"), /of kind 2/],
-    ["more arrays than bytes", array("0c", "01 ce ff ff ff ff 90"), /more than may still come/],
+    ["more records than bytes", array("08", `${keys} ce ff ff ff ff 91 01`), /elements exceed the message size/],
+    ["arrays of an unknown kind", array("0c", "02 01 00 90"), /kind 2 in a packed list/],
+    ["more arrays than bytes", array("0c", "01 ce ff ff ff ff 90"), /elements exceed the message size/],
     ["arrays that are truncated within their lengths", array("0c", "04 05 00 00 90"), /cut off/],
-    ["arrays with fewer elements than declared", array("0c", "01 02 01 02 92 01 02"), /2 values for arrays of 3/],
-    ["arrays that end before the payload does", array("0c", "01 01 01 91 01 01"), /end elsewhere/],
+    [
+      "arrays with fewer elements than declared",
+      array("0c", "01 02 01 02 92 01 02"),
+      /declare 3 elements, but contain 2/,
+    ],
+    ["arrays that end before the payload does", array("0c", "01 01 01 91 01 01"), /don't match the declared size/],
     ["packed arrays outside of a container", "c7 04 0c 01 01 00 90", /outside of a packed container/],
-    ["back references without a graph", array("09", "01 00"), /does not announce any/],
+    ["back references without a graph", array("09", "01 00"), /without a graph header/],
     ["a Map with fewer values than keys", ext("1a", "92 01 02 91 01"), /2 keys and 1 values/],
     ["a Map with a repeated key", ext("1a", "92 01 01 92 01 02"), /repeated key/],
     ["a Set with a repeated member", ext("1b", "92 01 01"), /repeated member/],
     ["back references without a payload", graph(array("09", "")), /without a payload/],
     ["a back reference to a missing object", graph(array("09", "01 05")), /only 1 came before/],
     ["a back reference to an incomplete list", graph(array("09", "01 00")), /not complete/],
-    ["more records than bytes in a graph", graph(array("08", `${keys} ce 00 ff ff ff`)), /more than may/],
+    ["more records than bytes in a graph", graph(array("08", `${keys} ce 00 ff ff ff`)), /elements exceed/],
   ];
 
   for (const [about, hex, message] of refused) {
@@ -364,11 +368,11 @@ describe("the decoder of packed data", () => {
   test("refuses non-ASCII strings if the sum of their lengths is wrong, or their bytes are not UTF-8", () => {
     const bytes = encode(list(3000, i => `né😀${i % 10}`));
     const lengths = bytes.indexOf(5, 20);
-    expect(() => decode(bytes.with(lengths + 2000, 4))).toThrow(/other lengths/);
-    expect(() => decode(bytes.with(lengths + 2000, 6))).toThrow(/other lengths/);
+    expect(() => decode(bytes.with(lengths + 2000, 4))).toThrow(/their declared lengths/);
+    expect(() => decode(bytes.with(lengths + 2000, 6))).toThrow(/their declared lengths/);
     // The sum of the lengths is right, but one string starts in the middle of a character.
     expect(decode(bytes.with(lengths + 2000, 4).with(lengths + 2001, 6))).toHaveLength(3000);
-    expect(() => decode(bytes.with(bytes.length - 20_000, 0x80))).toThrow(/not UTF-8/);
+    expect(() => decode(bytes.with(bytes.length - 20_000, 0x80))).toThrow(/invalid UTF-8/);
   });
 
   test("throws only DecodeErrors for a message that is truncated or changed at any byte", () => {

@@ -193,7 +193,7 @@ describe("serializers that use the codec", () => {
       deserialize(data) {
         if (mood === "fails to read") throw new RangeError("mine");
         const [one, two] = data as [Uint8Array, Uint8Array];
-        expect(() => decoder.decode(new Uint8Array([0xc1]))).toThrow("never uses");
+        expect(() => decoder.decode(new Uint8Array([0xc1]))).toThrow("reserved MessagePack byte");
         expectSame((decode(two) as [unknown, unknown])[0], decoder.decode(one));
         return new Wrapped(decoder.decode(one));
       },
@@ -231,7 +231,7 @@ describe("decoding inside of decoding", () => {
     const given = Object.defineProperty([] as Uint8Array[], 0, {
       get() {
         for (const { make } of samples) expectSame(decoder.decode(encode(make())), make());
-        expect(() => decoder.decode(new Uint8Array([0xc1]))).toThrow("never uses");
+        expect(() => decoder.decode(new Uint8Array([0xc1]))).toThrow("reserved MessagePack byte");
         return outer[0];
       },
     });

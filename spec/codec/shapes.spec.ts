@@ -159,19 +159,20 @@ describe("the compiled code for objects of one shape", () => {
 describe("shape profiles", () => {
   const craft = () => {
     const made: string[][] = [];
-    const habits = new ShapeProfiles<() => string>({
-      make(keys) {
+    const profiles = new ShapeProfiles<() => string>({
+      compile(keys) {
         made.push([...keys]);
         return () => keys.join();
       },
-      learner: habit => () => {
-        habit.learn(["a", "b"]);
+      learner: profile => () => {
+        profile.learn(["a", "b"]);
         return "learnt";
       },
     });
     /** Runs the code for an object whose first key starts with this character, and returns its result. */
-    const meet = (unit: number) => (habits.knows(2) ? habits.codeFor(signatureOf(2, 1, unit))?.() : undefined);
-    return { made, habits, meet };
+    const meet = (unit: number) =>
+      profiles.shouldLookUp(2) ? profiles.codeFor(signatureOf(2, 1, unit))?.() : undefined;
+    return { made, profiles, meet };
   };
 
   test("compile code once for a frequent shape", () => {
@@ -193,17 +194,17 @@ describe("shape profiles", () => {
       [2, false],
     ] as const) {
       const made: number[] = [];
-      const habits = new ShapeProfiles<() => void>({
-        make: (_, habit) => {
+      const profiles = new ShapeProfiles<() => void>({
+        compile: (_, profile) => {
           let calls = 0;
           made.push(0);
           return () => {
-            if (++calls % misses === 0) habit.miss();
+            if (++calls % misses === 0) profile.miss();
           };
         },
-        learner: habit => () => habit.learn(["a"]),
+        learner: profile => () => profile.learn(["a"]),
       });
-      for (let i = 0; i < 5000; i++) if (habits.knows(1)) habits.codeFor(signatureOf(1, 1, 1))?.();
+      for (let i = 0; i < 5000; i++) if (profiles.shouldLookUp(1)) profiles.codeFor(signatureOf(1, 1, 1))?.();
       expect(made.length === 1).toBe(kept);
     }
   });
@@ -211,19 +212,19 @@ describe("shape profiles", () => {
   test("back off recompilation while code keeps missing, and reset the backoff once code matches", () => {
     let right = false;
     let made = 0;
-    const habits = new ShapeProfiles<() => void>({
-      make: (_, habit) => {
+    const profiles = new ShapeProfiles<() => void>({
+      compile: (_, profile) => {
         made++;
         return () => {
-          if (!right) habit.miss();
+          if (!right) profile.miss();
         };
       },
-      learner: habit => () => habit.learn(["a"]),
+      learner: profile => () => profile.learn(["a"]),
     });
     /** Returns how often code is compiled while the shape occurs so many times. */
     const madeIn = (times: number) => {
       const before = made;
-      for (let i = 0; i < times; i++) if (habits.knows(1)) habits.codeFor(signatureOf(1, 1, 1))?.();
+      for (let i = 0; i < times; i++) if (profiles.shouldLookUp(1)) profiles.codeFor(signatureOf(1, 1, 1))?.();
       return made - before;
     };
     const often = madeIn(1_000_000);
@@ -237,26 +238,26 @@ describe("shape profiles", () => {
   });
 
   test("drop code only once, even if nested objects cause many misses", () => {
-    const habits = new ShapeProfiles<() => void>({
-      make: (_, habit) => () => {
-        for (let i = 0; i < 1000; i++) habit.miss();
+    const profiles = new ShapeProfiles<() => void>({
+      compile: (_, profile) => () => {
+        for (let i = 0; i < 1000; i++) profile.miss();
         // Other signatures take the same slot meanwhile.
-        for (let unit = 2; unit < 256; unit++) habits.codeFor(signatureOf(1, 1, unit));
-        habit.miss();
+        for (let unit = 2; unit < 256; unit++) profiles.codeFor(signatureOf(1, 1, unit));
+        profile.miss();
       },
-      learner: habit => () => habit.learn(["a"]),
+      learner: profile => () => profile.learn(["a"]),
     });
-    const meet = (unit: number) => habits.knows(1) && habits.codeFor(signatureOf(1, 1, unit))?.();
+    const meet = (unit: number) => profiles.shouldLookUp(1) && profiles.codeFor(signatureOf(1, 1, unit))?.();
     for (let i = 0; i < 5000; i++) meet(1);
     // No shape has code now, so most objects are skipped.
     let asked = 0;
-    for (let i = 0; i < 5000; i++) asked += Number(habits.knows(1));
+    for (let i = 0; i < 5000; i++) asked += Number(profiles.shouldLookUp(1));
     expect(asked).toBeLessThan(2500);
   });
 
   test("learn nothing from an object whose number of keys differs from its signature", () => {
-    const { made, habits } = craft();
-    for (let i = 0; i < 5000; i++) if (habits.knows(3)) habits.codeFor(signatureOf(3, 1, 1))?.();
+    const { made, profiles } = craft();
+    for (let i = 0; i < 5000; i++) if (profiles.shouldLookUp(3)) profiles.codeFor(signatureOf(3, 1, 1))?.();
     expect(made).toEqual([]);
   });
 });

@@ -86,7 +86,7 @@ describe("the standard mode", () => {
     [2n ** 64n, "$: ", "64 bits"],
     [-(2n ** 63n) - 1n, "$: ", "64 bits"],
     [new Date(Number.NaN), "$: ", "invalid Date"],
-    [new Map([[{}, 1]]), "$: ", "a key"],
+    [new Map([[{}, 1]]), "$: ", "a Map key"],
     [new Map<unknown, unknown>([[1, 1], [1n, 2]]), "$: ", "the same integer"], // biome-ignore format: a pair is a line
     [{ [Symbol.for("s")]: 1 }, "$: ", "a symbol"],
     [named, "$: ", "named properties"],

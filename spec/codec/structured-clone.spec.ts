@@ -46,7 +46,7 @@ describe("a value survives a round trip, and equals its structured clone unless 
     ["`__proto__` as a key", () => JSON.parse('{"__proto__": {"a": 1}}'), null],
     ["a Map and a Set", () => new Map([[Number.NaN, new Set([-0, undefined])]]), null],
     ["an object of a class", () => new Point(), "structured clone forgets the class"],
-    ["an array of a subclass", () => Track.of(1, 2), "structured clone forgets the class"],
+    ["an Array subclass instance", () => Track.of(1, 2), "structured clone forgets the class"],
     ["a Map of a subclass", () => new Registry([[1, 2]]), "structured clone forgets the class"],
     ["an Error of a subclass", () => new Failure("m"), "structured clone forgets the class"],
     ["a registered class", () => Point, "structured clone throws"],

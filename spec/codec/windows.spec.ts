@@ -39,5 +39,5 @@ test("a string far from the start is refused if it is truncated or not UTF-8", (
   const bytes = encode(Array.from({ length: 60 }, (_, n) => `text ${n}, somewhat longer than short`));
   expect(() => decode(bytes.subarray(0, bytes.length - 1))).toThrow(DecodeError);
   bytes[bytes.length - 1] = 0xff;
-  expect(() => decode(bytes)).toThrow(/not UTF-8/);
+  expect(() => decode(bytes)).toThrow(/invalid UTF-8/);
 });

@@ -191,7 +191,7 @@ describe("in a store", () => {
     const message = encode(counted(2, 2)).toHex();
     const name = (text: string) => Buffer.from(text).toString("hex");
     const other = message.replace(`a6${name("Tensor")}`, `a6${name("toNpy ")}`);
-    expect(() => decode(Uint8Array.fromHex(other))).toThrow("is not known here");
+    expect(() => decode(Uint8Array.fromHex(other))).toThrow("is not registered");
     const large = message.replace("920202", "920203");
     expect(large).not.toBe(message);
     expect(() => decode(Uint8Array.fromHex(large))).toThrow("needs 5 elements, but the data has 4");

@@ -5,7 +5,7 @@ import type { BackReferenceReader } from "./tables/back-reference-reader.ts";
 import type { BackReferenceWriter } from "./tables/back-reference-writer.ts";
 
 /** The encoder options that affect which type is chosen for an object. */
-export interface Allowed {
+export interface TypeOptions {
   readonly code: boolean;
   readonly plainErrors: boolean;
 }
@@ -20,7 +20,7 @@ export interface MessageState {
 }
 
 /** The encoder interface available to extension types. */
-export interface EncodeContext extends BackReferenceWriter, Allowed {
+export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly acceptReferences: boolean;
   readonly errorStacks: boolean;
   /** Receives the SharedArrayBuffers; null if they are not allowed. */

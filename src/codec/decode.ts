@@ -15,7 +15,7 @@ export interface DecodeOptions extends DecoderOptions {
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 
-let spare: Decoder | null = null;
+let cachedDecoder: Decoder | null = null;
 
 /**
  * Decodes a message.
@@ -25,16 +25,16 @@ let spare: Decoder | null = null;
  * @example `console.log(decode(encode(new Map([["a", 1n]])))); // Map(1) { "a" => 1n }`
  */
 export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {
-  if (!(bytes instanceof Uint8Array)) throw new TypeError("decode() needs a Uint8Array: wrap other memory in one");
+  if (!(bytes instanceof Uint8Array)) throw new TypeError("decode() needs a Uint8Array; wrap other buffers in one");
   if (options !== undefined && options !== null) {
     checkOptions(options, "{ buffers }");
     return new Decoder(options).decode(bytes, options.buffers, options.references);
   }
-  const decoder = spare ?? new Decoder();
-  spare = null;
+  const decoder = cachedDecoder ?? new Decoder();
+  cachedDecoder = null;
   try {
     return decoder.decode(bytes);
   } finally {
-    spare = decoder;
+    cachedDecoder = decoder;
   }
 }

@@ -12,7 +12,7 @@ import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
 import { compositeByCode, readerByCode } from "./registry/by-code.ts";
 import { BackReferenceReader, BufferPart } from "./tables/back-reference-reader.ts";
-import { allowSlots, isOddKey, learnOfFreeze, setProperty } from "./types/property.ts";
+import { allowSlots, detectFrozenPrototype, isSpecialKey, setProperty } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
 import { failPart, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
@@ -72,10 +72,10 @@ export class Decoder extends BackReferenceReader {
   constructor(options?: DecoderOptions) {
     super();
     this.options = options;
-    this.maxDepth = limitOf(options, "maxDepth") ?? Number.POSITIVE_INFINITY;
-    this.maxElements = limitOf(options, "maxElements") ?? Number.POSITIVE_INFINITY;
-    this.maxResizable = limitOf(options, "maxResizable") ?? this.maxResizable;
-    this.maxWorkMs = limitOf(options, "maxWorkMs") ?? null;
+    this.maxDepth = readLimit(options, "maxDepth") ?? Number.POSITIVE_INFINITY;
+    this.maxElements = readLimit(options, "maxElements") ?? Number.POSITIVE_INFINITY;
+    this.maxResizable = readLimit(options, "maxResizable") ?? this.maxResizable;
+    this.maxWorkMs = readLimit(options, "maxWorkMs") ?? null;
     this.code = options?.code === true;
     this.recursion = Math.min(c.MAX_RECURSION, this.maxDepth);
   }
@@ -117,7 +117,7 @@ export class Decoder extends BackReferenceReader {
     buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null,
     references: ArrayLike<unknown> | null,
   ): unknown {
-    if (!(end <= source.length)) throw new RangeError(`a message that ends at ${end} of ${source.length} bytes`);
+    if (!(end <= source.length)) throw new RangeError(`end offset ${end} is outside the ${source.length}-byte source`);
     if (this.active) {
       return new Decoder(this.options).decodeFrom(source, start, end, buffers, references);
     }
@@ -130,10 +130,10 @@ export class Decoder extends BackReferenceReader {
     try {
       if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.openGraph();
       const value = this.read(0);
-      if (this.p !== end) this.fail("bytes behind the end of the value");
+      if (this.p !== end) this.fail("trailing bytes after the value");
       return value;
     } catch (error) {
-      if (!learnOfFreeze()) throw error;
+      if (!detectFrozenPrototype()) throw error;
     } finally {
       this.active = false;
       this.objects = null;
@@ -157,10 +157,10 @@ export class Decoder extends BackReferenceReader {
     }
     this.p++;
     if (size !== this.end - this.p)
-      this.fail(`a graph of ${size} bytes in a message that has ${this.end - this.p}`, start);
+      this.fail(`the graph header declares ${size} bytes, but ${this.end - this.p} remain`, start);
     const version = this.readByte();
     if (version !== c.FORMAT_VERSION) {
-      this.fail(`format version ${version}; this decoder knows ${c.FORMAT_VERSION}`, this.p - 1);
+      this.fail(`format version ${version}; this decoder supports ${c.FORMAT_VERSION}`, this.p - 1);
     }
     this.objects = [];
   }
@@ -222,7 +222,7 @@ export class Decoder extends BackReferenceReader {
       case c.MAP32:
         return this.readObject(this.readU32(), depth);
       case 0xc1:
-        return this.fail("a byte that MessagePack never uses, 0xc1", this.p - 1);
+        return this.fail("reserved MessagePack byte 0xc1", this.p - 1);
       default:
         return this.readExt(lead, depth);
     }
@@ -257,31 +257,31 @@ export class Decoder extends BackReferenceReader {
     if (this.objects !== null) {
       // Properties may refer back to the object, but a generated reader would create it only after reading them.
       this.objects.push(object);
-    } else if (objectReaders.knows(count)) {
+    } else if (objectReaders.shouldLookUp(count)) {
       const code = this.readerOf(count);
       if (code !== null) return code(this, depth + 1);
     }
-    let before = keyHeads[count & 15]!;
+    let previous = keyHeads[count & 15]!;
     for (let i = 0; i < count; i++) {
       const p = this.p;
       const size = this.bytes[p]! - c.FIXSTR;
-      const guess = recentKeys[before.next]!;
+      const guess = recentKeys[previous.next]!;
       let key: string | null;
-      if (size === guess.text.length && p + size < this.end && guess.standsAt(this.bytes, p + 1)) {
+      if (size === guess.text.length && p + size < this.end && guess.matchesAt(this.bytes, p + 1)) {
         this.p = p + 1 + size;
-        before = guess;
+        previous = guess;
         key = guess.text;
       } else {
         const found = this.findKey(size);
         key = found === null ? this.readKey() : found.text;
         if (found !== null) {
-          before.next = found.slot;
-          before = found;
+          previous.next = found.slot;
+          previous = found;
         }
       }
-      if (key === null) return this.readForeignMap(object, count - i, depth + 1);
+      if (key === null) return this.readMixedKeyMap(object, count - i, depth + 1);
       const value = this.read(depth + 1);
-      if (isOddKey(key)) setProperty(object, key, value);
+      if (isSpecialKey(key)) setProperty(object, key, value);
       else object[key] = value;
     }
     return object;
@@ -301,7 +301,7 @@ export class Decoder extends BackReferenceReader {
   readRest(object: Record<string, unknown>, i: number, count: number, depth: number): object {
     for (; i < count; i++) {
       const key = this.readKey();
-      if (key === null) return this.readForeignMap(object, count - i, depth);
+      if (key === null) return this.readMixedKeyMap(object, count - i, depth);
       setProperty(object, key, this.read(depth));
     }
     return object;
@@ -335,13 +335,13 @@ export class Decoder extends BackReferenceReader {
       if (this.readByte() === c.EXT_WIDE_TEXT && size <= this.end - this.p) return readWideText(this, size);
     }
     this.p = start;
-    if (this.objects !== null) this.fail("in a message of this format, keys of objects are text");
+    if (this.objects !== null) this.fail("object keys must be strings in a message with back references");
     return null;
   }
 
   /** Reads the rest of a map that has a non-string key, as other MessagePack libraries may write, into a Map. */
-  private readForeignMap(begun: Record<string, unknown>, count: number, depth: number): Map<unknown, unknown> {
-    const map = new Map<unknown, unknown>(Object.entries(begun));
+  private readMixedKeyMap(partial: Record<string, unknown>, count: number, depth: number): Map<unknown, unknown> {
+    const map = new Map<unknown, unknown>(Object.entries(partial));
     for (let i = 0; i < count; i++) map.set(this.read(depth), this.read(depth));
     return map;
   }
@@ -387,13 +387,13 @@ export class Decoder extends BackReferenceReader {
         }
       }
     }
-    if (this.p !== end) this.fail(`an extension of ${size} bytes whose contents end elsewhere`, start);
+    if (this.p !== end) this.fail(`extension contents don't match the declared size of ${size} bytes`, start);
     return value;
   }
 
   /** @internal */
   failType(code: number, at: number): never {
-    if (code === c.EXT_GRAPH) return this.fail("a graph inside of a message; it can only be the whole of one", at);
+    if (code === c.EXT_GRAPH) return this.fail("a graph header is valid only at the start of a message", at);
     if ((code >= c.EXT_NUMBERS && code <= c.EXT_BACK_REFERENCES) || code === c.EXT_ARRAYS) {
       return this.fail(`a packed list, extension type ${code}, outside of a packed container`, at);
     }
@@ -407,7 +407,7 @@ export class Decoder extends BackReferenceReader {
 
   /** @internal Throws because packed containers, which have no iterative reader, are nested too deeply. */
   failDepth(): never {
-    return this.fail(`packed, and nested deeper than ${this.recursion}`);
+    return this.fail(`a packed container is nested deeper than ${this.recursion}`);
   }
 
   private readComposite(type: Composite, depth: number): object {
@@ -435,7 +435,7 @@ export class Decoder extends BackReferenceReader {
     if (lead >= fix && lead < fix + 16) count = lead - fix;
     else if (lead === lead16) count = this.readU16();
     else if (lead === lead16 + 1) count = this.readU32();
-    else this.fail(`extension type ${type.code} holds ${type.pairs ? "a map" : "an array"}`, start);
+    else this.fail(`extension type ${type.code} must contain ${type.pairs ? "a map" : "an array"}`, start);
     const parts = type.pairs ? count * 2 : count;
     this.claim(parts);
     type.guard?.(this);
@@ -465,40 +465,40 @@ export class Decoder extends BackReferenceReader {
 
   /** @internal */
   fill(type: Composite, object: object, parts: readonly unknown[], at: number): void {
-    let fits = false;
+    let isValid = false;
     try {
-      fits = type.fill(object, parts, this);
+      isValid = type.fill(object, parts, this);
     } catch (error) {
       this.failParts(type, at, error);
     }
-    if (!fits) this.failParts(type, at);
+    if (!isValid) this.failParts(type, at);
   }
 
   /** Whether `parts` refer to an earlier object, which may be an ancestor that is still being decoded. */
   private refersBefore(parts: readonly unknown[], slot: number): boolean {
     const earlier = new Set(this.objects?.slice(0, Math.max(slot, 0)));
     const open: unknown[] = [...parts];
-    for (let i = 0; i < open.length && i < MOST_LOOKED_AT && earlier.size > 0; i++) {
+    for (let i = 0; i < open.length && i < MAX_SCANNED_PARTS && earlier.size > 0; i++) {
       const part = open[i];
       if (typeof part !== "object" || part === null) continue;
       if (earlier.has(part)) return true;
-      if (!ArrayBuffer.isView(part)) open.push(...Object.values(part).slice(0, MOST_LOOKED_AT));
+      if (!ArrayBuffer.isView(part)) open.push(...Object.values(part).slice(0, MAX_SCANNED_PARTS));
     }
     return false;
   }
 
   private failParts(type: Composite, at: number, error?: unknown, hint = ""): never {
     if ((error !== undefined && error === this.failure) || isStoredError(error)) throw error;
-    if (error === undefined) this.fail(`the parts of extension type ${type.code} don't fit together`, at);
+    if (error === undefined) this.fail(`invalid contents for extension type ${type.code}`, at);
     this.fail((error instanceof Error ? error.message : String(error)) + hint, at, error);
   }
 
   /** @internal Returns the SharedArrayBuffer at `index`. `at` is the byte offset to report in errors. */
   sharedBuffer(index: number, at: number): SharedArrayBuffer {
-    const given = this.options?.shared;
-    const buffer = given !== undefined && index < given.length ? given[index] : undefined;
+    const shared = this.options?.shared;
+    const buffer = shared !== undefined && index < shared.length ? shared[index] : undefined;
     return (
-      buffer ?? this.fail(`SharedArrayBuffer ${index} is not among the ${given?.length ?? 0} given in \`shared\``, at)
+      buffer ?? this.fail(`SharedArrayBuffer ${index} is not among the ${shared?.length ?? 0} given in \`shared\``, at)
     );
   }
 
@@ -512,26 +512,26 @@ export class Decoder extends BackReferenceReader {
     }
     if (value !== undefined) return value;
     if (this.options?.unknown === "keep") return new OpaqueName(name.name, name.module);
-    return this.fail(`class or function ${showName(name)} is not known here; ${REMEDY}`, at);
+    return this.fail(`class or function ${showName(name)} is not registered; ${REMEDY}`, at);
   }
 }
 
 const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
 
 /** Maximum number of values that `refersBefore` scans to improve an error message. */
-const MOST_LOOKED_AT = 1000;
+const MAX_SCANNED_PARTS = 1000;
 const MAYBE_INCOMPLETE =
-  "; its data refers to objects that may not be complete yet, because they contain this one: keep them, and read them later";
+  "; its data refers to objects that may not be complete yet, because they contain this one; store the references and read them later";
 
 type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWorkMs";
 
 // For compatibility with the first release, numeric strings are accepted and NaN means unset.
-function limitOf(options: DecoderOptions | undefined, name: Limit): number | undefined {
+function readLimit(options: DecoderOptions | undefined, name: Limit): number | undefined {
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;
   const number = Number(limit);
-  if (number < 0) throw new InvalidArgumentError(`${name} is ${shown(limit)}`, {}, "give a number, 0 or more");
+  if (number < 0) throw new InvalidArgumentError(`${name} is ${shown(limit)}`, {}, "pass a non-negative number");
   const isIgnored = Number.isNaN(number);
-  warnOnce(name, () => `${name} is ${shown(limit)}${isIgnored ? ", and is ignored" : ""}. Give a number, 0 or more.`);
+  warnOnce(name, () => `${name} is ${shown(limit)}${isIgnored ? ", and is ignored" : ""}. Pass a non-negative number.`);
   return isIgnored ? undefined : number;
 }

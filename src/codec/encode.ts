@@ -61,8 +61,8 @@ export interface EncodeOptions {
 }
 
 /** Cached encoder. Null while in use, so a reentrant `encode` from a getter creates its own. */
-let spare: Encoder | null = null;
-let spareApart: Encoder | null = null;
+let cachedEncoder: Encoder | null = null;
+let cachedBufferEncoder: Encoder | null = null;
 
 /**
  * Encodes a value. Plain data becomes MessagePack; docs/format.md describes the extensions for all other values.
@@ -73,12 +73,12 @@ let spareApart: Encoder | null = null;
  */
 export function encode(value: unknown, options?: EncodeOptions): Uint8Array<ArrayBuffer> {
   if (options !== undefined && options !== null) return encodeWith(value, options);
-  const encoder = spare ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
-  spare = null;
+  const encoder = cachedEncoder ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
+  cachedEncoder = null;
   try {
     return encoder.encode(value);
   } finally {
-    spare = encoder;
+    cachedEncoder = encoder;
   }
 }
 
@@ -90,31 +90,31 @@ export function encode(value: unknown, options?: EncodeOptions): Uint8Array<Arra
  * @example `const bytes = await encodeAsync({ file: new File(["a,b"], "table.csv") });`
  */
 export async function encodeAsync(value: unknown, options?: EncodeOptions): Promise<Uint8Array<ArrayBuffer>> {
-  const given = { ...checked(options ?? {}) };
+  const resolved = { ...validateOptions(options ?? {}) };
   const blobs = new Blobs();
-  const cloning = { ...given, keepsShared: true, keepsBuffers: given.buffers !== undefined };
-  return blobs.run(value, value => encodeWith(value, given, blobs), cloning);
+  const cloning = { ...resolved, keepsShared: true, keepsBuffers: resolved.buffers !== undefined };
+  return blobs.run(value, value => encodeWith(value, resolved, blobs), cloning);
 }
 
 /** @internal Like `encodeAsync`, but returns chunks that alias large buffers. Synchronous unless there are Blobs. */
 export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[]> {
   const blobs = new Blobs();
   const toPieces = (value: unknown) => {
-    const encoder = spare ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
-    spare = null;
+    const encoder = cachedEncoder ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
+    cachedEncoder = null;
     encoder.attachment = blobs;
     try {
       return encoder.encodePieces(value);
     } finally {
       encoder.attachment = null;
-      spare = encoder;
+      cachedEncoder = encoder;
     }
   };
   return blobs.run(value, toPieces, { keepsBuffers: true });
 }
 
 // Rejects `encode(value, buffers)`, which would otherwise leave the list empty without an error.
-function checked(options: EncodeOptions): EncodeOptions {
+function validateOptions(options: EncodeOptions): EncodeOptions {
   checkOptions(options, "{ buffers }");
   const { buffers, shared } = options;
   if (isList(buffers) && isList(shared)) return options;
@@ -127,36 +127,36 @@ function isList(list: unknown): boolean {
 
 function listOf<T>(name: string, list: T[] | undefined): T[] | undefined {
   if (isList(list)) return list;
-  warnOnce(name, () => `${name} is ${shown(list)}, and is ignored. Give an array, which gets them.`);
+  warnOnce(name, () => `${name} is ${shown(list)}, and is ignored. Pass an array to receive the buffers.`);
   return undefined;
 }
 
 function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null = null): Uint8Array<ArrayBuffer> {
-  const { buffers, bufferFilter, references, code, errorStacks, plainErrors, shared } = checked(options);
+  const { buffers, bufferFilter, references, code, errorStacks, plainErrors, shared } = validateOptions(options);
   if (options.standard === true) {
     if (buffers === undefined && references === undefined && code !== true) return new StandardWriter().encode(value);
-    throw new TypeError("`standard` excludes `buffers`, `references` and `code`, which need extensions");
+    throw new TypeError("`standard` can't be combined with `buffers`, `references` or `code`, which need extensions");
   }
   const threshold = options.bufferThreshold ?? DEFAULT_BUFFER_THRESHOLD;
   const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : threshold;
   if (buffers?.length === 0 && blobs === null && isBuffersOnly(options)) {
-    return encodeApart(value, buffers, bufferThreshold);
+    return encodeOutOfBand(value, buffers, bufferThreshold);
   }
   const encoder = new Encoder({ bufferThreshold, bufferFilter, references, code, errorStacks, plainErrors, shared });
   encoder.attachment = blobs;
-  const known = buffers?.length ?? 0;
-  if (buffers !== undefined && known > 0) encoder.before = BufferList.of(buffers);
+  const startLength = buffers?.length ?? 0;
+  if (buffers !== undefined && startLength > 0) encoder.before = BufferList.of(buffers);
   const message = encoder.encode(value);
   // A message with Blob placeholders is discarded, and the value is encoded again after the reads.
-  if (buffers !== undefined && blobs?.incomplete !== true) addTo(buffers, known, encoder.buffers);
+  if (buffers !== undefined && blobs?.incomplete !== true) appendBuffers(buffers, startLength, encoder.buffers);
   return message;
 }
 
-/** Appends a message's buffers to the caller's list. `known` is the list's length when encoding began. */
-function addTo(buffers: Uint8Array[], known: number, added: readonly Uint8Array[]): void {
+/** Appends a message's buffers to the caller's list. `startLength` is the list's length when encoding began. */
+function appendBuffers(buffers: Uint8Array[], startLength: number, added: readonly Uint8Array[]): void {
   if (added.length === 0) return;
-  if (buffers.length !== known) {
-    throw new EncodeError("a getter changed the list of `buffers` meanwhile; give it a list of its own", "$");
+  if (buffers.length !== startLength) {
+    throw new EncodeError("a getter modified `buffers` during encoding; use a separate list in the getter", "$");
   }
   for (const buffer of added) buffers.push(buffer);
 }
@@ -168,16 +168,16 @@ function isBuffersOnly({ bufferFilter, references, code, errorStacks, plainError
 }
 
 /** Encodes with out-of-band buffers using a cached encoder, which must not retain them. */
-function encodeApart(value: unknown, buffers: Uint8Array[], bufferThreshold: number): Uint8Array<ArrayBuffer> {
-  const encoder = spareApart ?? new Encoder();
-  spareApart = null;
+function encodeOutOfBand(value: unknown, buffers: Uint8Array[], bufferThreshold: number): Uint8Array<ArrayBuffer> {
+  const encoder = cachedBufferEncoder ?? new Encoder();
+  cachedBufferEncoder = null;
   encoder.bufferThreshold = bufferThreshold;
   try {
     const message = encoder.encode(value);
-    addTo(buffers, 0, encoder.buffers);
+    appendBuffers(buffers, 0, encoder.buffers);
     return message;
   } finally {
     encoder.buffers.length = 0;
-    spareApart = encoder;
+    cachedBufferEncoder = encoder;
   }
 }

@@ -1,7 +1,7 @@
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
 import { findHidden } from "./graph/hidden.ts";
-import { hasTextsBeyond } from "./graph/text-bytes.ts";
-import { explainRevoked, isAboutHidden, isAboutRemoved } from "./graph/unsupported-value.ts";
+import { stringsExceed } from "./graph/string-bytes.ts";
+import { explainRevoked, isHiddenValueError, isRemovedValueError } from "./graph/unsupported-value.ts";
 import { ValueWriter } from "./graph/value-writer.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { writeInline } from "./types/view-forms.ts";
@@ -72,7 +72,7 @@ export class Encoder extends ValueWriter {
   private active = false;
 
   constructor(options?: EncoderOptions) {
-    super(hasTextsBeyond);
+    super(stringsExceed);
     this.bufferThreshold = options?.bufferThreshold ?? c.DEFAULT_BUFFER_THRESHOLD;
     this.bufferFilter = options?.bufferFilter ?? null;
     this.acceptReferences = options?.acceptReferences ?? options?.references !== undefined;
@@ -91,7 +91,7 @@ export class Encoder extends ValueWriter {
    * @example `const message = new Encoder().encode([1, 2]);`
    */
   encode(value: unknown): Uint8Array<ArrayBuffer> {
-    if (this.active) return this.encodeAside(value);
+    if (this.active) return this.encodeReentrant(value);
     if (this.fixed) this.useOwn();
     try {
       return this.takeMessage(this.run(value));
@@ -102,7 +102,7 @@ export class Encoder extends ValueWriter {
 
   /** @internal Like `encode`, but returns the message in chunks. Large buffers are aliased, not copied. */
   encodePieces(value: unknown): Uint8Array[] {
-    if (this.active) return [this.encodeAside(value)];
+    if (this.active) return [this.encodeReentrant(value)];
     if (this.fixed) this.useOwn();
     try {
       return this.takePieces(this.run(value));
@@ -139,7 +139,7 @@ export class Encoder extends ValueWriter {
    * the next call. Avoids a second pass, so getters run once.
    */
   encodeIntoOwn(value: unknown, target: Uint8Array): number | Uint8Array {
-    if (this.active) return this.encodeAside(value);
+    if (this.active) return this.encodeReentrant(value);
     this.useTarget(target);
     this.mayOverflow = true;
     try {
@@ -157,9 +157,9 @@ export class Encoder extends ValueWriter {
       return this.attempt(value);
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
-      if (isAboutHidden(error)) this.hidden = findHidden(this, value);
+      if (isHiddenValueError(error)) this.hidden = findHidden(this, value);
       // Retry if the value changed: the first read of `os.cpus()` replaces a function with data.
-      if (this.hidden === null && !isAboutRemoved(error)) throw error;
+      if (this.hidden === null && !isRemovedValueError(error)) throw error;
     }
     // The unsupported values have disappeared, or are reachable only through non-enumerable properties to be omitted.
     this.ownChunks.clear();
@@ -181,7 +181,7 @@ export class Encoder extends ValueWriter {
   private attempt(value: unknown): number {
     this.active = true;
     this.root = value;
-    this.areTextsCounted = false;
+    this.stringsCounted = false;
     this.openTables();
     try {
       let end = this.write(value, 0, 0);
@@ -193,7 +193,7 @@ export class Encoder extends ValueWriter {
       }
       if (this.usedRanges.unsettled) end = this.rewriteViews(end);
       this.headBytes = 0;
-      return this.refersBack ? this.wrapGraph(end) : end;
+      return this.hasBackReferences ? this.wrapGraph(end) : end;
     } catch (error) {
       throw (error instanceof TypeError ? explainRevoked(this, value, error) : null) ?? error;
     } finally {
@@ -204,7 +204,7 @@ export class Encoder extends ValueWriter {
     }
   }
 
-  private encodeAside(value: unknown): Uint8Array<ArrayBuffer> {
+  private encodeReentrant(value: unknown): Uint8Array<ArrayBuffer> {
     const { bufferThreshold, acceptReferences } = this;
     const other = new Encoder({ ...this.options, bufferThreshold, acceptReferences });
     other.attachment = this.attachment;

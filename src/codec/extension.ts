@@ -3,7 +3,7 @@ import type { Step } from "./wire/path.ts";
 
 /**
  * Reads the payload of `size` bytes at `decoder.p` and advances past it. If its type can be the target of a back
- * reference, it must call `decoder.admit` for each object it creates, in the order the encoder numbered them.
+ * reference, it must call `decoder.track` for each object it creates, in the order the encoder numbered them.
  */
 export type PayloadReader = (decoder: DecodeContext, size: number) => unknown;
 
@@ -16,7 +16,7 @@ interface ObjectType {
   /** Fast check that an instance is extensible and has no own properties. May return false if unsure. */
   isBare?(value: object): boolean;
   /** Returns an equivalent object without the subclass or own properties that could shadow what the type reads. */
-  underneath?(value: object): object;
+  unwrap?(value: object): object;
   /** Whether the type writes this own property itself. The others go into `EXT_WITH_EXTRAS`; by default all do. */
   owns?(value: object, key: string | symbol): boolean;
   /**

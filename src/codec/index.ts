@@ -20,4 +20,7 @@ export { DecodeError, EncodeError } from "./wire/errors.ts";
 
 const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
 if (debug > 0)
-  (require("./inspect/narrate.ts") as typeof import("./inspect/narrate.ts")).narrate(Encoder.prototype, debug);
+  (require("./inspect/debug-log.ts") as typeof import("./inspect/debug-log.ts")).enableDebugLog(
+    Encoder.prototype,
+    debug,
+  );

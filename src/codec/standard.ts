@@ -1,8 +1,8 @@
 import { isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
-import { hasTextsBeyond } from "./graph/text-bytes.ts";
+import { stringsExceed } from "./graph/string-bytes.ts";
 import { isArrayPrototype } from "./registry/with-extras.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
-import { misplacedReason } from "./types/misplaced.ts";
+import { lostPrototypeReason } from "./types/lost-prototype.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
 import { Output } from "./wire/output.ts";
@@ -26,20 +26,20 @@ interface Frame {
  * such a type is an error with its path. A repeated object is written again.
  */
 export class StandardWriter {
-  private readonly output = new Output(INITIAL_BYTES, hasTextsBeyond);
+  private readonly output = new Output(INITIAL_BYTES, stringsExceed);
   private readonly stack: Frame[] = [];
   /** The ancestors of the current value, for cycle detection. */
-  private readonly around = new Set<object>();
+  private readonly ancestors = new Set<object>();
 
   /** @throws EncodeError with the path of the first value that standard MessagePack can't represent. */
   encode(root: unknown): Uint8Array<ArrayBuffer> {
-    const { stack, around, output } = this;
+    const { stack, ancestors, output } = this;
     output.root = root;
     let p = this.write(root, 0);
     for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
       if (top.next === top.count) {
         stack.pop();
-        around.delete(top.value);
+        ancestors.delete(top.value);
       } else {
         const index = top.next++;
         const child = top.children[index];
@@ -54,7 +54,7 @@ export class StandardWriter {
     const { output } = this;
     switch (typeof value) {
       case "string":
-        if (!value.isWellFormed()) this.refuse("text with a lone surrogate", "it has no UTF-8: .toWellFormed()");
+        if (!value.isWellFormed()) this.refuse("a string with a lone surrogate", "call .toWellFormed()");
         return output.writeString(value, p);
       case "number":
         return output.writeNumber(value, p);
@@ -74,11 +74,11 @@ export class StandardWriter {
   /** MessagePack has a single integer type, so a BigInt in the safe integer range decodes as a number. */
   private writeBigInt(value: bigint, p: number): number {
     const { output } = this;
-    if (value < MIN_INT64 || value > MAX_UINT64) this.refuse("a BigInt of more than 64 bits", "write it as text");
+    if (value < MIN_INT64 || value > MAX_UINT64) this.refuse("a BigInt of more than 64 bits", "convert it to a string");
     const number = Number(value);
     if (Number.isSafeInteger(number)) return output.writeNumber(number, p);
     const q = output.writeByte(value < 0n ? c.INT64 : c.UINT64, p);
-    output.need(q, 8);
+    output.ensure(q, 8);
     output.view.setBigUint64(q, BigInt.asUintN(64, value));
     return q + 8;
   }
@@ -88,16 +88,16 @@ export class StandardWriter {
     if (isRevoked(value)) this.refuse("a revoked Proxy", REVOKED);
     if (Array.isArray(value)) {
       if (!isArrayPrototype(Object.getPrototypeOf(value)))
-        this.refuse("an array of a subclass", "copy it to an array: Array.from()");
+        this.refuse("an Array subclass instance", "copy it to an array: Array.from()");
       this.refuseSymbols(value);
-      if (value.length >>> 0 !== value.length) this.refuse("an array whose length is none", "copy it: Array.from()");
-      if (hasNames(value)) this.refuse("an array with named properties", "put them into an object beside it");
+      if (value.length >>> 0 !== value.length) this.refuse("an array with an invalid length", "copy it: Array.from()");
+      if (hasNamedProperties(value)) this.refuse("an array with named properties", "move them to a separate object");
       this.open(value, value, value.length, elementStep);
       return output.writeArrayHeader(value.length, p);
     }
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (prototype === Object.prototype || prototype === null) {
-      const misplaced = misplacedReason(value);
+      const misplaced = lostPrototypeReason(value);
       if (misplaced !== null) this.refuse("an object of a built-in class", misplaced);
       return this.writeMembers(value, p);
     }
@@ -122,7 +122,7 @@ export class StandardWriter {
 
   private writeBin(bytes: Uint8Array, p: number): number {
     if (bytes.length === 0 && (bytes.buffer as ArrayBuffer).detached)
-      this.refuse("a detached buffer", "encode it before");
+      this.refuse("a detached buffer", "encode it before it is detached");
     return this.output.writeBytes(bytes, this.output.writeBinHeader(bytes.length, p));
   }
 
@@ -137,7 +137,7 @@ export class StandardWriter {
   private writeMap(map: Map<unknown, unknown>, p: number): number {
     const children: unknown[] = [];
     for (const [key, value] of Map.prototype.entries.call(map)) {
-      if (!isScalar(key)) this.refuse("a Map with a key that is no text, number, boolean or null", "use such keys");
+      if (!isScalar(key)) this.refuse("a Map key that is not a string, number, boolean or null", "convert the keys");
       if (typeof key === "bigint" && Map.prototype.has.call(map, Number(key))) {
         this.refuse(`a Map with the keys ${key}n and ${key}`, "they are the same integer: use one of the two");
       }
@@ -150,19 +150,19 @@ export class StandardWriter {
   private refuseSymbols(object: object): void {
     for (const key of Object.getOwnPropertySymbols(object)) {
       if (!Object.prototype.propertyIsEnumerable.call(object, key)) continue;
-      this.refuse("an object with a symbol for a key", "name the property by text");
+      this.refuse("an object with a symbol key", "use a string key");
     }
   }
 
   private open(value: object, children: readonly unknown[], count: number, step: Step): void {
-    if (this.around.has(value)) this.refuse("a cycle", "it would have no end; refer to the object by a name or number");
-    this.around.add(value);
+    if (this.ancestors.has(value)) this.refuse("a cycle", "refer to the object by an id instead");
+    this.ancestors.add(value);
     this.stack.push({ value, children, count, step, next: 0 });
   }
 
   private refuse(what: string, remedy: string): never {
     const steps = this.stack.map(({ step, next, children }) => step(next - 1, children[next - 2]));
-    throw new EncodeError(`${what} has no form in standard MessagePack: ${remedy}`, formatPath(steps));
+    throw new EncodeError(`${what} can't be represented in standard MessagePack: ${remedy}`, formatPath(steps));
   }
 }
 
@@ -176,7 +176,7 @@ function nameOf(value: object): string {
 }
 
 /** Whether an array has named properties. They are listed after all indexes, so checking the last key is enough. */
-function hasNames(array: readonly unknown[]): boolean {
+function hasNamedProperties(array: readonly unknown[]): boolean {
   const last = Object.keys(array).at(-1) ?? "0";
   return String(Number(last) >>> 0) !== last || last === "4294967295";
 }

@@ -52,7 +52,7 @@ const EMPTY_BYTES = shallowSizeOf({});
  * Whether an object of size `bytes` with these own keys (at least one) is certainly not a built-in. Views are excluded
  * too: they have index keys, or the size of a Date.
  */
-export function isNoBuiltin(bytes: number, keys: readonly string[]): boolean {
+export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
   return isPlainSize[bytes - keys.length] === 1 && !hasIndexes(keys);
 }
 
@@ -66,7 +66,7 @@ export function isCertainlyPlain(object: object): boolean {
   const keys = Object.keys(object);
   // Some built-ins have a non-enumerable property that doesn't count towards the size.
   if (Reflect.ownKeys(object).length !== keys.length) return false;
-  return keys.length === 0 ? isEmptyObject(object) : isNoBuiltin(shallowSizeOf(object), keys);
+  return keys.length === 0 ? isEmptyObject(object) : isNotBuiltin(shallowSizeOf(object), keys);
 }
 
 const clone = structuredClone;

@@ -28,7 +28,7 @@ export function lengthOfBuffer(buffer: ArrayBuffer): number {
 }
 
 /** Returns the byte length of an ArrayBuffer or SharedArrayBuffer. */
-export function lengthOfEither(buffer: ArrayBufferLike): number {
+export function lengthOfAnyBuffer(buffer: ArrayBufferLike): number {
   return isArrayBuffer(buffer) ? ownLength.call(buffer) : sharedLength.call(buffer);
 }
 

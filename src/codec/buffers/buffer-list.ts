@@ -3,7 +3,7 @@ export class BufferList {
   /** Number of list entries indexed so far. */
   length = 0;
   /** List indexes, keyed by ArrayBuffer and then by byte range. */
-  private places = new WeakMap<ArrayBufferLike, Map<string, number>>();
+  private indexes = new WeakMap<ArrayBufferLike, Map<string, number>>();
 
   private constructor(private readonly buffers: readonly Uint8Array[]) {}
 
@@ -21,32 +21,32 @@ export class BufferList {
   private update(): void {
     const { buffers } = this;
     if (buffers.length < this.length) {
-      this.places = new WeakMap();
+      this.indexes = new WeakMap();
       this.length = 0;
     }
     for (; this.length < buffers.length; this.length++) {
       const bytes = buffers[this.length]!;
-      let parts = this.places.get(bytes.buffer);
+      let parts = this.indexes.get(bytes.buffer);
       if (parts === undefined) {
         parts = new Map();
-        this.places.set(bytes.buffer, parts);
+        this.indexes.set(bytes.buffer, parts);
       }
-      const part = partOf(bytes);
+      const part = rangeKey(bytes);
       if (!parts.has(part)) parts.set(part, this.length);
     }
   }
 
   /** Returns the index of the entry that covers exactly the same memory, or -1. */
   indexOf(bytes: Uint8Array): number {
-    const index = this.places.get(bytes.buffer)?.get(partOf(bytes)) ?? -1;
-    const one = this.buffers[index];
+    const index = this.indexes.get(bytes.buffer)?.get(rangeKey(bytes)) ?? -1;
+    const entry = this.buffers[index];
     // The caller may have changed the list since.
-    return one !== undefined && one.buffer === bytes.buffer && partOf(one) === partOf(bytes) ? index : -1;
+    return entry !== undefined && entry.buffer === bytes.buffer && rangeKey(entry) === rangeKey(bytes) ? index : -1;
   }
 }
 
 const lists = new WeakMap<readonly Uint8Array[], BufferList>();
 
-function partOf({ byteOffset, byteLength }: Uint8Array): string {
+function rangeKey({ byteOffset, byteLength }: Uint8Array): string {
   return `${byteOffset} ${byteLength}`;
 }

@@ -2,7 +2,7 @@
 export const ALIGNMENT = 8;
 
 /** Gaps between views of at least this many bytes are omitted from the message. Smaller gaps are kept. */
-const LEAST_GAP = 1024;
+const MIN_GAP = 1024;
 
 /** Sorted, disjoint byte ranges of one buffer, which are concatenated when written. */
 export class BufferRanges {
@@ -11,18 +11,18 @@ export class BufferRanges {
   private readonly starts: number[] = [];
   private readonly ends: number[] = [];
   /** Offset of each range in the concatenated copy. */
-  private readonly places: number[] = [];
+  private readonly offsets: number[] = [];
 
-  /** `shown` holds the byte range of each view, in any order. */
+  /** `views` holds the byte range of each view, in any order. */
   constructor(
     private readonly buffer: ArrayBuffer,
-    shown: readonly (readonly [start: number, end: number])[],
+    views: readonly (readonly [start: number, end: number])[],
   ) {
-    const { starts, ends, places } = this;
-    for (const [start, end] of shown.toSorted((a, b) => a[0] - b[0])) {
+    const { starts, ends, offsets } = this;
+    for (const [start, end] of views.toSorted((a, b) => a[0] - b[0])) {
       const from = start - (start % ALIGNMENT);
       const last = ends.length - 1;
-      if (last >= 0 && from - ends[last]! < LEAST_GAP) {
+      if (last >= 0 && from - ends[last]! < MIN_GAP) {
         ends[last] = Math.max(ends[last]!, end);
       } else {
         starts.push(from);
@@ -33,7 +33,7 @@ export class BufferRanges {
     for (let i = 0; i < starts.length; i++) {
       // Pad the range so that the next one starts aligned.
       if (i + 1 < starts.length) ends[i] = Math.ceil(ends[i]! / ALIGNMENT) * ALIGNMENT;
-      places.push(bytes);
+      offsets.push(bytes);
       bytes += ends[i]! - starts[i]!;
     }
     this.bytes = bytes;
@@ -48,12 +48,12 @@ export class BufferRanges {
   }
 
   /** Whether there is a gap between the ranges. */
-  get areApart(): boolean {
+  get hasGaps(): boolean {
     return this.starts.length > 1;
   }
 
   /** Translates an offset in the buffer to an offset in the concatenated copy. */
-  placeOf(start: number): number {
+  offsetOf(start: number): number {
     let low = 0;
     let high = this.starts.length;
     while (high - low > 1) {
@@ -61,7 +61,7 @@ export class BufferRanges {
       if (this.starts[middle]! <= start) low = middle;
       else high = middle;
     }
-    return this.places[low]! + start - this.starts[low]!;
+    return this.offsets[low]! + start - this.starts[low]!;
   }
 
   *parts(): Generator<Uint8Array, void> {

@@ -1,13 +1,13 @@
 import { ELEMENT_BYTES, KIND_FLOAT64, KIND_INT32, KIND_UINT8, TYPED_ARRAYS } from "./typed-array.ts";
 
 /** Above this size, copying the buffer is at least as fast. */
-const MOST_BYTES = 64;
+const MAX_BYTES = 64;
 
 type Elements = Record<number, number | bigint> & ArrayBufferView;
 
-const scratch = new Uint8Array(MOST_BYTES);
+const scratch = new Uint8Array(MAX_BYTES);
 /** A view of `scratch` for each typed array kind. */
-const SHOWN = TYPED_ARRAYS.map(type => new type(scratch.buffer, 0) as unknown as Elements);
+const SCRATCH_VIEWS = TYPED_ARRAYS.map(type => new type(scratch.buffer, 0) as unknown as Elements);
 const float64 = new Float64Array(scratch.buffer);
 const int32 = new Int32Array(scratch.buffer);
 
@@ -18,13 +18,13 @@ const int32 = new Int32Array(scratch.buffer);
 export function shortView(kind: number, source: Uint8Array, start: number, length: number): ArrayBufferView | null {
   if (kind >= TYPED_ARRAYS.length) return null;
   const bytes = length * ELEMENT_BYTES[kind]!;
-  if (bytes > MOST_BYTES) return null;
+  if (bytes > MAX_BYTES) return null;
   if (kind === KIND_UINT8) return copyInto(new Uint8Array(length), source, start);
   for (let i = 0; i < bytes; i++) scratch[i] = source[start + i]!;
   if (kind === KIND_FLOAT64) return fillFloats(new Float64Array(length));
   if (kind === KIND_INT32) return fillIntegers(new Int32Array(length));
   const type = TYPED_ARRAYS[kind] as unknown as new (length: number) => Elements;
-  return fill(new type(length), SHOWN[kind]!, length);
+  return fill(new type(length), SCRATCH_VIEWS[kind]!, length);
 }
 
 function copyInto(view: Uint8Array, source: Uint8Array, start: number): Uint8Array {
@@ -47,9 +47,9 @@ function fillIntegers(view: Int32Array): Int32Array {
   return view;
 }
 
-function fill(view: Elements, shown: Elements, length: number): ArrayBufferView | null {
+function fill(view: Elements, elements: Elements, length: number): ArrayBufferView | null {
   for (let i = 0; i < length; i++) {
-    const element = shown[i]!;
+    const element = elements[i]!;
     if (Number.isNaN(element)) return null;
     view[i] = element;
   }

@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
-import { canGrow, lengthOfBuffer, lengthOfEither, maxLengthOfBuffer } from "./buffer-fields.ts";
-import { ELEMENT_BYTES, makeTrackingView, makeView, placeOf, viewKind } from "./typed-array.ts";
+import { canGrow, lengthOfAnyBuffer, lengthOfBuffer, maxLengthOfBuffer } from "./buffer-fields.ts";
+import { ELEMENT_BYTES, makeTrackingView, makeView, viewKind, viewRange } from "./typed-array.ts";
 
 // Helpers for views on resizable buffers. No API reports whether a view tracks its buffer's length.
 
@@ -9,7 +9,7 @@ const keysOf = Uint8Array.prototype.keys as (this: ArrayBufferView) => unknown;
 /** Whether a view's buffer has shrunk below the view's range. */
 export function isOutOfBounds(view: ArrayBufferView): boolean {
   try {
-    if (types.isDataView(view)) placeOf(view);
+    if (types.isDataView(view)) viewRange(view);
     else keysOf.call(view);
     return false;
   } catch {
@@ -22,20 +22,20 @@ export function isOutOfBounds(view: ArrayBufferView): boolean {
  * by resizing a copy. Growable shared buffers can't be copied, so a view that reaches their end is assumed to track.
  */
 export function tracksLength(view: ArrayBufferView): boolean {
-  const { buffer, byteOffset, byteLength } = placeOf(view);
+  const { buffer, byteOffset, byteLength } = viewRange(view);
   const elementBytes = ELEMENT_BYTES[viewKind(view)]!;
-  if (!canGrow(buffer) || byteOffset + byteLength + elementBytes <= lengthOfEither(buffer)) return false;
-  return types.isArrayBuffer(buffer) ? followsCopy(view, elementBytes) : true;
+  if (!canGrow(buffer) || byteOffset + byteLength + elementBytes <= lengthOfAnyBuffer(buffer)) return false;
+  return types.isArrayBuffer(buffer) ? copyTracksLength(view, elementBytes) : true;
 }
 
-function followsCopy(view: ArrayBufferView, elementBytes: number): boolean {
-  const { byteOffset, byteLength } = placeOf(view);
+function copyTracksLength(view: ArrayBufferView, elementBytes: number): boolean {
+  const { byteOffset, byteLength } = viewRange(view);
   const copy = structuredClone(view);
-  const buffer = placeOf(copy).buffer as ArrayBuffer;
+  const buffer = viewRange(copy).buffer as ArrayBuffer;
   const longer = lengthOfBuffer(buffer) + elementBytes;
   if (longer <= maxLengthOfBuffer(buffer)) {
     buffer.resize(longer);
-    return placeOf(copy).byteLength > byteLength;
+    return viewRange(copy).byteLength > byteLength;
   }
   // The copy can't grow, so shrink it to the view's start. Only a length-tracking view stays in bounds.
   buffer.resize(byteOffset);
@@ -44,7 +44,7 @@ function followsCopy(view: ArrayBufferView, elementBytes: number): boolean {
 
 /** Returns an equivalent view of the same memory, without a subclass or own properties. */
 export function bareView(view: ArrayBufferView): ArrayBufferView {
-  const { buffer, byteOffset, byteLength } = placeOf(view);
+  const { buffer, byteOffset, byteLength } = viewRange(view);
   const kind = viewKind(view);
   if (canGrow(buffer) && tracksLength(view)) return makeTrackingView(kind, buffer as ArrayBuffer, byteOffset);
   return makeView(kind, buffer as ArrayBuffer, byteOffset, byteLength / ELEMENT_BYTES[kind]!);

@@ -68,7 +68,7 @@ const IS_KIND: readonly ((value: unknown) => boolean)[] = [
  */
 export function viewKind(view: object): number {
   const kind = kindOfClass(view);
-  if (!IS_KIND[kind]!(view)) throw new TypeError("a view of another kind");
+  if (!IS_KIND[kind]!(view)) throw new TypeError("the view's prototype doesn't match its type");
   return kind;
 }
 
@@ -83,7 +83,7 @@ function kindOfClass(view: object): number {
   }
   // The view comes from another realm.
   const kind = IS_KIND.findIndex(is => is(view));
-  if (kind < 0) throw new TypeError("no view");
+  if (kind < 0) throw new TypeError("not a view");
   return kind;
 }
 
@@ -134,7 +134,7 @@ const FIELDS = [Uint8Array.prototype, DataView.prototype].map(prototype => ({
 }));
 
 /** Returns a view's buffer and byte range, bypassing any overridden getters. */
-export function placeOf(view: ArrayBufferView): { buffer: ArrayBufferLike; byteOffset: number; byteLength: number } {
+export function viewRange(view: ArrayBufferView): { buffer: ArrayBufferLike; byteOffset: number; byteLength: number } {
   const { buffer, byteOffset, byteLength } = FIELDS[types.isDataView(view) ? 1 : 0]!;
   return { buffer: buffer.call(view), byteOffset: byteOffset.call(view), byteLength: byteLength.call(view) };
 }

@@ -1,4 +1,4 @@
-import { lengthOfEither } from "./buffer-fields.ts";
+import { lengthOfAnyBuffer } from "./buffer-fields.ts";
 import { ALIGNMENT, BufferRanges } from "./buffer-ranges.ts";
 
 /** The part of an ArrayBuffer that is written: `[start, end)` in bytes. */
@@ -28,9 +28,9 @@ export class UsedRanges {
   private extents: Map<ArrayBuffer, Extent> | null = null;
 
   /** Records the first view of a buffer, which covers `[start, end)`. */
-  first(buffer: ArrayBuffer, start: number, end: number): Extent | undefined {
+  addFirstView(buffer: ArrayBuffer, start: number, end: number): Extent | undefined {
     this.any = true;
-    if (end - start === lengthOfEither(buffer)) return undefined;
+    if (end - start === lengthOfAnyBuffer(buffer)) return undefined;
     const extent: Extent = { start, end, others: [], ranges: null };
     this.extents ??= new Map();
     this.extents.set(buffer, extent);
@@ -38,7 +38,7 @@ export class UsedRanges {
   }
 
   /** Records that `[start, end)` of an already written buffer is needed too. */
-  again(buffer: ArrayBuffer, start: number, end: number): Extent | undefined {
+  addRange(buffer: ArrayBuffer, start: number, end: number): Extent | undefined {
     const extent = this.extents?.get(buffer);
     if (extent === undefined) return undefined;
     if (start >= extent.start && end <= extent.end && extent.start % ALIGNMENT === 0) return extent;
@@ -51,17 +51,17 @@ export class UsedRanges {
   }
 
   /**
-   * Widens each extent to cover all its views. An extent of at least `shared` bytes can go out of band without a copy,
+   * Widens each extent to cover all its views. An extent of `threshold` bytes or more goes out of band without a copy,
    * so its gaps are kept unless they make up more than half of it.
    */
-  settle(shared: number): void {
+  settle(threshold: number): void {
     for (const [buffer, extent] of this.extents ?? []) {
       if (extent.others.length === 0) continue;
       const ranges = new BufferRanges(buffer, [[extent.start, extent.end], ...extent.others]);
       extent.start = ranges.start;
       extent.end = ranges.end;
       const span = extent.end - extent.start;
-      if (ranges.areApart && (span < shared || 2 * ranges.bytes < span)) extent.ranges = ranges;
+      if (ranges.hasGaps && (span < threshold || 2 * ranges.bytes < span)) extent.ranges = ranges;
     }
   }
 

@@ -11,17 +11,17 @@ const MODULES = [() => process.getBuiltinModule("node:buffer"), () => process.ge
  * superclasses, its `prototype.constructor`, then module exports, and falls back to the global.
  */
 export function engineClass<T>(name: string): T {
-  const given = globalClass(name);
-  for (let at: unknown = given; typeof at === "function"; at = Object.getPrototypeOf(at)) {
+  const current = globalClass(name);
+  for (let at: unknown = current; typeof at === "function"; at = Object.getPrototypeOf(at)) {
     if (isEngineClass(at, name)) return at as T;
   }
-  const referred: unknown = (given as { prototype?: { constructor?: unknown } } | undefined)?.prototype?.constructor;
-  if (isEngineClass(referred, name)) return referred as T;
+  const original: unknown = (current as { prototype?: { constructor?: unknown } } | undefined)?.prototype?.constructor;
+  if (isEngineClass(original, name)) return original as T;
   for (const load of MODULES) {
     const exported = (load() as unknown as Record<string, unknown> | undefined)?.[name];
     if (isEngineClass(exported, name)) return exported as T;
   }
-  return given as T;
+  return current as T;
 }
 
 /** Whether `value` is the built-in class called `name`. */
@@ -80,7 +80,7 @@ const checked = new WeakMap<NamedClass, boolean>();
 const inherits = Object.prototype.isPrototypeOf;
 
 /** Whether `value` comes from a polyfill that does not extend the built-in class, and so lacks its internal slots. */
-export function isForeign(engine: NamedClass, value: object): boolean {
+export function isPolyfill(engine: NamedClass, value: object): boolean {
   let isEngine = checked.get(engine);
   if (isEngine === undefined) {
     isEngine = isEngineClass(engine, engine.name);
@@ -90,7 +90,7 @@ export function isForeign(engine: NamedClass, value: object): boolean {
 }
 
 /** Returns the current global of the same name if it implements `method`, otherwise the built-in class. */
-export function classNow<T extends NamedClass>(engine: T, method: string): T {
+export function currentClass<T extends NamedClass>(engine: T, method: string): T {
   const now = globalClass(engine.name);
   if (now === engine || typeof now !== "function") return engine;
   const prototype = now.prototype as Record<string, unknown> | undefined;

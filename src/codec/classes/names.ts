@@ -37,7 +37,7 @@ export function register<T extends Callable>(name: string, value: T): T {
 /** Like `register`, with a custom call site. `siteOf` is not called if the value already has this name. */
 export function registerAt<T extends Callable>(name: string, value: T, siteOf: () => CallSite | null): T {
   if (typeof name !== "string" || name === "") {
-    throw new InvalidArgumentError("a name must be a string that is not empty", {}, 'register("geo.Point", Point)');
+    throw new InvalidArgumentError("a name must be a non-empty string", {}, 'register("geo.Point", Point)');
   }
   if (typeof value !== "function") {
     throw new InvalidArgumentError(
@@ -51,9 +51,9 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
   if (known === value) return value;
   const site = siteOf();
   if (known !== undefined) {
-    if (!isAgain(name, known, value, site)) {
+    if (!isReload(name, known, value, site)) {
       throw new InvalidArgumentError(
-        `${name} is the name of another ${known.name || "function"}`,
+        `${name} is already registered for another ${known.name || "function"}`,
         {},
         "Unregister it, or choose another name.",
       );
@@ -62,7 +62,7 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
   }
   own.set(name, value);
   sites.set(name, site);
-  give(value, { name, module: null });
+  assignName(value, { name, module: null });
   return value;
 }
 
@@ -72,12 +72,12 @@ const sites = new Map<string, CallSite | null>();
 const formerNames = new WeakMap<Callable, string>();
 
 /** Whether a name in use may be reassigned to `value`, because the module that registered it is being reloaded. */
-export function mayNameAgain(name: string, value: Callable): boolean {
+export function canReregister(name: string, value: Callable): boolean {
   const known = findNamed(name, null);
-  return known !== undefined && isAgain(name, known, value, callSite());
+  return known !== undefined && isReload(name, known, value, callSite());
 }
 
-function isAgain(name: string, known: Callable, value: Callable, site: CallSite | null): boolean {
+function isReload(name: string, known: Callable, value: Callable, site: CallSite | null): boolean {
   const before = sites.get(name);
   if (!before || !site || before.module !== site.module || known.name !== value.name) return false;
   if (before.turn !== site.turn) return true;
@@ -116,7 +116,7 @@ export function unregister(name: string): void {
 export function registerModule(specifier: string, namespace: object): void {
   if (typeof specifier !== "string" || specifier === "") {
     throw new InvalidArgumentError(
-      "the specifier of a module must be a string that is not empty",
+      "a module specifier must be a non-empty string",
       {},
       'registerModule("app/shapes", shapes)',
     );
@@ -134,7 +134,7 @@ export function registerModule(specifier: string, namespace: object): void {
   valuesByModule.set(specifier, bindings);
   if (before !== undefined) renameAll(before.values());
   for (const [name, value] of bindings) {
-    give(value, { name, module: specifier });
+    assignName(value, { name, module: specifier });
   }
 }
 
@@ -196,7 +196,7 @@ export function showName({ name, module }: Name): string {
 }
 
 /** Sets the name used to encode a value, unless it already has one. */
-function give(value: Callable, name: Name): void {
+function assignName(value: Callable, name: Name): void {
   if (namesByValue.has(value)) return;
   namesByValue.set(value, name);
   unregistered = new WeakSet();
@@ -208,7 +208,7 @@ function renameAll(values: Iterable<Callable>): void {
   for (const value of lost) namesByValue.delete(value);
   for (const [module, bindings] of valuesByModule) {
     for (const [name, value] of bindings) {
-      if (lost.has(value)) give(value, { name, module });
+      if (lost.has(value)) assignName(value, { name, module });
     }
   }
 }

@@ -43,7 +43,7 @@ function loadOwn(name: string, module: string, options: ResolveOptions | undefin
   } catch (cause) {
     // A bundle contains only the modules that the application imports.
     if (options?.unknown === "keep") return undefined;
-    throw new Error(`import ${JSON.stringify(module)} in this program before decoding`, { cause });
+    throw new Error(`import ${JSON.stringify(module)} in this application before decoding`, { cause });
   }
   const value = namespace[name] as Callable;
   // In a bundled application the module comes from another copy of this package, which has its own registry.

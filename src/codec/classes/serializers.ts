@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Callable } from "./callable.ts";
-import { findNamed, mayNameAgain, register, registeredName, unregister } from "./names.ts";
+import { canReregister, findNamed, register, registeredName, unregister } from "./names.ts";
 
 /**
  * A class, abstract or not.
@@ -65,9 +65,9 @@ export function registerSerializer<T, D>(type: Class<T>, serializer: Serializer<
   const prototype = typeof type === "function" ? (type.prototype as unknown) : undefined;
   if (typeof prototype !== "object" || prototype === null) {
     throw new InvalidArgumentError(
-      "registerSerializer() needs a class first",
+      "registerSerializer() needs a class as its first argument",
       {},
-      "Pass the class, not an object of it.",
+      "Pass the class, not an instance.",
     );
   }
   if (prototype === Object.prototype || prototype === Array.prototype) {
@@ -86,9 +86,9 @@ export function registerSerializer<T, D>(type: Class<T>, serializer: Serializer<
   if (registeredName(callable) === undefined) {
     ownName = serializer.name ?? type.name;
     const taken = findNamed(ownName, null);
-    if (taken !== undefined && !mayNameAgain(ownName, callable)) {
+    if (taken !== undefined && !canReregister(ownName, callable)) {
       throw new InvalidArgumentError(
-        `${ownName} is the name of another ${taken.name || "function"}`,
+        `${ownName} is already registered for another ${taken.name || "function"}`,
         {},
         'Give this class another name: registerSerializer(type, { name: "…", serialize, deserialize }).',
       );

@@ -7,7 +7,7 @@ import { hasNamesake, nameOf, registeredClass } from "./names.ts";
 /** The reason why a value can't be encoded. The encoder adds the path, and throws an EncodeError. */
 export class UnsupportedValue extends Error {}
 
-export const REVOKED = "it cannot be read any more; leave it out";
+export const REVOKED = "it can no longer be read; leave it out";
 
 /** Whether a value is a revoked Proxy. */
 export function isRevoked(value: unknown): boolean {
@@ -22,31 +22,31 @@ export function isRevoked(value: unknown): boolean {
 /** Why a function or class can't be encoded. */
 export function functionReason(callable: Callable): string {
   if (isNative(callable))
-    return "it is native code, or bound; leave it out, or register() your own function that calls it";
+    return "it is a native or bound function; leave it out, or register() your own function that calls it";
   const name = callable.name === "" ? "name" : callable.name;
   return `functions and classes are not data; leave it out, call register(${JSON.stringify(name)}, …) on both sides, or send its code: encode(value, { code: true }), Store.open(name, { code: true })`;
 }
 
 /** Explains why a built-in class's prototype object can't be encoded (its getters throw); null for other values. */
 export function prototypeReason(value: object): string | null {
-  const maker = ownConstructor(value);
-  if (maker?.prototype !== value || !isNative(maker)) return null;
-  return `it is the prototype of the built-in class ${maker.name}, not one of its objects; leave it out`;
+  const ctor = ownConstructor(value);
+  if (ctor?.prototype !== value || !isNative(ctor)) return null;
+  return `it is the prototype of the built-in class ${ctor.name}, not an instance; leave it out`;
 }
 
 const NO_CLASS =
-  "its prototype is no class's prototype; register() a function that has this prototype, or copy its data to a plain object";
+  "its prototype does not belong to a class; register() a function that has this prototype, or copy its data to a plain object";
 
 const ARROW_TABLE =
-  'it is an Arrow table, and its library is not known here; pass the library to useArrow() of "plasmid-store/arrow"';
+  'it is an Arrow table, and no Arrow library is configured; pass the library to useArrow() of "plasmid-store/arrow"';
 
 const PLAIN_ERROR = "copy it to a plain Error, as encode() does with { plainErrors: true }";
 
 /** Explains why an object can't be encoded. `isKnown` means that it extends a built-in type the codec supports. */
 export function objectReason(value: object, isKnown: boolean): string {
-  if (value instanceof Promise) return "its outcome is not known yet; await it first";
+  if (value instanceof Promise) return "promises are not data; await it first";
   if (value instanceof WeakMap || value instanceof WeakSet || value instanceof WeakRef) {
-    return "its contents can't be listed; use the strong counterpart";
+    return "its contents can't be listed; use a Map, a Set or the target object instead";
   }
   if (value instanceof SharedArrayBuffer) return "its memory is shared with this process only; encode a copy: .slice()";
   const prototype = prototypeReason(value);
@@ -60,21 +60,21 @@ export function objectReason(value: object, isKnown: boolean): string {
   if (type.name === "Table" && "schema" in value && isFromPackage(type)) return ARROW_TABLE;
   const isError = value instanceof Error;
   if (isError && isNative(type)) {
-    return `a reader can't get its class ${type.name}; ${PLAIN_ERROR}`;
+    return `its class ${type.name} is not available to decoders; ${PLAIN_ERROR}`;
   }
   const shown = type.name === "" ? "Class" : type.name;
   if (hasNamesake(type)) {
     return (
-      `its class is not the ${shown} that is registered, but another one, such as that of a second copy of its package; ` +
+      `its class is not the ${shown} that is registered, but another with the same name, perhaps from a second copy of its package; ` +
       `call register("Another${shown}", value.constructor) on both sides, or copy its data to a plain object`
     );
   }
-  const elsewhere = isFromPackage(type)
-    ? ` (if its package does not export the class, get it from an object: register("${shown}", value.constructor))`
+  const packageHint = isFromPackage(type)
+    ? ` (if its package does not export the class, get it from an instance: register("${shown}", value.constructor))`
     : "";
   const remedy = isError ? PLAIN_ERROR : "copy its data to a plain object";
   return (
-    `its class is not registered; call register("${shown}", ${shown}) on both sides${elsewhere} or registerSerializer(${shown}, …), ` +
+    `its class is not registered; call register("${shown}", ${shown}) on both sides${packageHint} or registerSerializer(${shown}, …), ` +
     `give it a method Symbol.for("plasmid.reduce"), or ${remedy}`
   );
 }
@@ -101,18 +101,17 @@ function findNativeAncestor(first: object): string | null {
     prototype = Object.getPrototypeOf(prototype) as object | null
   ) {
     const tag = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value as unknown;
-    const maker = ownConstructor(prototype);
-    if (maker !== undefined && isNative(maker) && !isPlainClass(maker))
-      return maker.name === "" ? String(tag) : maker.name;
+    const ctor = ownConstructor(prototype);
+    if (ctor !== undefined && isNative(ctor) && !isPlainClass(ctor)) return ctor.name === "" ? String(tag) : ctor.name;
     // Iterators have a tag but no constructor. So may an object literal, but it has no native methods.
-    if (maker === undefined && typeof tag === "string" && hasNativeMethod(prototype)) return tag;
+    if (ctor === undefined && typeof tag === "string" && hasNativeMethod(prototype)) return tag;
   }
   return null;
 }
 
 /** Whether instances of a native class have no state besides their properties. */
-function isPlainClass(maker: Callable): boolean {
-  return engineClassName(maker) !== undefined && !isDirentClass(maker);
+function isPlainClass(ctor: Callable): boolean {
+  return engineClassName(ctor) !== undefined && !isDirentClass(ctor);
 }
 
 function hasNativeMethod(prototype: object): boolean {
@@ -129,8 +128,8 @@ function hasNativeMethod(prototype: object): boolean {
 export function constructorOf(value: object): Callable | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return undefined;
-  const maker = ownConstructor(prototype);
-  const own = maker?.prototype === prototype ? maker : undefined;
+  const ctor = ownConstructor(prototype);
+  const own = ctor?.prototype === prototype ? ctor : undefined;
   return own !== undefined && nameOf(own) !== undefined ? own : (registeredClass(prototype) ?? own);
 }
 
@@ -138,12 +137,12 @@ export function constructorOf(value: object): Callable | undefined {
 export function isObjectPrototype(prototype: object): boolean {
   if (prototype === Object.prototype) return true;
   if (Object.getPrototypeOf(prototype) !== null) return false;
-  const maker = ownConstructor(prototype);
-  return maker !== undefined && maker.name === "Object" && isNative(maker);
+  const ctor = ownConstructor(prototype);
+  return ctor !== undefined && ctor.name === "Object" && isNative(ctor);
 }
 
 /** Returns the `constructor` property of a prototype itself, not an inherited one. */
 export function ownConstructor(prototype: object): (Callable & { prototype?: unknown }) | undefined {
-  const maker = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value as unknown;
-  return typeof maker === "function" ? (maker as Callable) : undefined;
+  const ctor = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value as unknown;
+  return typeof ctor === "function" ? (ctor as Callable) : undefined;
 }

@@ -22,7 +22,7 @@ export const builtinType: Composite = {
       return [module, name === "default" ? nameOfDefault(value.value as object, module) : name];
     }
     const name = value instanceof BuiltinValue ? value.name : builtinName(value);
-    if (name === null) throw new TypeError("it does not come with the engine");
+    if (name === null) throw new TypeError("not a built-in");
     return [name.module, name.name];
   },
 

@@ -9,7 +9,7 @@ export interface BuiltinName {
 }
 
 /** Global namespaces whose members can be encoded by name, such as `Math.max`. */
-const HOLDERS = ["Math", "JSON", "Reflect", "Atomics", "Intl", "console", "Bun", "process", "performance", "crypto"];
+const NAMESPACES = ["Math", "JSON", "Reflect", "Atomics", "Intl", "console", "Bun", "process", "performance", "crypto"];
 const PLAIN_MODULES =
   "assert async_hooks buffer child_process cluster console crypto diagnostics_channel dns dns/promises events fs fs/promises http http2 https module net os path path/win32 perf_hooks querystring readline readline/promises stream stream/consumers stream/promises string_decoder timers timers/promises tls tty url util util/types v8 vm worker_threads zlib";
 const MODULES = [...PLAIN_MODULES.split(" ").map(name => `node:${name}`), "bun:sqlite"];
@@ -95,7 +95,7 @@ function isModuleItself(value: object, module: string): boolean {
   try {
     return importNow(module) === value;
   } catch {
-    return false; // the reader may have it
+    return false; // It may still resolve in the decoding process.
   }
 }
 
@@ -108,12 +108,12 @@ function importNow(module: string): unknown {
 function listGlobals(): Map<unknown, BuiltinName> {
   const found = new Map<unknown, BuiltinName>();
   found.set(globalThis, { module: null, name: "globalThis" });
-  list(found, null, globalThis, "");
-  for (const name of HOLDERS) {
+  indexMembers(found, null, globalThis, "");
+  for (const name of NAMESPACES) {
     const holder = (globalThis as unknown as Record<string, unknown>)[name];
     if (holder === undefined) continue;
     found.set(holder, { module: null, name });
-    list(found, null, holder as object, `${name}.`);
+    indexMembers(found, null, holder as object, `${name}.`);
   }
   return found;
 }
@@ -132,19 +132,19 @@ function listModules(found: Map<unknown, BuiltinName>): void {
     }
     if (exports === undefined) continue;
     if (!found.has(exports)) found.set(exports, { module, name: "" });
-    list(found, module, exports, "");
+    indexMembers(found, module, exports, "");
   }
 }
 
 /** Lazily initialized members that are skipped, because reading them takes 50 ms. `node:console` also has `Console`. */
-const SLOW = ["Console", "_stderr", "_stdout", "sql", "stderr", "stdin", "stdout"];
+const SLOW_MEMBERS = ["Console", "_stderr", "_stdout", "sql", "stderr", "stdin", "stdout"];
 
 /**
  * Indexes the functions of `holder`. For globals only native ones count, since the application may have added others.
  */
-function list(found: Map<unknown, BuiltinName>, module: string | null, holder: object, prefix: string): void {
+function indexMembers(found: Map<unknown, BuiltinName>, module: string | null, holder: object, prefix: string): void {
   for (const key of Object.getOwnPropertyNames(holder)) {
-    if (module === null && SLOW.includes(key)) continue;
+    if (module === null && SLOW_MEMBERS.includes(key)) continue;
     const member = Object.getOwnPropertyDescriptor(holder, key);
     // Some module exports are lazy getters.
     const value: unknown = module !== null && member?.get !== undefined ? member.get.call(holder) : member?.value;

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Environment } from "./environment.ts";
-import { given } from "./factory.ts";
+import { injectedHelpers } from "./factory.ts";
 import {
   type Captures,
   captureKeyed,
@@ -44,8 +44,10 @@ const environments = new WeakMap<Captures, Environment>();
 export function capture<F extends Function>(fn: F, captures: Captures, shared?: Captures): F {
   if (typeof fn !== "function" || typeof captures !== "function") {
     const what =
-      typeof fn !== "function" ? "a function or class first" : "a function that returns the variables second";
-    throw new InvalidArgumentError(`capture() takes ${what}`, {}, "Write capture(fn, () => ({ a, b })).");
+      typeof fn !== "function"
+        ? "a function or class as its first argument"
+        : "a function that returns the variables as its second argument";
+    throw new InvalidArgumentError(`capture() needs ${what}`, {}, "Write capture(fn, () => ({ a, b })).");
   }
   return mark(fn, captures, shared);
 }
@@ -79,11 +81,11 @@ export function adopt<E extends Environment>(environment: E): E {
   return environment;
 }
 
-given.$plasmidCapture = capture;
-given.$plasmidNamed = captureNamed;
-given.$plasmidMethods = captureMethods;
-given.$plasmidKey = computedKey;
-given.$plasmidKeyed = captureKeyed;
-given.$plasmidScope = scope;
-given.$plasmidImported = imported;
-given.$plasmidExported = exported;
+injectedHelpers.$plasmidCapture = capture;
+injectedHelpers.$plasmidNamed = captureNamed;
+injectedHelpers.$plasmidMethods = captureMethods;
+injectedHelpers.$plasmidKey = computedKey;
+injectedHelpers.$plasmidKeyed = captureKeyed;
+injectedHelpers.$plasmidScope = scope;
+injectedHelpers.$plasmidImported = imported;
+injectedHelpers.$plasmidExported = exported;

@@ -16,7 +16,7 @@ import { IMPORT_META, usesImportMeta } from "./lexical.ts";
 export const PARENT_NAME = "$plasmidParent";
 
 /** A computed key that is a captured variable. It is replaced by the variable's value in the encoded source. */
-interface KeyHole {
+interface ComputedKey {
   readonly start: number;
   readonly end: number;
   readonly name: string;
@@ -32,7 +32,7 @@ export interface ClassFindings {
   /** Why it can't be rebuilt in another process, and how to fix that; null if it can. */
   readonly problem: string | null;
   /** Whether instances have #private fields, which the encoder can't read. */
-  readonly hidesState: boolean;
+  readonly hasPrivateState: boolean;
   /** The outer variables that its `accessor` fields need, with their source text. */
   readonly slots: ReadonlyMap<string, string>;
   /** The `name` and `length` that evaluating the source text produces. */
@@ -41,7 +41,7 @@ export interface ClassFindings {
   /** Source text of its methods and accessors. */
   readonly methods: readonly string[];
   readonly edits: readonly Edit[];
-  readonly holes: readonly KeyHole[];
+  readonly holes: readonly ComputedKey[];
 }
 
 /** Analyses a class. Its text starts at `offset` in the parsed text. */
@@ -54,24 +54,24 @@ export function analyseClass(text: string, node: Class, scope: Scope, offset: nu
   // The superclass is encoded as a value, because the `extends` expression may use any outer variable.
   if (extendsParent) reader.cut(parent, PARENT_NAME);
   for (const member of node.body.body) reader.read(member);
-  const { methods, edits, holes, builder } = reader;
-  const length = builder === null ? 0 : lengthOf(builder);
-  const outside = freeNames(scope, reader.skipped);
-  const problem = isDecorated(outside) ? DECORATED : reader.problem;
-  const slots = slotsOf(text, outside);
-  const free = outside.filter(name => !slots.has(name));
-  const hidesState = reader.hidesState || addsSlots(outside);
+  const { methods, edits, holes, ctor } = reader;
+  const length = ctor === null ? 0 : lengthOf(ctor);
+  const outerNames = freeNames(scope, reader.skipped);
+  const problem = isDecorated(outerNames) ? DECORATED : reader.problem;
+  const slots = slotsOf(text, outerNames);
+  const free = outerNames.filter(name => !slots.has(name));
+  const hasPrivateState = reader.hasPrivateState || addsSlots(outerNames);
   const name = node.id?.name ?? "";
-  return { extendsParent, extendsNull, free, problem, hidesState, slots, name, length, methods, edits, holes };
+  return { extendsParent, extendsNull, free, problem, hasPrivateState, slots, name, length, methods, edits, holes };
 }
 
 class ClassReader {
   problem: string | null = null;
-  hidesState = false;
-  builder: FunctionNode | null = null;
+  hasPrivateState = false;
+  ctor: FunctionNode | null = null;
   readonly edits: Edit[] = [];
   readonly skipped: Range[] = [];
-  readonly holes: KeyHole[] = [];
+  readonly holes: ComputedKey[] = [];
   readonly methods: string[] = [];
 
   constructor(
@@ -94,14 +94,14 @@ class ClassReader {
       this.cut(member, blank(piece));
       return;
     }
-    if (isPrivate) this.hidesState = true;
+    if (isPrivate) this.hasPrivateState = true;
     if (member.type === "MethodDefinition") this.readMethod(member, piece);
     if (member.computed) this.readKey(member.key as Expression);
   }
 
   private readMethod(member: MethodDefinition, piece: string): void {
     if (member.static && usesSlots(piece)) this.problem ??= STATIC_PRIVATE;
-    if (member.kind === "constructor") this.builder = member.value;
+    if (member.kind === "constructor") this.ctor = member.value;
     // Match the method's `toString()`, which omits `static`.
     else this.methods.push(member.static ? piece.replace(/^static\b\s*/, "") : piece);
   }
@@ -110,7 +110,7 @@ class ClassReader {
     if (key.type === "Identifier") {
       this.holes.push({ start: key.start - this.offset, end: key.end - this.offset, name: key.name });
     } else if (!isWellKnown(key)) {
-      this.problem ??= "the name of one of its members is computed by more than a variable; put it into a variable";
+      this.problem ??= "a computed member name is a complex expression; assign it to a variable first";
     }
   }
 }
@@ -118,7 +118,7 @@ class ClassReader {
 const DECORATED =
   "the decorators of its members can't be sent; register() the class, or decorate only the class as a whole";
 const STATIC_PRIVATE =
-  "what its static #private fields and accessors hold can't be read; make them static properties, or variables";
+  "its static #private fields and accessors can't be read; make them static properties, or variables";
 
 /** Whether a key evaluates the same in every process: a literal, `Symbol.iterator` or `Symbol.for("name")`. */
 function isWellKnown(key: Expression): boolean {

@@ -46,7 +46,7 @@ export const bindingsType: Composite<Bindings> = {
   parts({ environment }) {
     const values = environment.read();
     const parts: unknown[] = [null, environment, true, environment.outer?.bindings ?? null];
-    for (const name of environment.names()) parts.push(name, written(values[name]));
+    for (const name of environment.names()) parts.push(name, toEncodable(values[name]));
     return parts;
   },
 
@@ -72,10 +72,10 @@ export const bindingsType: Composite<Bindings> = {
  * Converts a captured value for encoding. A `scope` thunk becomes its environment, imports and built-in namespaces
  * (`Math`, `node:path`) become names, and an application module's namespace becomes an object with its exports.
  */
-function written(value: unknown): unknown {
+function toEncodable(value: unknown): unknown {
   if (isScope(value)) return environmentOf(value);
   if (value instanceof Imported)
-    return isObject(value.value) && builtinName(value.value) === null ? value : written(value.value);
+    return isObject(value.value) && builtinName(value.value) === null ? value : toEncodable(value.value);
   if (typeof value !== "object" || value === null) return value;
   const name = builtinName(value);
   if (name !== null) return new BuiltinValue(name);

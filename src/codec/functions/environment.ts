@@ -1,4 +1,4 @@
-import { compile, type EnvironmentFace, nestedFace } from "./factory.ts";
+import { compile, nestedScope, type ScopeHandle } from "./factory.ts";
 
 /**
  * The variables that functions close over. They are encoded in two parts: first the names, so that functions can be
@@ -38,7 +38,7 @@ export class Bindings {
 
 /** A decoded environment, backed by a real JavaScript scope. */
 export class BuiltEnvironment extends Environment {
-  private face: EnvironmentFace | null = null;
+  private handle: ScopeHandle | null = null;
   private readonly named: readonly string[];
 
   constructor(names: readonly string[], outer: BuiltEnvironment | null) {
@@ -56,9 +56,9 @@ export class BuiltEnvironment extends Environment {
    * @throws SyntaxError, or any error thrown by a class body
    */
   build(text: string, strict: boolean): unknown {
-    if (this.face === null && this.outer === null) {
-      const { face, first } = compile(this.named, text, strict);
-      this.face = face;
+    if (this.handle === null && this.outer === null) {
+      const { handle, first } = compile(this.named, text, strict);
+      this.handle = handle;
       return first;
     }
     return this.open().evaluate(text, strict);
@@ -68,12 +68,12 @@ export class BuiltEnvironment extends Environment {
     this.open().assign(values);
   }
 
-  private open(): EnvironmentFace {
-    this.face ??=
+  private open(): ScopeHandle {
+    this.handle ??=
       this.outer === null
-        ? compile(this.named, "null", true).face
-        : nestedFace(this.named, this.outer as BuiltEnvironment);
-    return this.face;
+        ? compile(this.named, "null", true).handle
+        : nestedScope(this.named, this.outer as BuiltEnvironment);
+    return this.handle;
   }
 }
 

@@ -1,7 +1,7 @@
 import { PARENT_NAME } from "./class-analysis.ts";
 
 /** Access to a generated scope from outside. */
-export interface EnvironmentFace {
+export interface ScopeHandle {
   /** Evaluates a function's source inside the scope. */
   evaluate(text: string, strict: boolean): unknown;
   read(): object;
@@ -10,7 +10,7 @@ export interface EnvironmentFace {
 }
 
 /** The result of the generated code. */
-interface RawFace {
+interface RawScope {
   strict(this: undefined, text: string, parent: unknown): unknown;
   sloppy(this: undefined, text: string, parent: unknown): unknown;
   read(): unknown[];
@@ -18,7 +18,7 @@ interface RawFace {
   first: unknown;
 }
 
-type Factory = (...given: unknown[]) => RawFace;
+type Factory = (...args: unknown[]) => RawScope;
 
 /** Placeholder superclass, used until the real one has been decoded. */
 const Parent = class {};
@@ -30,10 +30,10 @@ function Base(value: object): object {
 
 const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$\u200c\u200d]*$/u;
 const factories = new Map<string, Factory>();
-const KEPT_FACTORIES = 1000;
+const MAX_CACHED_FACTORIES = 1000;
 
 /** Helpers that code rewritten by the loader plugin calls. `capture.ts` assigns them at load time. */
-export const given: Record<string, unknown> = {
+export const injectedHelpers: Record<string, unknown> = {
   $plasmidCapture: undefined,
   $plasmidNamed: undefined,
   $plasmidMethods: undefined,
@@ -58,18 +58,20 @@ export function compile(
   names: readonly string[],
   text: string,
   strict: boolean,
-): { face: EnvironmentFace; first: unknown } {
-  const raw = run(`return ${faceText(names, text, strict)};`);
-  return { face: new Face(raw, names), first: raw.first };
+): { handle: ScopeHandle; first: unknown } {
+  const raw = run(`return ${scopeSource(names, text, strict)};`);
+  return { handle: new CompiledScope(raw, names), first: raw.first };
 }
 
 /** Creates a scope nested in `outer`. */
-export function nestedFace(
+export function nestedScope(
   names: readonly string[],
   outer: { build(text: string, strict: boolean): unknown },
-): EnvironmentFace {
-  const open = outer.build(`($plasmidBase => ${faceText(names, "null", true)})`, false) as (base: unknown) => RawFace;
-  return new Face(open(Base), names);
+): ScopeHandle {
+  const open = outer.build(`($plasmidBase => ${scopeSource(names, "null", true)})`, false) as (
+    base: unknown,
+  ) => RawScope;
+  return new CompiledScope(open(Base), names);
 }
 
 /**
@@ -77,23 +79,23 @@ export function nestedFace(
  *
  * @throws SyntaxError, or any error thrown by a class body
  */
-export function buildAlone(text: string, strict: boolean): unknown {
+export function buildStandalone(text: string, strict: boolean): unknown {
   return run(`${strict ? '"use strict";' : ""}return { first: (0, ${text}\n) };`).first;
 }
 
-function run(body: string): RawFace {
+function run(body: string): RawScope {
   let factory = factories.get(body);
   if (factory === undefined) {
-    factory = new Function(...Object.keys(given), PARENT_NAME, "$plasmidBase", body) as Factory;
-    if (factories.size >= KEPT_FACTORIES) factories.clear();
+    factory = new Function(...Object.keys(injectedHelpers), PARENT_NAME, "$plasmidBase", body) as Factory;
+    if (factories.size >= MAX_CACHED_FACTORIES) factories.clear();
     factories.set(body, factory);
   }
-  return factory.call(undefined, ...Object.values(given), Parent, Base);
+  return factory.call(undefined, ...Object.values(injectedHelpers), Parent, Base);
 }
 
-class Face implements EnvironmentFace {
+class CompiledScope implements ScopeHandle {
   constructor(
-    private readonly raw: RawFace & { bind?(value: unknown): void },
+    private readonly raw: RawScope & { bind?(value: unknown): void },
     private readonly names: readonly string[],
   ) {}
 
@@ -120,12 +122,12 @@ class Face implements EnvironmentFace {
  * Returns the source of an expression that creates a scope. Direct eval lets functions decoded later share the scope's
  * variables with earlier ones.
  */
-function faceText(names: readonly string[], first: string, strict: boolean): string {
-  for (const name of names) if (!isVariableName(name)) throw new SyntaxError(`${name} is no name for a variable`);
-  return names.includes("this") ? boundFaceText(names, first) : plainFaceText(names, first, strict);
+function scopeSource(names: readonly string[], first: string, strict: boolean): string {
+  for (const name of names) if (!isVariableName(name)) throw new SyntaxError(`${name} is not a valid variable name`);
+  return names.includes("this") ? boundScopeSource(names, first) : plainScopeSource(names, first, strict);
 }
 
-function plainFaceText(names: readonly string[], first: string, strict: boolean): string {
+function plainScopeSource(names: readonly string[], first: string, strict: boolean): string {
   return `(function () {
 ${names.length === 0 ? "" : `let ${names.join(", ")};`}
 return {
@@ -142,7 +144,7 @@ return {
  * Like `plainScopeSource`, but with a captured `this` for arrow functions. That object may contain the function, so it
  * must be bound after the function is created. A derived constructor allows this: `super()` binds `this` late.
  */
-function boundFaceText(names: readonly string[], first: string): string {
+function boundScopeSource(names: readonly string[], first: string): string {
   const variables = names.map(name => (name === "this" ? "$plasmidThis" : name));
   return `new (class extends $plasmidBase { constructor() {
 let ${variables.join(", ")};

@@ -14,12 +14,12 @@ export interface Range {
  */
 export function freeNames(scope: Scope, skipped: readonly Range[]): string[] {
   const names = new Set<string>();
-  const asked = new Set<Node>();
-  if (scope.through.length > 0) collectAsked(scope.block as unknown as Node, asked);
+  const typeofOperands = new Set<Node>();
+  if (scope.through.length > 0) collectTypeofOperands(scope.block as unknown as Node, typeofOperands);
   for (const { identifier, from } of scope.through) {
     if (isBound(identifier.name, from)) continue;
     const [start, end] = (identifier as unknown as { range: [number, number] }).range;
-    if (asked.has(identifier as unknown as Node) && identifier.name !== "arguments") continue;
+    if (typeofOperands.has(identifier as unknown as Node) && identifier.name !== "arguments") continue;
     if (!skipped.some(range => start >= range.start && end <= range.end)) names.add(identifier.name);
   }
   return [...names];
@@ -34,10 +34,10 @@ function isBound(name: string, from: Scope): boolean {
 }
 
 /** Collects the operand of every `typeof` under `node`. */
-function collectAsked(node: Node, asked: Set<Node>): void {
+function collectTypeofOperands(node: Node, typeofOperands: Set<Node>): void {
   const { operator, argument } = node as Node & { operator?: string; argument?: Node };
-  if (node.type === "UnaryExpression" && operator === "typeof") asked.add(argument as Node);
-  for (const child of childrenOf(node)) collectAsked(child, asked);
+  if (node.type === "UnaryExpression" && operator === "typeof") typeofOperands.add(argument as Node);
+  for (const child of childrenOf(node)) collectTypeofOperands(child, typeofOperands);
 }
 
 /** Returns the `length` implied by a function's parameter list. */

@@ -6,10 +6,10 @@ import { builtinType } from "./builtin-type.ts";
 import { capture, captured } from "./capture.ts";
 import { classId, knownClass, rememberClass } from "./class-ids.ts";
 import { BuiltEnvironment } from "./environment.ts";
-import { buildAlone } from "./factory.ts";
+import { buildStandalone } from "./factory.ts";
 import { membersOf, parentOf, setMember } from "./members.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
-import { goesByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
+import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
 /** Bit flags in the `traits` part, whose lowest two bits hold the `KIND`. The values are part of the wire format. */
 const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
@@ -35,8 +35,8 @@ export const functionType: Composite<Function> = {
   guard: refuseCode,
 
   parts(fn) {
-    const refused = unsupportedCode(fn);
-    if (refused !== null) throw new TypeError(refused);
+    const reason = unsupportedCode(fn);
+    if (reason !== null) throw new TypeError(reason);
     const source = sourceOf(fn);
     const environment = captured(fn);
     const text = preparedText(source, name => environment?.find(name)?.read()[name]);
@@ -102,9 +102,9 @@ function build(
   const expression = kind === KIND.expression ? text : `{${text}}`;
   let built: unknown;
   try {
-    built = environment === null ? buildAlone(expression, strict) : environment.build(expression, strict);
+    built = environment === null ? buildStandalone(expression, strict) : environment.build(expression, strict);
   } catch (error) {
-    decoder.fail(`the text of a function can't be evaluated: ${error}`);
+    decoder.fail(`a function's source can't be evaluated: ${error}`);
   }
   const fn = kind === KIND.expression ? built : onlyMember(built, kind);
   return typeof fn === "function" ? fn : null;
@@ -122,8 +122,8 @@ function inherit(fn: Function, parent: unknown, traits: number): boolean {
   if (typeof parent !== "function" && typeof parent !== "object") return false;
   if (!Reflect.setPrototypeOf(fn, parent)) return false;
   if (!(traits & TRAIT.isClass)) return true;
-  const above = (parent as { prototype?: object | null }).prototype;
-  return above !== undefined && Reflect.setPrototypeOf(fn.prototype as object, above);
+  const parentPrototype = (parent as { prototype?: object | null }).prototype;
+  return parentPrototype !== undefined && Reflect.setPrototypeOf(fn.prototype as object, parentPrototype);
 }
 
 /** Sealed and frozen objects need nothing more, because each member was defined with its own flags. */
@@ -133,5 +133,5 @@ function close(object: object): void {
 
 /** Selects the type for a function when the `code` option is set. */
 export function codeType(fn: Function): Composite {
-  return (goesByName(fn) ? builtinType : functionType) as unknown as Composite;
+  return (isEncodedByName(fn) ? builtinType : functionType) as unknown as Composite;
 }

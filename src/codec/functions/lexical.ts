@@ -18,7 +18,7 @@ export function lexicalUses(node: Node): LexicalUses {
   return uses;
 }
 
-export const IMPORT_META = "import.meta belongs to its module; put what it needs of it into a variable";
+export const IMPORT_META = "import.meta belongs to its module; copy the properties you need into variables";
 
 /** Returns whether a part of the tree uses `import.meta`, which only modules have. */
 export function usesImportMeta(node: Node): boolean {

@@ -1,7 +1,7 @@
 import { type Source, sourceOf } from "./source.ts";
 
 /** Member flags. The values are part of the wire format. */
-export const MEMBER = {
+const MEMBER = {
   writable: 1,
   enumerable: 2,
   configurable: 4,
@@ -13,8 +13,8 @@ export const MEMBER = {
   inherits: 64,
 } as const;
 
-const ALL_BUT_NAME = ["arguments", "caller", "prototype"];
-const NATURAL_PARENTS: readonly unknown[] = [
+const SKIPPED_KEYS = ["arguments", "caller", "prototype"];
+const DEFAULT_PARENTS: readonly unknown[] = [
   Function.prototype,
   Object.getPrototypeOf(async () => {}),
   Object.getPrototypeOf(function* () {}),
@@ -24,7 +24,7 @@ const NATURAL_PARENTS: readonly unknown[] = [
 /** Returns a function's own prototype link, such as a superclass; null if it is the default for functions. */
 export function parentOf(fn: Function): object | null {
   const parent = Object.getPrototypeOf(fn) as object | null;
-  return NATURAL_PARENTS.includes(parent) ? null : parent;
+  return DEFAULT_PARENTS.includes(parent) ? null : parent;
 }
 
 /**
@@ -37,12 +37,12 @@ export function membersOf(fn: Function): unknown[] {
   const source = sourceOf(fn);
   const members: unknown[] = [];
   for (const key of Reflect.ownKeys(fn)) {
-    if (typeof key === "string" && (ALL_BUT_NAME.includes(key) || isNatural(fn, key, source))) continue;
+    if (typeof key === "string" && (SKIPPED_KEYS.includes(key) || isDefault(fn, key, source))) continue;
     pushMember(members, fn, key, source, 0);
   }
   const prototype = Object.getOwnPropertyDescriptor(fn, "prototype")?.value as unknown;
   if (prototype !== undefined) {
-    if (typeof prototype !== "object" || prototype === null) throw new TypeError("its prototype is no object");
+    if (typeof prototype !== "object" || prototype === null) throw new TypeError("its prototype is not an object");
     pushPrototype(members, fn, prototype, source);
   }
   return members;
@@ -53,27 +53,27 @@ function pushPrototype(members: unknown[], fn: Function, prototype: object, sour
     if (key === "constructor" && (prototype as { constructor: unknown }).constructor === fn) continue;
     pushMember(members, prototype, key, source, MEMBER.ofPrototype);
   }
-  const above = Object.getPrototypeOf(prototype) as object | null;
-  if (above === naturalAbove(fn, source)) return;
-  const heir = above === null ? null : Object.getOwnPropertyDescriptor(above, "constructor")?.value;
-  if (heir !== null && (typeof heir !== "function" || heir.prototype !== above)) {
-    throw new TypeError("its prototype inherits from an object that is no class's");
+  const parent = Object.getPrototypeOf(prototype) as object | null;
+  if (parent === defaultPrototypeParent(fn, source)) return;
+  const parentClass = parent === null ? null : Object.getOwnPropertyDescriptor(parent, "constructor")?.value;
+  if (parentClass !== null && (typeof parentClass !== "function" || parentClass.prototype !== parent)) {
+    throw new TypeError("its prototype inherits from an object that is not a class prototype");
   }
-  members.push(MEMBER.inherits | MEMBER.ofPrototype, null, heir);
+  members.push(MEMBER.inherits | MEMBER.ofPrototype, null, parentClass);
 }
 
 /** Returns the object that `fn.prototype` inherits from by default. */
-function naturalAbove(fn: Function, source: Source): unknown {
+function defaultPrototypeParent(fn: Function, source: Source): unknown {
   if (source.extendsParent) return (Object.getPrototypeOf(fn) as { prototype?: unknown } | null)?.prototype;
   if (source.extendsNull) return null;
-  const kind = NATURAL_PARENTS.indexOf(Object.getPrototypeOf(fn));
-  return kind >= 2 ? (NATURAL_PARENTS[kind] as Function).prototype : Object.prototype;
+  const kind = DEFAULT_PARENTS.indexOf(Object.getPrototypeOf(fn));
+  return kind >= 2 ? (DEFAULT_PARENTS[kind] as Function).prototype : Object.prototype;
 }
 
-function pushMember(members: unknown[], holder: object, key: PropertyKey, source: Source, place: number): void {
+function pushMember(members: unknown[], holder: object, key: PropertyKey, source: Source, baseFlags: number): void {
   const { value, get, set, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(holder, key)!;
-  if ([value, get, set].every(one => one === undefined || isFromText(one, source)) && (get ?? set ?? value)) return;
-  const flags = place + (enumerable ? MEMBER.enumerable : 0) + (configurable ? MEMBER.configurable : 0);
+  if ([value, get, set].every(fn => fn === undefined || isInSource(fn, source)) && (get ?? set ?? value)) return;
+  const flags = baseFlags + (enumerable ? MEMBER.enumerable : 0) + (configurable ? MEMBER.configurable : 0);
   // The first half of an accessor must be configurable, so that the other can be added.
   const first = get === undefined ? flags : flags | MEMBER.configurable;
   if (set !== undefined) members.push(first + MEMBER.setter, key, set);
@@ -82,14 +82,14 @@ function pushMember(members: unknown[], holder: object, key: PropertyKey, source
 }
 
 /** Whether a method or accessor is defined in the class's own source, and so needs no separate encoding. */
-function isFromText(value: unknown, source: Source): boolean {
+function isInSource(value: unknown, source: Source): boolean {
   if (typeof value !== "function") return false;
   const text = Function.prototype.toString.call(value);
   return source.methods.includes(text);
 }
 
 /** Whether `name` or `length` is unchanged from what evaluating the source produces. */
-function isNatural(fn: Function, key: string, source: Source): boolean {
+function isDefault(fn: Function, key: string, source: Source): boolean {
   if (key !== "name" && key !== "length") return false;
   const { value, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(fn, key)!;
   if (value !== source[key]) return false;
@@ -101,8 +101,8 @@ export function setMember(fn: Function, flags: number, key: PropertyKey, value: 
   const holder: unknown = flags & MEMBER.ofPrototype ? fn.prototype : fn;
   if (typeof holder !== "object" && typeof holder !== "function") return false;
   if (flags & MEMBER.inherits) {
-    const above = value === null ? null : typeof value === "function" ? value.prototype : undefined;
-    return above !== undefined && Reflect.setPrototypeOf(holder as object, above);
+    const parent = value === null ? null : typeof value === "function" ? value.prototype : undefined;
+    return parent !== undefined && Reflect.setPrototypeOf(holder as object, parent);
   }
   const enumerable = (flags & MEMBER.enumerable) !== 0;
   const configurable = (flags & MEMBER.configurable) !== 0;

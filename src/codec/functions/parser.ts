@@ -34,7 +34,7 @@ export function childrenOf(node: Node): Node[] {
     const value: unknown = (node as Node & Record<string, unknown>)[key];
     if (typeof value !== "object" || value === null) continue;
     if (Array.isArray(value)) {
-      for (const one of value) if (isNode(one)) children.push(one);
+      for (const child of value) if (isNode(child)) children.push(child);
     } else if (isNode(value)) {
       children.push(value);
     }

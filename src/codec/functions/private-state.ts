@@ -4,11 +4,11 @@ import { sourceOf } from "./source.ts";
 const known = new WeakMap<object, boolean>();
 
 /** Whether a class or a superclass declares #private fields or accessors, which the encoder can't read. Cached. */
-export function hidesState(type: object): boolean {
+export function hasPrivateState(type: object): boolean {
   let hides = known.get(type);
   if (hides === undefined) {
     const parent = Object.getPrototypeOf(type) as object | null;
-    hides = declaresPrivate(type) || (typeof parent === "function" && hidesState(parent));
+    hides = declaresPrivate(type) || (typeof parent === "function" && hasPrivateState(parent));
     known.set(type, hides);
   }
   return hides;
@@ -17,5 +17,7 @@ export function hidesState(type: object): boolean {
 function declaresPrivate(type: object): boolean {
   if (typeof type !== "function" || isNative(type as never)) return false;
   // The regular expression avoids parsing classes that contain no private names.
-  return /#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type)) && sourceOf(type).hidesState;
+  return (
+    /#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type)) && sourceOf(type).hasPrivateState
+  );
 }

@@ -53,7 +53,7 @@ export function captureKeyed<F extends Function>(
 
 /** Matches the source of a method or accessor with a computed name. */
 const COMPUTED = /^(?:async|[gs]et)?\s*(?:\*\s*)?\[/;
-const asText = Function.prototype.toString;
+const toSource = Function.prototype.toString;
 
 /**
  * Records captures for the methods and accessors of a new object. `table` maps each key to its thunk and shared scope;
@@ -64,12 +64,12 @@ export function captureMethods<T extends object>(
   table: Record<string, [Captures, Captures?]>,
   computed?: [Captures, Captures?],
 ): T {
-  for (const [key, given] of Object.entries(table)) for (const fn of functionsAt(object, key)) mark(fn, ...given);
+  for (const [key, args] of Object.entries(table)) for (const fn of functionsAt(object, key)) mark(fn, ...args);
   if (computed === undefined) return object;
   for (const key of Reflect.ownKeys(object)) {
     for (const fn of functionsAt(object, key)) {
       // Other functions were defined elsewhere and may have their own captures.
-      if (!capturesOf.has(fn) && COMPUTED.test(asText.call(fn))) mark(fn, ...computed);
+      if (!capturesOf.has(fn) && COMPUTED.test(toSource.call(fn))) mark(fn, ...computed);
     }
   }
   return object;

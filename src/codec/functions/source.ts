@@ -22,7 +22,7 @@ export interface Source extends ClassFindings {
 
 const sourceByFunction = new WeakMap<Function, Source>();
 const sources = new Map<string, Source>();
-const KEPT_SOURCES = 2000;
+const MAX_CACHED_SOURCES = 2000;
 
 /** Analyzes a non-native function. Results are cached by function and by source text. */
 export function sourceOf(fn: Function): Source {
@@ -41,7 +41,7 @@ function sourceOfText(fn: Function): Source {
   let source = sources.get(key);
   if (source === undefined) {
     source = analyse(text, sloppy);
-    if (sources.size >= KEPT_SOURCES) sources.clear();
+    if (sources.size >= MAX_CACHED_SOURCES) sources.clear();
     sources.set(key, source);
   }
   return source;
@@ -72,8 +72,8 @@ function analyse(text: string, sloppy: boolean): Source {
     }
   }
   const reason = text.startsWith("#")
-    ? "a #private method means nothing outside of its class; send the class, or an instance of it"
-    : "its text is no function of its own (does it use #private members?); send the class it belongs to";
+    ? "a #private method can't be used outside its class; send the class, or an instance of it"
+    : "its source is not a standalone function (does it use #private members?); send the class it belongs to";
   return { ...EMPTY, text, problem: reason };
 }
 
@@ -87,7 +87,7 @@ const EMPTY: Source = {
   free: [],
   usesThis: false,
   problem: null,
-  hidesState: false,
+  hasPrivateState: false,
   slots: new Map(),
   name: null,
   length: 0,
@@ -128,8 +128,9 @@ function analyseFunction(base: Source, node: FunctionNode, scope: Scope): Source
   let problem: string | null = null;
   if (uses.importMeta) problem = IMPORT_META;
   else if (isArrow && uses.super) problem = SUPER;
-  else if (isArrow && uses.newTarget) problem = "it uses the new.target of the function around it; pass it in";
-  else if (free.includes("arguments")) problem = "it uses the arguments of the function around it; name them";
+  else if (isArrow && uses.newTarget) problem = "it uses the new.target of the enclosing function; pass it in";
+  else if (free.includes("arguments"))
+    problem = "it uses the arguments of the enclosing function; use named parameters";
   const usesThis = isArrow && uses.this;
   return { ...base, free, problem, usesThis, name: node.id?.name ?? "", length: lengthOf(node) };
 }

@@ -6,18 +6,18 @@ import { builtinName } from "./builtin.ts";
 import { captured } from "./capture.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
 import { type Environment, isObject } from "./environment.ts";
-import { given, isVariableName } from "./factory.ts";
+import { injectedHelpers, isVariableName } from "./factory.ts";
 import { keyText, type Source, sourceOf } from "./source.ts";
 
 /** Explains why a function or class can't be sent by value, or returns null. Doesn't check the captured values. */
 export function unsupportedCode(fn: Function): string | null {
-  const reason = isNative(fn as Callable) ? nativeReason(fn) : textRefusal(fn);
+  const reason = isNative(fn as Callable) ? nativeReason(fn) : sourceReason(fn);
   return reason === null || builtinName(fn) !== null ? null : reason;
 }
 
-function textRefusal(fn: Function): string | null {
+function sourceReason(fn: Function): string | null {
   const source = sourceOf(fn);
-  const reason = source.problem ?? nameRefusal(fn, source);
+  const reason = source.problem ?? captureReason(fn, source);
   // Users can't add `capture` calls to a dependency, and the preload does not rewrite dependencies.
   return reason !== null && isFromPackage(fn as Callable) ? packageReason(fn) : reason;
 }
@@ -28,37 +28,38 @@ function packageReason({ name }: Function): string {
 }
 
 /** Whether a function is encoded by name, because it is a built-in that can't be rebuilt from source. */
-export function goesByName(fn: Function): boolean {
+export function isEncodedByName(fn: Function): boolean {
   // The functions of node:os have source text, but a native `Symbol.toPrimitive` method.
   const mayBeOwn = !isNative(fn as Callable) && !Object.hasOwn(fn, Symbol.toPrimitive);
-  return !(mayBeOwn && textRefusal(fn) === null) && builtinName(fn) !== null;
+  return !(mayBeOwn && sourceReason(fn) === null) && builtinName(fn) !== null;
 }
 
 function nativeReason(fn: Function): string {
-  if (fn.name.startsWith("bound ")) return "a bound function has no text; send the function and what it is bound to";
-  return "it is native code, or a Proxy, and has no text; wrap it in a function that calls it";
+  if (fn.name.startsWith("bound "))
+    return "a bound function has no source; send the original function and its bound values";
+  return "it is native code, or a Proxy, and has no source; wrap it in a function that calls it";
 }
 
-function nameRefusal(fn: Function, source: Source): string | null {
+function captureReason(fn: Function, source: Source): string | null {
   const environment = captured(fn);
   let missing: string[];
   try {
     const given = nonObject(environment);
     if (given !== null)
-      return `what it captures is ${given}; give the variables by name: capture(fn, () => ({ a, b }))`;
+      return `its captures function returns ${given}; return the variables in an object: capture(fn, () => ({ a, b }))`;
     const bad = environment?.names().find(name => !isVariableName(name));
-    if (bad !== undefined) return `it captures ${JSON.stringify(bad)}, which is no name for a variable`;
+    if (bad !== undefined) return `it captures ${JSON.stringify(bad)}, which is not a valid variable name`;
     const known = (name: string) => environment?.find(name) != null;
-    missing = source.free.filter(name => !known(name) && !(name in globalThis) && !isGiven(name));
+    missing = source.free.filter(name => !known(name) && !(name in globalThis) && !isInjected(name));
     if (source.usesThis && !known("this")) missing.push("this");
     const hole = source.holes.find(
       ({ name }) => known(name) && keyText(environment!.find(name)!.read()[name]) === null,
     );
-    if (hole) return `the name of its member [${hole.name}] is a symbol of this process; use Symbol.for`;
+    if (hole) return `the name of its member [${hole.name}] is a symbol unique to this process; use Symbol.for`;
   } catch (error) {
     // JavaScriptCore's ReferenceError message may name the wrong variable.
     const why = error instanceof ReferenceError ? "a variable is not initialised yet" : String(error);
-    return `what it captures can't be read now: ${why}; encode it later`;
+    return `its captured variables can't be read yet: ${why}; encode it later`;
   }
   return missing.length === 0 ? null : missingReason(fn, missing);
 }
@@ -70,16 +71,16 @@ const REQUIRE = "require belongs to its module; write await import(…), or impo
 
 /** Describes the first thunk result in the scope chain that is not an object, or returns null. */
 function nonObject(environment: Environment | null): string | null {
-  for (let one = environment; one !== null; one = one.outer) {
-    const values: unknown = one.read();
+  for (let scope = environment; scope !== null; scope = scope.outer) {
+    const values: unknown = scope.read();
     if (!isObject(values)) return values === null ? "null" : `a ${typeof values}`.replace("a undefined", "undefined");
   }
   return null;
 }
 
 /** Whether the decoder provides this variable to all rebuilt code. */
-function isGiven(name: string): boolean {
-  return name in given || name === PARENT_NAME;
+function isInjected(name: string): boolean {
+  return name in injectedHelpers || name === PARENT_NAME;
 }
 
 function missingReason(fn: Function, missing: readonly string[]): string {

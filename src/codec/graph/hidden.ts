@@ -24,37 +24,37 @@ export function findHidden(encoder: EncodeContext, root: unknown): HiddenPropert
 
 class Search {
   /** Maps each value to the objects that can't be encoded without it. */
-  private readonly needed = new Map<unknown, object[]>();
+  private readonly dependents = new Map<unknown, object[]>();
   private readonly hidden: Hidden[] = [];
   private readonly bad = new Set<unknown>();
   private readonly seen = new Set<unknown>();
-  private readonly open: object[] = [];
+  private readonly pending: object[] = [];
 
   constructor(private readonly encoder: EncodeContext) {}
 
   run(root: unknown): void {
-    this.meet(root);
-    for (let owner = this.open.pop(); owner !== undefined; owner = this.open.pop()) {
+    this.visit(root);
+    for (let owner = this.pending.pop(); owner !== undefined; owner = this.pending.pop()) {
       for (const { children, hiddenAt } of contentsOf(owner, this.encoder)) {
         for (let i = 0; i < children.length; i++) {
           const value = children[i];
           if (!mayFail(value)) continue;
-          this.meet(value);
+          this.visit(value);
           const key = hiddenAt?.(i);
           if (key !== undefined) this.hidden.push({ owner, key, value });
-          else this.need(owner, value);
+          else this.addDependent(owner, value);
         }
       }
     }
   }
 
   found(): HiddenProperties | null {
-    const open = [...this.bad];
-    for (let value = open.pop(); value !== undefined; value = open.pop()) {
-      for (const owner of this.needed.get(value) ?? []) {
+    const pending = [...this.bad];
+    for (let value = pending.pop(); value !== undefined; value = pending.pop()) {
+      for (const owner of this.dependents.get(value) ?? []) {
         if (this.bad.has(owner)) continue;
         this.bad.add(owner);
-        open.push(owner);
+        pending.push(owner);
       }
     }
     const found = new Map<object, Set<unknown>>();
@@ -67,17 +67,17 @@ class Search {
     return found.size === 0 ? null : found;
   }
 
-  private need(owner: object, value: unknown): void {
-    const owners = this.needed.get(value);
-    if (owners === undefined) this.needed.set(value, [owner]);
+  private addDependent(owner: object, value: unknown): void {
+    const owners = this.dependents.get(value);
+    if (owners === undefined) this.dependents.set(value, [owner]);
     else owners.push(owner);
   }
 
-  private meet(value: unknown): void {
+  private visit(value: unknown): void {
     if (!mayFail(value) || this.seen.has(value)) return;
     this.seen.add(value);
     if (unsupportedReason(value, this.encoder) !== null) this.bad.add(value);
-    else if (typeof value !== "symbol" && !isReference(value)) this.open.push(value);
+    else if (typeof value !== "symbol" && !isReference(value)) this.pending.push(value);
   }
 }
 

@@ -112,7 +112,7 @@ class CompositeFrame implements Frame {
     const { type, parts, start, end } = this;
     const object = this.object ?? decoder.create(type, parts, this.slot, start);
     decoder.fill(type, object, parts, start);
-    if (decoder.p !== end) decoder.fail("an extension whose contents end elsewhere", start);
+    if (decoder.p !== end) decoder.fail("extension contents don't match the declared size", start);
     return object;
   }
 }
@@ -121,12 +121,12 @@ class CompositeFrame implements Frame {
 export const openFrame = {
   array(decoder: IterativeDecoder, count: number): Frame {
     decoder.claim(count);
-    return new ArrayFrame(decoder.admit(new Array<unknown>(count)), count);
+    return new ArrayFrame(decoder.track(new Array<unknown>(count)), count);
   },
 
   object(decoder: IterativeDecoder, count: number): Frame {
     decoder.claim(count * 2);
-    return new ObjectFrame(decoder.admit({}), count);
+    return new ObjectFrame(decoder.track({}), count);
   },
 
   composite(decoder: IterativeDecoder, type: Composite, end: number): Frame {

@@ -2,7 +2,7 @@ import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { baseTypeOf } from "../registry/base.ts";
 import { membersOf } from "../types/collections.ts";
-import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
+import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts";
 
 /** The steps of `ValueWriter` that do not recurse. */
 interface IterativeEncoder extends EncodeContext {
@@ -11,8 +11,8 @@ interface IterativeEncoder extends EncodeContext {
   writeShallow(value: unknown, p: number): number;
   writeLeaf(type: Leaf, value: object, p: number): number;
   writePartsHeader(type: Composite, count: number, p: number): number;
-  beginMaking(object: object): void;
-  endMaking(): void;
+  beginCreate(object: object): void;
+  endCreate(): void;
 }
 
 /** A container being written. For maps, `children` includes the keys. */
@@ -26,7 +26,7 @@ interface Frame {
   /** Whether the first child is the object itself, to be written as its base type. */
   readonly wraps: boolean;
   /** Number of children that must be written before a back reference to the object is allowed; -1 if none. */
-  readonly made: number;
+  readonly createdAfter: number;
 }
 
 /**
@@ -37,7 +37,7 @@ export function writeIteratively(encoder: IterativeEncoder, root: object, type: 
   const stack: Frame[] = [];
   let frame: Frame | undefined = open(root, type);
   while (frame !== undefined) {
-    if (frame.next === frame.made) encoder.endMaking();
+    if (frame.next === frame.createdAfter) encoder.endCreate();
     if (frame.next === frame.count) {
       if (frame.start >= 0) encoder.closeExt(frame.start, p);
       frame = stack.pop();
@@ -46,13 +46,13 @@ export function writeIteratively(encoder: IterativeEncoder, root: object, type: 
     const index: number = frame.next++;
     const child: unknown = frame.children[index];
     if (child === undefined) {
-      p = encoder.writeConstant(emptiness(frame.children, index), p);
+      p = encoder.writeConstant(undefinedOrHole(frame.children, index), p);
       continue;
     }
     if (index === 0 && frame.wraps) {
       const type = baseTypeOf(child as object);
       if (type?.kind === "leaf") {
-        p = encoder.writeLeaf(type, type.underneath?.(child as object) ?? (child as object), p);
+        p = encoder.writeLeaf(type, type.unwrap?.(child as object) ?? (child as object), p);
       } else {
         stack.push(frame);
         frame = open(child as object, type);
@@ -75,21 +75,21 @@ export function writeIteratively(encoder: IterativeEncoder, root: object, type: 
       if (value.length >>> 0 !== value.length) encoder.refuse(value);
       if (!isSparse(value)) {
         p = encoder.writeArrayHeader(value.length, p);
-        return { children: value, count: value.length, next: 0, start: -1, wraps: false, made: -1 };
+        return { children: value, count: value.length, next: 0, start: -1, wraps: false, createdAfter: -1 };
       }
       type = sparseArray as unknown as Composite;
     }
     if (type === null) {
       const members = membersOf(value as Record<string, unknown>);
       p = encoder.writeMapHeader(members.length / 2, p);
-      return { children: members, count: members.length, next: 0, start: -1, wraps: false, made: -1 };
+      return { children: members, count: members.length, next: 0, start: -1, wraps: false, createdAfter: -1 };
     }
     const parts = encoder.partsOf(type, value);
     const start = p;
     p = encoder.writePartsHeader(type, parts.length, p);
     const wraps = type.wraps === true;
-    const made = wraps || type.partsToCreate === 0 ? -1 : type.partsToCreate;
-    if (made >= 0) encoder.beginMaking(value);
-    return { children: parts, count: parts.length, next: 0, start, wraps, made };
+    const createdAfter = wraps || type.partsToCreate === 0 ? -1 : type.partsToCreate;
+    if (createdAfter >= 0) encoder.beginCreate(value);
+    return { children: parts, count: parts.length, next: 0, start, wraps, createdAfter };
   }
 }

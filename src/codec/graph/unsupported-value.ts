@@ -39,23 +39,23 @@ export function explainUnsupported(
     found?.reason ?? unsupportedReason(value, encoder) ?? "it changes while it is read; encode a copy of it";
   const options = cause === undefined ? undefined : { cause };
   const error = new EncodeError(`${describe(value)} can't be encoded: ${reason}`, path, options);
-  if (found?.isHidden === true) unsupportedHidden.add(error);
-  if (found === null) unsupportedBefore.add(error);
+  if (found?.isHidden === true) hiddenValueErrors.add(error);
+  if (found === null) removedValueErrors.add(error);
   return error;
 }
 
-const unsupportedHidden = new WeakSet<EncodeError>();
+const hiddenValueErrors = new WeakSet<EncodeError>();
 
 /** Whether the unsupported value was reached through a non-enumerable property. */
-export function isAboutHidden(error: EncodeError): boolean {
-  return unsupportedHidden.has(error);
+export function isHiddenValueError(error: EncodeError): boolean {
+  return hiddenValueErrors.has(error);
 }
 
-const unsupportedBefore = new WeakSet<EncodeError>();
+const removedValueErrors = new WeakSet<EncodeError>();
 
 /** Whether the search failed to find the unsupported value again, because a getter has changed its parent. */
-export function isAboutRemoved(error: EncodeError): boolean {
-  return unsupportedBefore.has(error);
+export function isRemovedValueError(error: EncodeError): boolean {
+  return removedValueErrors.has(error);
 }
 
 /** Converts a TypeError caused by a revoked Proxy to an EncodeError. Returns null for any other cause. */
@@ -67,13 +67,13 @@ export function explainRevoked(encoder: EncodeContext, root: unknown, cause: Typ
 /** Explains why a value can't be encoded, or returns null. Doesn't check its children. */
 export function unsupportedReason(value: unknown, encoder: EncodeContext): string | null {
   if (isRevoked(value)) return REVOKED;
-  if (typeof value === "function") return functionRefusal(value as Callable, encoder);
+  if (typeof value === "function") return unsupportedFunctionReason(value as Callable, encoder);
   if (typeof value === "symbol") return symbolReason(value);
   if (typeof value !== "object" || value === null) return null;
   if (!Array.isArray(value) && isReference(value)) {
     return encoder.acceptReferences
       ? null
-      : "a ref is valid only in its store; put it into a store, or send the text of ref.export()";
+      : "a ref is valid only in its store; put it into a store, or send the string from ref.export()";
   }
   try {
     const type = typeIn(value, encoder);
@@ -93,7 +93,7 @@ export function unsupportedReason(value: unknown, encoder: EncodeContext): strin
   }
 }
 
-function functionRefusal(fn: Callable, encoder: EncodeContext): string | null {
+function unsupportedFunctionReason(fn: Callable, encoder: EncodeContext): string | null {
   if (nameOf(fn) !== undefined) return null;
   if (!encoder.code) return functionReason(fn);
   const reason = unsupportedCode(fn);
@@ -123,14 +123,14 @@ export interface Contents {
 export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
   const type = typeIn(value, encoder);
   if (type?.kind !== "composite" || type.wraps !== true) return partsOf(type, value, encoder);
-  const around = type.parts(value, encoder);
+  const extras = type.parts(value, encoder);
   return [
     ...partsOf(baseTypeOf(value), value, encoder),
     {
       step: (i, key) => type.step(i + 1, key),
       needed: 0,
-      children: around.slice(1),
-      hiddenAt: i => hiddenAt(around, i + 1),
+      children: extras.slice(1),
+      hiddenAt: i => hiddenAt(extras, i + 1),
     },
   ];
 }
@@ -215,7 +215,7 @@ function walk(encoder: EncodeContext, root: unknown): Found | null {
     const isObject = (typeof child === "object" && child !== null) || typeof child === "function";
     if (!isObject || isReference(child)) continue;
     if (seen.has(child)) {
-      if (!stack.some(([one]) => one?.object === child && one.next <= one.needed)) continue;
+      if (!stack.some(([outer]) => outer?.object === child && outer.next <= outer.needed)) continue;
       return found(CYCLE);
     }
     seen.add(child);

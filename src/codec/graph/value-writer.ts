@@ -14,7 +14,7 @@ import { BackReferenceWriter } from "../tables/back-reference-writer.ts";
 import { isOrdinaryMember } from "../types/builtin-objects.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import { writeBigInt } from "../types/scalars.ts";
-import { emptiness, isSparse, sparseArray } from "../types/sparse-array.ts";
+import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts";
 import { writeSymbol } from "../types/symbols.ts";
 import { isBareBuffer } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
@@ -85,7 +85,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
     if ((value as { [c.REFERENCE_MARK]?: unknown })[c.REFERENCE_MARK] === true) return this.writeReference(value, p);
     const number = this.memo.add(value);
-    if (number >= 0) return this.writeAgain(value, number, p);
+    if (number >= 0) return this.writeRepeated(value, number, p);
     const prototype = Object.getPrototypeOf(value) as object | null;
     if (prototype === objectPrototype) {
       if (depth >= c.MAX_RECURSION) return writeIteratively(this, value, this.typeIn(value) as Composite | null, p);
@@ -127,7 +127,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       return this.writeReference(value, p);
     }
     const number = this.memo.add(value);
-    if (number >= 0) return this.writeAgain(value, number, p);
+    if (number >= 0) return this.writeRepeated(value, number, p);
     const type = this.typeIn(value);
     return type?.kind === "leaf" ? this.writeLeaf(type, value, p) : -1;
   }
@@ -168,7 +168,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       const element = array[i];
       if (typeof element === "number") p = this.writeNumber(element, p);
       else if (typeof element === "string") p = this.writeString(element, p);
-      else if (element === undefined) p = this.writeConstant(emptiness(array, i), p);
+      else if (element === undefined) p = this.writeConstant(undefinedOrHole(array, i), p);
       else p = this.write(element, p, depth);
     }
     return p;
@@ -188,7 +188,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   private writeMembers(object: Record<string, unknown>, keys: readonly string[], p: number, depth: number): number {
     const count = keys.length;
-    if (count > 0 && objectWriters.knows(count)) {
+    if (count > 0 && objectWriters.shouldLookUp(count)) {
       const q = this.writeCachedShape(object, keys, p, depth);
       if (q >= 0) return q;
     }
@@ -226,11 +226,11 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     let i = 0;
     if (type.wraps === true) {
       const base = baseTypeOf(parts[i++] as object);
-      q = this.writeAs(base, base?.underneath?.(value) ?? value, q, depth);
+      q = this.writeAs(base, base?.unwrap?.(value) ?? value, q, depth);
     } else if (type.partsToCreate > 0) {
-      this.beginMaking(value);
+      this.beginCreate(value);
       for (; i < type.partsToCreate; i++) q = this.write(parts[i], q, depth);
-      this.endMaking();
+      this.endCreate();
     }
     for (; i < parts.length; i++) q = this.write(parts[i], q, depth);
     this.closeExt(p, q);
@@ -246,13 +246,13 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return count >= c.PACKED_MIN;
   }
 
-  /** Forbids back references to an already numbered object until `endMaking`: the decoder can't have created it yet. */
-  beginMaking(object: object): void {
-    this.unmade.push(this.memo.add(object));
+  /** Forbids back references to an already numbered object until `endCreate`: the decoder can't have created it yet. */
+  beginCreate(object: object): void {
+    this.uncreated.push(this.memo.add(object));
   }
 
-  endMaking(): void {
-    this.unmade.pop();
+  endCreate(): void {
+    this.uncreated.pop();
   }
 
   writePartsHeader(type: Composite, count: number, p: number): number {
@@ -290,12 +290,12 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     throw explainUnsupported(this, this.root, value, cause);
   }
 
-  protected override bufferAgain(value: ArrayBuffer): void {
+  protected override needWholeBuffer(value: ArrayBuffer): void {
     // Throws if the SharedArrayBuffer has properties.
     if (!isArrayBuffer(value)) this.typeIn(value);
     // A view already wrote this buffer, without its extras.
     else if (!this.usedRanges.withExtras.has(value) && !isBareBuffer(value)) this.refuse(value);
-    super.bufferAgain(value);
+    super.needWholeBuffer(value);
   }
 
   protected refuseCycle(): never {

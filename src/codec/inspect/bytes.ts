@@ -52,7 +52,7 @@ export class Bytes {
 
   text(size: number): string {
     const start = this.skip(size);
-    return readText(this.bytes, start, this.p) ?? this.fail("text that is not UTF-8", start);
+    return readText(this.bytes, start, this.p) ?? this.fail("invalid UTF-8", start);
   }
 
   /** Reads a non-negative MessagePack integer. */
@@ -60,7 +60,7 @@ export class Bytes {
     const lead = this.uint(1);
     if (lead < 0x80) return lead;
     if (lead >= c.UINT8 && lead <= c.UINT64) return this.uint(1 << (lead - c.UINT8));
-    return this.fail("a count is expected", this.p - 1);
+    return this.fail("expected a count", this.p - 1);
   }
 
   /** Reads an array or map header and returns its count; -1 if the next item has another type. */
@@ -83,7 +83,7 @@ export class Bytes {
       const size = this.extSize(lead);
       if (this.uint(1) === c.EXT_WIDE_TEXT) return this.wide(size);
     }
-    return this.fail("text is expected", this.p - 1);
+    return this.fail("expected a string", this.p - 1);
   }
 
   wide(size: number): string {

@@ -14,9 +14,9 @@ export interface Examined {
   /** Children that fail or contain a failure. */
   readonly failing: Examined[];
   /** The first few encodable children. */
-  readonly fine: Examined[];
+  readonly passing: Examined[];
   /** Total number of encodable children. */
-  fineCount: number;
+  passingCount: number;
 }
 
 interface Level {
@@ -27,7 +27,7 @@ interface Level {
   next: number;
 }
 
-const SHOWN_FINE = 10;
+const MAX_SHOWN_PASSING = 10;
 /** More failures add nothing: a million unsupported elements in a list are usually one mistake. */
 const MAX_FAILURES = 1000;
 
@@ -86,15 +86,15 @@ class Examiner {
 
   enter(value: unknown, name: string, step: string): Examined {
     if (isObject(value)) this.seen.add(value);
-    const { reason, contents } = this.look(value);
+    const { reason, contents } = this.check(value);
     const shown = Thrown.is(value) ? undefined : value;
     const failure = reason === null ? null : this.fail(shown, name, step, reason);
-    const examined: Examined = { name, value: shown, failure, failing: [], fine: [], fineCount: 0 };
+    const examined: Examined = { name, value: shown, failure, failing: [], passing: [], passingCount: 0 };
     this.stack.push({ examined, contents, step, part: 0, next: 0 });
     return examined;
   }
 
-  private look(value: unknown): { reason: string | null; contents: Contents[] } {
+  private check(value: unknown): { reason: string | null; contents: Contents[] } {
     const { encoder } = this;
     if (Thrown.is(value)) return { reason: readingThrows(value.error), contents: [] };
     let reason: string | null = null;
@@ -108,7 +108,7 @@ class Examiner {
       reason = readingThrows(error);
       threw = true;
     }
-    const contents = isObject(value) ? insideRefused(value, encoder, threw) : [];
+    const contents = isObject(value) ? childrenOfRejected(value, encoder, threw) : [];
     // Report a throwing getter at its own path, not at its owner's.
     const blamed = contents.some(({ children }) => children.some(child => Thrown.is(child)));
     return { reason: blamed ? null : reason, contents };
@@ -123,23 +123,23 @@ class Examiner {
   }
 
   private leave({ examined }: Level): void {
-    const above = this.stack.at(-1)?.examined;
-    if (above === undefined) return;
+    const parent = this.stack.at(-1)?.examined;
+    if (parent === undefined) return;
     if (examined.failure !== null || examined.failing.length > 0) {
-      above.failing.push(examined);
+      parent.failing.push(examined);
     } else {
-      above.fineCount++;
-      if (above.fine.length < SHOWN_FINE) above.fine.push({ ...examined, fine: [], fineCount: 0 });
+      parent.passingCount++;
+      if (parent.passing.length < MAX_SHOWN_PASSING) parent.passing.push({ ...examined, passing: [], passingCount: 0 });
     }
   }
 }
 
 /** Returns the children of a rejected value: its properties and, for a function, its captured variables. */
-function insideRefused(value: object, encoder: Encoder, askGetters: boolean): Contents[] {
+function childrenOfRejected(value: object, encoder: Encoder, callGetters: boolean): Contents[] {
   const children: unknown[] = [];
   try {
     for (const [key, { value: member, get, enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(value))) {
-      if (key !== "prototype") children.push(key, askGetters && get && enumerable ? given(value, get) : member);
+      if (key !== "prototype") children.push(key, callGetters && get && enumerable ? callGetter(value, get) : member);
     }
     const own: Contents = { step: memberStep, needed: 0, children };
     const bindings = encoder.code && typeof value === "function" ? captured(value)?.bindings : undefined;
@@ -153,7 +153,7 @@ function readingThrows(error: unknown): string {
   return `reading it throws ${error}; encode a snapshot of it`;
 }
 
-function given(object: object, get: () => unknown): unknown {
+function callGetter(object: object, get: () => unknown): unknown {
   try {
     return get.call(object);
   } catch (error) {

@@ -89,18 +89,18 @@ export function explain(value: unknown, options: ExplainOptions = {}): Explanati
 }
 
 function collect(part: Part, path: string, name: string, level: number, parts: ExplainedPart[], lines: string[]): void {
-  const inner = only(part);
+  const inner = wrappedChild(part);
   // A view of a shared buffer is reported as shared.
   const how = inner?.how === "shared" ? "shared" : part.how;
   parts.push({ path, type: part.type, how, bytes: part.bytes, shared: part.shared });
   lines.push(`${"  ".repeat(level)}${name} ${partText({ ...part, how })}`);
   if (inner?.how === "shared") return;
-  for (const one of part.parts)
-    collect(one, path + one.step, one.step === "" ? "·" : one.step, level + 1, parts, lines);
+  for (const child of part.parts)
+    collect(child, path + child.step, child.step === "" ? "·" : child.step, level + 1, parts, lines);
   if (part.hidden > 0) lines.push(`${"  ".repeat(level + 1)}… ${grouped(part.hidden)} more`);
 }
 
 /** Returns a part's only child if the part merely wraps it, as a view wraps its buffer. */
-function only({ parts, hidden }: Part): Part | null {
+function wrappedChild({ parts, hidden }: Part): Part | null {
   return parts.length === 1 && hidden === 0 && parts[0]!.step === "" ? parts[0]! : null;
 }

@@ -31,7 +31,7 @@ export class FailTuple {
   }
 }
 
-const LONGEST = 80;
+const MAX_LENGTH = 80;
 
 /** Formats a value on one short line without running its custom inspector. */
 export function show(value: unknown): string {
@@ -44,5 +44,5 @@ export function show(value: unknown): string {
     text = Object.prototype.toString.call(value);
   }
   const line = text.replace(/\s+/g, " ");
-  return line.length <= LONGEST ? line : `${line.slice(0, LONGEST - 1)}…`;
+  return line.length <= MAX_LENGTH ? line : `${line.slice(0, MAX_LENGTH - 1)}…`;
 }

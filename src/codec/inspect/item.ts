@@ -24,7 +24,7 @@ export interface Item {
 }
 
 const noStep: Step = () => "";
-const LONGEST = 60;
+const MAX_PREVIEW_LENGTH = 60;
 
 function leaf(type: string, preview: string | null, value?: unknown, how: How = "copied"): Item {
   return { type, preview, how, value, count: 0, step: noStep, end: -1, buffer: -1 };
@@ -57,7 +57,7 @@ export function readItem(bytes: Bytes): Item {
 /** The digits of longer BigInts are not shown. */
 const MAX_BIGINT_BYTES = 32;
 
-const WORDS = ["null", "a byte that is never used", "false", "true"];
+const WORDS = ["null", "reserved byte", "false", "true"];
 
 function number(value: number): Item {
   return leaf("number", Object.is(value, -0) ? "-0" : String(value), value);
@@ -68,11 +68,11 @@ function integer(value: bigint): Item {
 }
 
 function text(value: string): Item {
-  return leaf("text", quote(value), value);
+  return leaf("string", quote(value), value);
 }
 
 function quote(value: string): string {
-  return JSON.stringify(value.length <= LONGEST ? value : `${value.slice(0, LONGEST)}…`);
+  return JSON.stringify(value.length <= MAX_PREVIEW_LENGTH ? value : `${value.slice(0, MAX_PREVIEW_LENGTH)}…`);
 }
 
 function skipped(bytes: Bytes, size: number, name: string): Item {
@@ -181,7 +181,7 @@ function readPayload(bytes: Bytes, size: number, code: number, name: string, how
   if (type === undefined) return leaf(name, null, undefined, how);
   const end = bytes.p + size;
   const parts = bytes.sizeOf(type.pairs);
-  if (parts < 0) bytes.fail(`${name} holds ${type.pairs ? "a map" : "an array"}`);
+  if (parts < 0) bytes.fail(`${name} must contain ${type.pairs ? "a map" : "an array"}`);
   const count = type.pairs ? parts * 2 : parts;
   return container(code === c.EXT_MAP || code === c.EXT_SET ? `${name}(${parts})` : name, count, type.step, end, how);
 }
@@ -195,7 +195,7 @@ function readArrays(bytes: Bytes, name: string, end: number): Item {
 
 function readRecords(bytes: Bytes, name: string, end: number): Item {
   const count = bytes.sizeOf(false);
-  if (count < 0) bytes.fail("the keys of records are expected");
+  if (count < 0) bytes.fail("expected record keys");
   const keys: string[] = [];
   for (let i = 0; i < count; i++) keys.push(bytes.string());
   const type = plural(bytes.count(), name, "element");

@@ -15,10 +15,10 @@ function* partLines(part: Part, name: string, level: number): Generator<string> 
 
 /** Describes a part: its type, its encoding and its size. */
 export function partText({ type, preview, how, bytes, shared }: Part): string {
-  const said = preview === null ? type : `${type} ${preview}`;
-  const becomes = how === "copied" || how === "again" ? "" : `, ${how}`;
-  const beside = Number.isNaN(shared) ? ", more out of band" : shared > 0 ? `, ${grouped(shared)} shared` : "";
-  return `${said}${becomes}: ${grouped(bytes)} ${bytes === 1 ? "byte" : "bytes"}${beside}`;
+  const label = preview === null ? type : `${type} ${preview}`;
+  const encoding = how === "copied" || how === "again" ? "" : `, ${how}`;
+  const outOfBand = Number.isNaN(shared) ? ", more out of band" : shared > 0 ? `, ${grouped(shared)} shared` : "";
+  return `${label}${encoding}: ${grouped(bytes)} ${bytes === 1 ? "byte" : "bytes"}${outOfBand}`;
 }
 
 /** Formats a number with thousands separators. */

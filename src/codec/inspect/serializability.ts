@@ -41,7 +41,7 @@ const SHOWN_FAILURES = 20;
 
 /**
  * Finds all parts of a value that cannot be encoded, and the reasons; `encode` stops at the first. It checks
- * containers, members of instances, captured variables of functions and static members of classes. It prints a tree
+ * containers, members of instances, captured captured scope and static members of classes. It prints a tree
  * like `ray.util.inspect_serializability`.
  *
  * @example `inspectSerializability({ later: Promise.resolve(1) }); // prints the reason`
@@ -67,13 +67,13 @@ function report(tree: Examined, failures: readonly FailTuple[], depth: number): 
   const lines = [LINE, `Checking serializability of ${tree.name}: ${show(tree.value)}`, LINE];
   if (failures.length === 0) return [...lines, "It can be serialized.", LINE];
   lines.push(verdict(tree, failures));
-  printBelow(tree, 1, depth, lines);
+  printChildren(tree, 1, depth, lines);
   lines.push(LINE, failures.length === 1 ? "Variable:" : "Variables:", "");
   for (const failure of failures.slice(0, SHOWN_FAILURES)) lines.push(`${INDENT}${failure}`);
   if (failures.length > SHOWN_FAILURES) lines.push(`${INDENT}... and ${failures.length - SHOWN_FAILURES} more`);
   lines.push(
     "",
-    "can't be serialized. Leave them out, make them where they are used, or do what the lines above say.",
+    "can't be serialized. Leave them out, create them where they are used, or follow the advice above.",
     LINE,
   );
   return lines;
@@ -83,29 +83,29 @@ function verdict({ failure }: Examined, failures: readonly FailTuple[]): string 
   return `!!! FAIL serialization: ${failure?.reason ?? (failures.length === 1 ? failures[0]!.reason : `${failures.length} of its parts can't be encoded`)}`;
 }
 
-function printBelow(above: Examined, level: number, depth: number, lines: string[]): void {
+function printChildren(parent: Examined, level: number, depth: number, lines: string[]): void {
   const indent = INDENT.repeat(level);
-  if (above.failing.length === 0 && above.fineCount === 0) return;
+  if (parent.failing.length === 0 && parent.passingCount === 0) return;
   if (level > depth) {
-    if (above.failing.length > 0) lines.push(`${indent}... (depth ${depth}; see below, or give { depth })`);
+    if (parent.failing.length > 0) lines.push(`${indent}... (depth ${depth}; see below, or pass { depth })`);
     return;
   }
-  if (typeof above.value === "function") {
-    const count = above.failing.length + above.fineCount;
+  if (typeof parent.value === "function") {
+    const count = parent.failing.length + parent.passingCount;
     lines.push(
       `${indent}Detected ${count} ${count === 1 ? "variable or member" : "variables and members"}. Checking serializability...`,
     );
   }
-  for (const one of above.fine)
-    if (one.name !== "(part)") lines.push(`${indent}Serializing '${one.name}' ${show(one.value)}...`);
-  const more = above.fineCount - above.fine.length;
+  for (const child of parent.passing)
+    if (child.name !== "(part)") lines.push(`${indent}Serializing '${child.name}' ${show(child.value)}...`);
+  const more = parent.passingCount - parent.passing.length;
   if (more > 0) lines.push(`${indent}... and ${more} more that can be serialized`);
-  for (const one of above.failing.slice(0, SHOWN_FAILURES)) {
-    const isPart = one.name === "(part)";
-    if (!isPart) lines.push(`${indent}Serializing '${one.name}' ${show(one.value)}...`);
-    if (one.failure !== null) lines.push(`${indent}!!! FAIL serialization: ${one.failure.reason}`);
-    printBelow(one, isPart ? level : level + 1, depth, lines);
+  for (const child of parent.failing.slice(0, SHOWN_FAILURES)) {
+    const isPart = child.name === "(part)";
+    if (!isPart) lines.push(`${indent}Serializing '${child.name}' ${show(child.value)}...`);
+    if (child.failure !== null) lines.push(`${indent}!!! FAIL serialization: ${child.failure.reason}`);
+    printChildren(child, isPart ? level : level + 1, depth, lines);
   }
-  const left = above.failing.length - SHOWN_FAILURES;
+  const left = parent.failing.length - SHOWN_FAILURES;
   if (left > 0) lines.push(`${indent}... and ${left} more that can't be serialized`);
 }

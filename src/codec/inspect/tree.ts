@@ -57,14 +57,14 @@ interface Level {
  */
 export function readTree(message: Uint8Array, options: TreeOptions): MessageTree {
   const bytes = new Bytes(message);
-  if (message.length === 0) bytes.fail("nothing is here: no message is empty");
+  if (message.length === 0) bytes.fail("the message is empty");
   const isGraph = openGraph(bytes);
   const stack: Level[] = [];
-  const kept = { ...options, depth: Math.min(options.depth, MAX_DEPTH) };
+  const limits = { ...options, depth: Math.min(options.depth, MAX_DEPTH) };
   try {
-    const root = enter(bytes, stack, "", kept);
-    while (stack.length > 0) advance(bytes, stack, kept);
-    if (bytes.p !== message.length) bytes.fail("bytes behind the end of the value");
+    const root = enter(bytes, stack, "", limits);
+    while (stack.length > 0) advance(bytes, stack, limits);
+    if (bytes.p !== message.length) bytes.fail("trailing bytes after the value");
     return { isGraph, root };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
@@ -78,17 +78,17 @@ function openGraph(bytes: Bytes): boolean {
   if (lead < c.EXT8 || lead > c.EXT32) return false;
   bytes.p = 1;
   const size = bytes.extSize(lead);
-  const here = bytes.bytes.length - bytes.p - 1;
+  const available = bytes.bytes.length - bytes.p - 1;
   if (bytes.bytes[bytes.p] !== c.EXT_GRAPH) {
     bytes.p = 0;
     return false;
   }
-  if (size > here) bytes.fail(`the message is cut off: ${size} bytes are announced, ${here} are here`);
-  if (size < here) bytes.fail("bytes behind the end of the value", bytes.p + 1 + size);
+  if (size > available) bytes.fail(`the message is cut off: ${size} bytes declared, ${available} present`);
+  if (size < available) bytes.fail("trailing bytes after the value", bytes.p + 1 + size);
   bytes.p++;
   const version = bytes.uint(1);
   if (version !== c.FORMAT_VERSION)
-    bytes.fail(`format version ${version}; this one knows ${c.FORMAT_VERSION}`, bytes.p - 1);
+    bytes.fail(`format version ${version}; this decoder supports ${c.FORMAT_VERSION}`, bytes.p - 1);
   return true;
 }
 
@@ -96,11 +96,12 @@ function advance(bytes: Bytes, stack: Level[], options: TreeOptions): void {
   const level = stack.at(-1)!;
   const { item, part } = level;
   if (level.next === item.count) {
-    if (item.end >= 0 && bytes.p !== item.end) bytes.fail("an extension whose contents end elsewhere", level.start);
+    if (item.end >= 0 && bytes.p !== item.end)
+      bytes.fail("extension contents don't match the declared size", level.start);
     part.bytes = bytes.p - level.start;
     stack.pop();
-    const above = stack.at(-1);
-    if (above !== undefined) above.part.shared += part.shared;
+    const parent = stack.at(-1);
+    if (parent !== undefined) parent.part.shared += part.shared;
     return;
   }
   const index = level.next++;
@@ -111,24 +112,24 @@ function advance(bytes: Bytes, stack: Level[], options: TreeOptions): void {
 /** Reads an item and adds it to the container at the top of the stack. */
 function enter(bytes: Bytes, stack: Level[], step: string, options: TreeOptions): Part {
   const start = bytes.p;
-  const above = stack.at(-1);
+  const parent = stack.at(-1);
   const item = readItem(bytes);
   const { type, preview, how } = item;
   const shared = item.buffer < 0 ? 0 : (options.buffers?.[item.buffer]?.byteLength ?? Number.NaN);
   const part: Part = { step, type, preview, how, bytes: bytes.p - start, shared, parts: [], hidden: 0 };
-  if (above !== undefined) {
-    above.last = item.value;
-    keep(part, item, above, stack.length, options);
+  if (parent !== undefined) {
+    parent.last = item.value;
+    keep(part, item, parent, stack.length, options);
   }
   if (item.count > 0) stack.push({ item, part, start, next: 0, key: undefined, last: undefined });
-  else if (above !== undefined) above.part.shared += shared;
+  else if (parent !== undefined) parent.part.shared += shared;
   return part;
 }
 
 /** Adds a part to its parent, within the limits. Keys are skipped, because they appear in their values' paths. */
-function keep(part: Part, item: Item, above: Level, depth: number, options: TreeOptions): void {
+function keep(part: Part, item: Item, parent: Level, depth: number, options: TreeOptions): void {
   const isKey = part.step === "" && item.count === 0 && item.buffer < 0;
   if (isKey) return;
-  if (depth <= options.depth && above.part.parts.length < options.items) above.part.parts.push(part);
-  else above.part.hidden++;
+  if (depth <= options.depth && parent.part.parts.length < options.items) parent.part.parts.push(part);
+  else parent.part.hidden++;
 }

@@ -4,31 +4,31 @@ import { FIXSTR } from "../wire/constants.ts";
 export const MAX_KEYS = 64;
 const MAX_KEY_LENGTH = 100;
 
-let mayMake = true;
+let canCompile = true;
 
 /**
  * Quotes keys for use in generated code. Returns null if code generation is off, the keys exceed the limits, or one is
  * `__proto__`, which is special in object literals.
  */
 export function quoteKeys(keys: readonly string[]): string[] | null {
-  if (!mayMake || keys.length > MAX_KEYS) return null;
+  if (!canCompile || keys.length > MAX_KEYS) return null;
   if (keys.some(key => key === "__proto__" || key.length > MAX_KEY_LENGTH)) return null;
   return keys.map(key => JSON.stringify(key));
 }
 
-/** Runs a function body with the entries of `known` as variables. Returns null if code generation is forbidden. */
-export function makeCode<T>(known: Readonly<Record<string, unknown>>, body: string): T | null {
+/** Runs a function body with the entries of `variables` as variables. Returns null if code generation is forbidden. */
+export function makeCode<T>(variables: Readonly<Record<string, unknown>>, body: string): T | null {
   try {
-    return new Function(...Object.keys(known), body)(...Object.values(known)) as T;
+    return new Function(...Object.keys(variables), body)(...Object.values(variables)) as T;
   } catch {
     // A runtime flag or policy forbids code generation.
-    mayMake = false;
+    canCompile = false;
     return null;
   }
 }
 
 /** Encodes a string as a MessagePack fixstr. Returns null if it is not ASCII, or too long. */
-export function shortText(text: string): number[] | null {
+export function encodeFixstr(text: string): number[] | null {
   if (text.length > 31) return null;
   const bytes = Buffer.from(text, "utf8");
   return bytes.length === text.length ? [FIXSTR | text.length, ...bytes] : null;

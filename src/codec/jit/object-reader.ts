@@ -1,6 +1,6 @@
 import type { ValueDecoder } from "../context.ts";
 import { areSparse } from "../types/property.ts";
-import { makeCode, quoteKeys, shortText } from "./code.ts";
+import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 
@@ -9,7 +9,7 @@ export type ObjectReader = (decoder: ValueDecoder, depth: number) => object;
 
 /** Generated readers for objects outside packed lists. */
 export const objectReaders = new ShapeProfiles<ObjectReader>({
-  make: new Memoized(compile).of,
+  compile: new Memoized(compile).of,
   learner: profile => (decoder, depth) => {
     const object = decoder.readRest({}, 0, profile.count, depth);
     profile.learn(Object.keys(object));
@@ -19,8 +19,8 @@ export const objectReaders = new ShapeProfiles<ObjectReader>({
 
 function compile(keys: readonly string[], profile: ShapeProfile<ObjectReader>): ObjectReader | null {
   const quoted = quoteKeys(keys);
-  const headed = keys.map(shortText);
-  if (quoted === null || areSparse(keys) || !headed.every(bytes => bytes !== null)) return null;
+  const encodedKeys = keys.map(encodeFixstr);
+  if (quoted === null || areSparse(keys) || !encodedKeys.every(bytes => bytes !== null)) return null;
   const member = (bytes: readonly number[], k: number) => `
       k = ${k};
       p = decoder.p;
@@ -32,7 +32,7 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectReader>): 
     const bytes = decoder.bytes;
     let ${["p", "k", ...values].join(", ")};
     whole: {
-      ${headed.map((bytes, k) => member(bytes!, k)).join("")}
+      ${encodedKeys.map((bytes, k) => member(bytes!, k)).join("")}
       return { ${quoted.map((key, k) => `${key}: v${k}`).join(", ")} };
     }
     profile.miss();

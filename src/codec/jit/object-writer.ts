@@ -1,6 +1,6 @@
 import type { ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
-import { makeCode, quoteKeys, shortText } from "./code.ts";
+import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 
@@ -17,7 +17,7 @@ export type ObjectWriter = (
 
 /** Generated writers for plain objects outside packed lists. */
 export const objectWriters = new ShapeProfiles<ObjectWriter>({
-  make: new Memoized(compile).of,
+  compile: new Memoized(compile).of,
   learner: profile => (_encoder, _object, keys) => {
     profile.learn(keys);
     return NOT_WRITTEN;
@@ -26,10 +26,10 @@ export const objectWriters = new ShapeProfiles<ObjectWriter>({
 
 function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): ObjectWriter | null {
   const quoted = quoteKeys(keys);
-  const headed = keys.map(shortText);
-  if (quoted === null || !headed.every(bytes => bytes !== null)) return null;
+  const encodedKeys = keys.map(encodeFixstr);
+  if (quoted === null || !encodedKeys.every(bytes => bytes !== null)) return null;
   const member = (bytes: readonly number[], k: number) => `
-    encoder.need(p, ${bytes.length});
+    encoder.ensure(p, ${bytes.length});
     bytes = encoder.bytes;
     ${bytes.map((byte, i) => `bytes[p + ${i}] = ${byte};`).join(" ")}
     p += ${bytes.length};
@@ -47,7 +47,7 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
       return ${NOT_WRITTEN};
     }
     let bytes, value;
-    ${headed.map((bytes, k) => member(k === 0 ? [...header, ...bytes!] : bytes!, k)).join("")}
+    ${encodedKeys.map((bytes, k) => member(k === 0 ? [...header, ...bytes!] : bytes!, k)).join("")}
     return p;
   };`;
   return makeCode({ profile }, body);

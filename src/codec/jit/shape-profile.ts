@@ -1,23 +1,23 @@
 import { MAX_KEYS } from "./code.ts";
 
 /** Maximum objects skipped between two samples, while no code exists for their key count. */
-const PASSED_OVER = 7;
+const MAX_SKIPPED = 7;
 /** Matching samples required before code is generated. Compiling costs as much as handling a few hundred objects. */
-const ALIKE = 64;
+const MIN_SAMPLES = 64;
 /** Compile only if at least 1 in 6 sampled objects has this shape, because code that rarely runs stays unoptimized. */
-const ONE_IN = 6;
+const MAX_SAMPLE_SPREAD = 6;
 /** Shape misses tolerated before the generated code is dropped: this many, plus one per `HITS_PER_MISS` hits. */
-const BORNE = 64;
-const HITS_A_MISS = 8;
+const TOLERATED_MISSES = 64;
+const HITS_PER_MISS = 8;
 /** If dropped code had fewer net hits than this, the required sample count doubles, up to `MAX_SAMPLES`. */
-const PAYS = 1024;
-const MOST_ALIKE = 1 << 20;
-const HABIT_BITS = 8;
+const BREAK_EVEN_HITS = 1024;
+const MAX_SAMPLES = 1 << 20;
+const PROFILE_BITS = 8;
 
 /** Generates the code that reads or writes objects of one shape. */
 export interface ShapeCompiler<Code> {
   /** Returns code for objects with these keys, or null. The code calls `profile.miss` when the keys don't match. */
-  make(keys: readonly string[], profile: ShapeProfile<Code>): Code | null;
+  compile(keys: readonly string[], profile: ShapeProfile<Code>): Code | null;
   /** Returns generic code that handles one object and passes its keys to `profile.learn`. */
   learner(profile: ShapeProfile<Code>): Code;
 }
@@ -25,10 +25,10 @@ export interface ShapeCompiler<Code> {
 /** Tracks the dominant shape among objects with one signature hash, and generates code for it once it is hot. */
 export class ShapeProfile<Code> {
   /** The signature of the objects; see `signatureOf`. */
-  private sign = -1;
+  private signature = -1;
   private code: Code | null = null;
-  private alike = 0;
-  private needed = ALIKE;
+  private samples = 0;
+  private needed = MIN_SAMPLES;
   private since = 0;
   private hits = 0;
   private misses = 0;
@@ -36,29 +36,29 @@ export class ShapeProfile<Code> {
 
   /** @param codes the number of profiles that have code, indexed by key count */
   constructor(
-    private readonly craft: ShapeCompiler<Code>,
+    private readonly compiler: ShapeCompiler<Code>,
     private readonly codes: Uint16Array,
   ) {
-    this.learner = craft.learner(this);
+    this.learner = compiler.learner(this);
   }
 
   /** The shape's key count. */
   get count(): number {
-    return this.sign >> 16;
+    return this.signature >> 16;
   }
 
   /**
    * Returns code for this signature, or null. The code must still check the keys. `lookups` counts all lookups so far.
    */
-  codeFor(sign: number, looks: number): Code | null {
-    if (sign === this.sign) {
-      if (this.code === null) return this.meet(looks);
+  codeFor(signature: number, lookups: number): Code | null {
+    if (signature === this.signature) {
+      if (this.code === null) return this.sample(lookups);
       this.hits++;
       return this.code;
     }
     if (this.code === null) {
-      this.sign = sign;
-      this.alike = 0;
+      this.signature = signature;
+      this.samples = 0;
     } else {
       this.miss();
     }
@@ -68,26 +68,26 @@ export class ShapeProfile<Code> {
   /** Records a shape mismatch. A nested object may already have caused the code to be dropped. */
   miss(): void {
     if (this.code === null) return;
-    if (++this.misses * HITS_A_MISS <= this.hits + BORNE * HITS_A_MISS) return;
-    this.needed = this.hits - this.misses < PAYS ? Math.min(this.needed * 2, MOST_ALIKE) : ALIKE;
+    if (++this.misses * HITS_PER_MISS <= this.hits + TOLERATED_MISSES * HITS_PER_MISS) return;
+    this.needed = this.hits - this.misses < BREAK_EVEN_HITS ? Math.min(this.needed * 2, MAX_SAMPLES) : MIN_SAMPLES;
     this.codes[this.count]!--;
     this.code = null;
-    this.sign = -1;
+    this.signature = -1;
   }
 
   /** Compiles code for a sampled object's keys. Their count is off if it had a duplicate key or decoded as a Map. */
   learn(keys: readonly string[]): void {
     if (this.code !== null || keys.length !== this.count) return;
     this.hits = this.misses = 0;
-    this.code = this.craft.make(keys, this);
+    this.code = this.compiler.compile(keys, this);
     if (this.code !== null) this.codes[this.count]!++;
   }
 
-  private meet(looks: number): Code | null {
-    if (this.alike++ === 0) this.since = looks;
-    if (this.alike < this.needed) return null;
-    this.alike = 0;
-    return looks - this.since > this.needed * ONE_IN ? null : this.learner;
+  private sample(lookups: number): Code | null {
+    if (this.samples++ === 0) this.since = lookups;
+    if (this.samples < this.needed) return null;
+    this.samples = 0;
+    return lookups - this.since > this.needed * MAX_SAMPLE_SPREAD ? null : this.learner;
   }
 }
 
@@ -100,26 +100,26 @@ export function signatureOf(count: number, size: number, unit: number): number {
 export class ShapeProfiles<Code> {
   private readonly all: readonly ShapeProfile<Code>[];
   private readonly codes = new Uint16Array(MAX_KEYS + 1);
-  private passOver = 0;
-  private looks = 0;
+  private skip = 0;
+  private lookups = 0;
 
-  constructor(craft: ShapeCompiler<Code>) {
-    this.all = Array.from({ length: 1 << HABIT_BITS }, () => new ShapeProfile(craft, this.codes));
+  constructor(compiler: ShapeCompiler<Code>) {
+    this.all = Array.from({ length: 1 << PROFILE_BITS }, () => new ShapeProfile(compiler, this.codes));
   }
 
   /** Whether to call `codeFor` for an object with `count` keys. Runs for every object, so it must be cheap. */
-  knows(count: number): boolean {
+  shouldLookUp(count: number): boolean {
     if (count > MAX_KEYS) return false;
     if (this.codes[count] !== 0) return true;
-    if (this.passOver-- > 0) return false;
+    if (this.skip-- > 0) return false;
     // A fixed interval would always sample the same objects in messages with that many objects.
-    this.passOver = Math.floor(Math.random() * (PASSED_OVER + 1));
+    this.skip = Math.floor(Math.random() * (MAX_SKIPPED + 1));
     return true;
   }
 
   /** Returns code for this signature, or null. The code must still check the keys. */
-  codeFor(sign: number): Code | null {
-    const profile = this.all[Math.imul(sign, 0x9e3779b1) >>> (32 - HABIT_BITS)]!;
-    return profile.codeFor(sign, this.looks++);
+  codeFor(signature: number): Code | null {
+    const profile = this.all[Math.imul(signature, 0x9e3779b1) >>> (32 - PROFILE_BITS)]!;
+    return profile.codeFor(signature, this.lookups++);
   }
 }

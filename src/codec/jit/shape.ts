@@ -1,6 +1,6 @@
 import { shallowSizeOf } from "../../engine/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
-import { areSparse, hasMembersAlone, setProperty } from "../types/property.ts";
+import { areSparse, hasNoExtraKeys, setProperty } from "../types/property.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import { Memoized } from "./memoized.ts";
 
@@ -70,7 +70,7 @@ function gather(keys: readonly string[], objects: readonly unknown[], count: num
     const object = objects[i] as Record<string, unknown>;
     if (!isPlain(object)) return null;
     const own = Object.keys(object);
-    if (own.length !== keys.length || !hasMembersAlone(object, own.length)) return null;
+    if (own.length !== keys.length || !hasNoExtraKeys(object, own.length)) return null;
     if (shallowSizeOf(object) !== size) size = ordinarySize(object, own);
     if (size === BUILTIN) return null;
     for (let k = 0; k < own.length; k++) if (own[k] !== keys[k]) return null;
@@ -113,7 +113,7 @@ function compile(keys: readonly string[]): Shape["code"] {
         if (!isPlain(o)) return null;
         const keys = Object.keys(o);
         if (keys.length !== ${keys.length} || ${each((key, k) => `keys[${k}] !== ${key}`, " || ")}) return null;
-        if (!hasMembersAlone(o, ${keys.length})) return null;
+        if (!hasNoExtraKeys(o, ${keys.length})) return null;
         if (shallowSizeOf(o) !== size) {
           size = ordinarySize(o, keys);
           if (size === BUILTIN) return null;
@@ -141,5 +141,5 @@ function compile(keys: readonly string[]): Shape["code"] {
       }
     },
   };`;
-  return makeCode({ isPlain, hasMembersAlone, shallowSizeOf, ordinarySize, BUILTIN }, body);
+  return makeCode({ isPlain, hasNoExtraKeys, shallowSizeOf, ordinarySize, BUILTIN }, body);
 }

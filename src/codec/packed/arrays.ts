@@ -1,7 +1,7 @@
 import { isOrdinaryArray } from "../../engine/object-size.ts";
 import { KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
-import { emptiness } from "../types/sparse-array.ts";
+import { undefinedOrHole } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
 import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
@@ -54,7 +54,7 @@ function gather(values: readonly unknown[], count: number, arrays: object[], len
     if (left < 0 || length >= NO_WORD) return null;
     for (let k = 0; k < length; k++) {
       const element = array[k] as unknown;
-      if (element === undefined && emptiness(array, k) === c.CONSTANT_HOLE) return null;
+      if (element === undefined && undefinedOrHole(array, k) === c.CONSTANT_HOLE) return null;
       elements.push(element);
     }
   }
@@ -63,7 +63,7 @@ function gather(values: readonly unknown[], count: number, arrays: object[], len
 
 function writeLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt: number, p: number): number {
   const count = lengths.length;
-  encoder.need(p, count);
+  encoder.ensure(p, count);
   const { bytes } = encoder;
   for (let i = 0; i < count; i++) {
     const length = lengths[i]!;
@@ -83,16 +83,17 @@ export function readArrays(decoder: ValueDecoder, end: number, depth: number, sl
   const total = sumLengths(lengths, 0, count);
   // Start the arrays empty: preallocating would let nested lists with false lengths exhaust memory.
   const arrays: (unknown[] | null)[] = new Array(count);
-  for (let i = 0; i < count; i++) arrays[i] = of[i] === none ? null : decoder.admit<unknown[]>([]);
+  for (let i = 0; i < count; i++) arrays[i] = of[i] === none ? null : decoder.track<unknown[]>([]);
   if (slot >= 0) decoder.settle(slot, arrays);
   const elements = decoder.readList(depth + 1);
-  if (elements.length !== total) decoder.fail(`a list of ${elements.length} values for arrays of ${total}`, start);
-  if (decoder.p !== end) decoder.fail("arrays whose contents end elsewhere", start);
+  if (elements.length !== total)
+    decoder.fail(`packed arrays declare ${total} elements, but contain ${elements.length}`, start);
+  if (decoder.p !== end) decoder.fail("packed arrays don't match the declared size", start);
   let next = 0;
   for (let i = 0; i < count; i++) {
     const array = arrays[i]!;
     if (array === null) continue;
-    for (const behind = next + of[i]!; next < behind; next++) array.push(elements[next]);
+    for (const stop = next + of[i]!; next < stop; next++) array.push(elements[next]);
   }
   return arrays;
 }

@@ -23,7 +23,7 @@ export function writeBackReferences(
   const kind = memo.count <= 0xff ? KIND_UINT8 : memo.count <= 0xffff ? KIND_UINT16 : KIND_UINT32;
   const width = ELEMENT_BYTES[kind]!;
   let q = encoder.writeByte(kind, encoder.writeExtHeader(c.EXT_BACK_REFERENCES, count * width + 1, p));
-  encoder.need(q, count * width);
+  encoder.ensure(q, count * width);
   const { bytes } = encoder;
   for (let i = 0; i < count; i++, q += width) {
     const value = values[i];
@@ -31,7 +31,7 @@ export function writeBackReferences(
     const number = value === null ? NULLS[kind]! : memo.find(value);
     // A reference to an ArrayBuffer may widen its written range, which only the unpacked path handles.
     if (number < 0 || value instanceof ArrayBuffer || (encoder.usedRanges.any && isArrayBuffer(value))) return -1;
-    encoder.checkMade(number);
+    encoder.checkCreated(number);
     bytes[q] = number;
     if (width === 1) continue;
     bytes[q + 1] = number >> 8;
@@ -50,7 +50,7 @@ export function readBackReferences(decoder: ValueDecoder, size: number): unknown
   if (none === undefined) return decoder.fail(`a list of back references of kind ${kind}`, start);
   const width = ELEMENT_BYTES[kind]!;
   const count = (size - 1) / width;
-  if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes are no whole number of back references`, start);
+  if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of back references`, start);
   decoder.claim(count);
   decoder.p = start + size;
   const view = decoder.dataView();

@@ -66,7 +66,7 @@ function readPackedArray(decoder: ValueDecoder, depth: number): unknown[] {
 
 function readPackedMap(decoder: ValueDecoder, depth: number): Map<unknown, unknown> {
   const start = decoder.p;
-  const map = decoder.admit(new Map<unknown, unknown>());
+  const map = decoder.track(new Map<unknown, unknown>());
   const keys = readList(decoder, depth + 1);
   const values = readList(decoder, depth + 1);
   const count = keys.length;
@@ -78,7 +78,7 @@ function readPackedMap(decoder: ValueDecoder, depth: number): Map<unknown, unkno
 
 function readPackedSet(decoder: ValueDecoder, depth: number): Set<unknown> {
   const start = decoder.p;
-  const set = decoder.admit(new Set<unknown>());
+  const set = decoder.track(new Set<unknown>());
   const members = readList(decoder, depth + 1);
   for (let i = 0; i < members.length; i++) set.add(members[i]);
   if (set.size !== members.length) decoder.fail("a Set with a repeated member", start);

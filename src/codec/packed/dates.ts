@@ -1,6 +1,7 @@
 import { KIND_FLOAT64, KIND_UINT32 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
-import { EngineDate, isBareDate } from "../types/date.ts";
+import { EngineDate } from "../types/date.ts";
+import { isEmptyAndExtensible } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 import { areDistinct } from "./distinct.ts";
 
@@ -16,13 +17,13 @@ export function writeDates(encoder: ValueEncoder, values: readonly unknown[], co
   const dates: Date[] = new Array(count);
   const times: number[] = new Array(count);
   const start = encoder.writeByte(KIND_FLOAT64, encoder.writeOpenExtHeader(c.EXT_DATES, 0, p));
-  encoder.need(start, count * 8);
+  encoder.ensure(start, count * 8);
   const { view } = encoder;
   let whole = true;
   for (let i = 0; i < count; i++) {
     const value = values[i] as Date;
     if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== EngineDate.prototype) return -1;
-    if (!isBareDate(value)) return -1;
+    if (!isEmptyAndExtensible(value)) return -1;
     const time = timeOf(value);
     if (time === undefined) return -1;
     if (whole) whole = time >= 0 && time < TWO_32 * 1000 && time % 1000 === 0;
@@ -55,11 +56,11 @@ export function readDates(decoder: ValueDecoder, size: number): Date[] {
   const kind = decoder.readByte();
   if (kind !== KIND_FLOAT64 && kind !== KIND_UINT32) decoder.fail(`a list of dates of kind ${kind}`, start);
   const count = (size - 1) / (kind === KIND_UINT32 ? 4 : 8);
-  if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes are no whole number of dates`, start);
+  if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of dates`, start);
   decoder.claim(count);
   decoder.p = start + size;
   const dates = kind === KIND_UINT32 ? readSeconds(decoder, start + 1, count) : readTimes(decoder, start + 1, count);
-  decoder.admitAll(dates);
+  decoder.trackAll(dates);
   return dates;
 }
 
@@ -75,7 +76,7 @@ function readTimes(decoder: ValueDecoder, p: number, count: number): Date[] {
   const dates: Date[] = new Array(count);
   for (let i = 0; i < count; i++, p += 8) {
     const time = view.getFloat64(p, true);
-    if (Math.abs(time) > MAX_DATE_MS) decoder.fail("a date beyond what a Date can hold", p);
+    if (Math.abs(time) > MAX_DATE_MS) decoder.fail("a date outside the range of Date", p);
     dates[i] = new EngineDate(time);
   }
   return dates;

@@ -3,7 +3,7 @@ const HASHED_COLUMNS = 2;
 const HASHED_IN_LONG_LISTS = 4;
 /** Average collisions allowed per object before content hashing is abandoned. */
 const PROBES = 4;
-const KEPT_SLOTS = 1 << 17;
+const MAX_RETAINED_SLOTS = 1 << 17;
 /** The sample size, and the minimum list length for which sampling is worthwhile. */
 const SAMPLES = 32;
 const SAMPLED_OBJECTS = 500;
@@ -23,27 +23,27 @@ let hashes = new Int32Array(512);
  */
 export function areDistinct(objects: readonly object[], columns: readonly Column[]): boolean | null {
   const count = objects.length;
-  if (columns.some(isRising)) return true;
+  if (columns.some(isIncreasing)) return true;
   const hashed = hashedColumns(columns, count < SAMPLED_OBJECTS ? HASHED_COLUMNS : HASHED_IN_LONG_LISTS);
   if (hashed.length === 0) return null;
   if (hashes.length < count) hashes = new Int32Array(count);
   hashes.fill(0, 0, count);
   const size = 1 << (33 - Math.clz32(count));
   if (slots.length < size) slots = new Int32Array(size);
-  let answer: boolean | null = null;
-  for (let k = 0; k < hashed.length && answer === null; k++) {
+  let result: boolean | null = null;
+  for (let k = 0; k < hashed.length && result === null; k++) {
     hashColumn(hashed[k]!, count);
-    if (k === hashed.length - 1 || areVaried(count)) answer = probe(objects, slots.fill(0, 0, size), size - 1);
+    if (k === hashed.length - 1 || areVaried(count)) result = probe(objects, slots.fill(0, 0, size), size - 1);
   }
-  if (size > KEPT_SLOTS) {
+  if (size > MAX_RETAINED_SLOTS) {
     slots = new Int32Array(1024);
     hashes = new Int32Array(512);
   }
-  return answer;
+  return result;
 }
 
 /** Whether a column is strictly increasing numbers, as ids and timestamps often are. Most others fail immediately. */
-function isRising(column: Column): boolean {
+function isIncreasing(column: Column): boolean {
   let last = Number.NEGATIVE_INFINITY;
   for (let i = 0; i < column.length; i++) {
     const value = column[i];
@@ -73,11 +73,11 @@ function probe(objects: readonly object[], table: Int32Array, mask: number): boo
 }
 
 /** Picks the columns to hash. Numbers come first, because they are cheaper to hash than strings. */
-function hashedColumns(columns: readonly Column[], most: number): readonly Column[] {
+function hashedColumns(columns: readonly Column[], limit: number): readonly Column[] {
   const hashed: Column[] = [];
   for (const type of ["number", "string"]) {
     for (const column of columns) {
-      if (hashed.length === most) return hashed;
+      if (hashed.length === limit) return hashed;
       if (typeof column[0] === type) hashed.push(column);
     }
   }
@@ -97,7 +97,7 @@ function areVaried(count: number): boolean {
 
 function hashColumn(column: Column, count: number): void {
   if (typeof column[0] === "number") hashNumbers(column, count);
-  else hashTexts(column, count);
+  else hashStrings(column, count);
 }
 
 function hashNumbers(column: Column, count: number): void {
@@ -115,7 +115,7 @@ function hashNumbers(column: Column, count: number): void {
 }
 
 /** Hashes only each string's length and its first, middle and last four characters. */
-function hashTexts(column: Column, count: number): void {
+function hashStrings(column: Column, count: number): void {
   const into = hashes;
   for (let i = 0; i < count; i++) {
     const text = column[i];

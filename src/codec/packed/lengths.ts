@@ -14,7 +14,7 @@ export const NO_WORD = 0xffff;
 /** Rewrites one-byte lengths as two-byte lengths, and updates the kind byte at `kindAt`. -1 represents null. */
 export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt: number, p: number): number {
   const count = lengths.length;
-  encoder.need(p, count * 2);
+  encoder.ensure(p, count * 2);
   const { view } = encoder;
   encoder.bytes[kindAt] = KIND_UINT16;
   // -1 truncates to NO_WORD.
@@ -26,7 +26,7 @@ export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number
 export function readLengths(decoder: ValueDecoder): Lengths {
   const start = decoder.p;
   const kind = decoder.readByte();
-  if (kind !== KIND_UINT8 && kind !== KIND_UINT16) decoder.fail(`lengths in a list of kind ${kind}`, start);
+  if (kind !== KIND_UINT8 && kind !== KIND_UINT16) decoder.fail(`invalid length kind ${kind} in a packed list`, start);
   const count = decoder.readUint();
   decoder.claim(count);
   return kind === KIND_UINT8 ? readBytes(decoder, count) : readWords(decoder, count);

@@ -11,7 +11,7 @@ import { readStrings, writeStrings } from "./strings.ts";
 import { writeViews } from "./views.ts";
 
 /** Maximum number of leading nulls skipped to find the value that determines a list's type. */
-const NULLS_PASSED = 1000;
+const MAX_LEADING_NULLS = 1000;
 
 /** Writes values as a packed list. Returns -1 without side effects if they can't be packed or packing saves nothing. */
 export function writePacked(
@@ -22,7 +22,7 @@ export function writePacked(
   depth: number,
 ): number {
   let first = values[0];
-  for (let i = 1; first === null && i < count && i < NULLS_PASSED; i++) first = values[i];
+  for (let i = 1; first === null && i < count && i < MAX_LEADING_NULLS; i++) first = values[i];
   if (typeof first === "number") return writeNumbers(encoder, values, count, p);
   if (typeof first === "string") return writeStrings(encoder, values, count, p);
   if (typeof first !== "object" || first === null) return -1;
@@ -65,7 +65,7 @@ export function readList(decoder: ValueDecoder, depth: number): unknown[] {
 export function readPacked(decoder: ValueDecoder, depth: number, slot: number): unknown[] {
   const start = decoder.p;
   const lead = decoder.readByte();
-  if (!c.isExt(lead)) decoder.fail("a packed list is expected", start);
+  if (!c.isExt(lead)) decoder.fail("expected a packed list", start);
   const size = decoder.readExtSize(lead);
   const code = decoder.readByte();
   const end = decoder.p + size;

@@ -12,8 +12,8 @@ import * as c from "../wire/constants.ts";
 
 /** Scratch array that holds the integers until their narrowest common width is known. */
 let integers: Int32Array | null = null;
-const LEAST_INTEGERS = 1024;
-const KEPT_INTEGERS = 1 << 16;
+const MIN_SCRATCH_LENGTH = 1024;
+const MAX_RETAINED_LENGTH = 1 << 16;
 
 /**
  * Writes numbers as the elements of one typed array: integers of the smallest sufficient width, or doubles. Returns -1
@@ -22,23 +22,23 @@ const KEPT_INTEGERS = 1 << 16;
  * It reads each element only once, because an accessor may return another value the next time.
  */
 export function writeNumbers(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
-  let kept = integers;
-  if (kept === null || kept.length < count) kept = new Int32Array(Math.max(count, LEAST_INTEGERS));
+  let scratch = integers;
+  if (scratch === null || scratch.length < count) scratch = new Int32Array(Math.max(count, MIN_SCRATCH_LENGTH));
   // Null while it is in use, because an accessor among the elements may encode other numbers.
   integers = null;
-  let least = 0;
-  let most = 0;
+  let min = 0;
+  let max = 0;
   let i = 0;
   for (; i < count; i++) {
     const value = values[i];
     if (typeof value !== "number" || (value | 0) !== value || (value === 0 && Object.is(value, -0))) break;
-    kept[i] = value;
-    if (value > most) most = value;
-    else if (value < least) least = value;
+    scratch[i] = value;
+    if (value > max) max = value;
+    else if (value < min) min = value;
   }
-  if (i === count) p = writeIntegers(encoder, kept, count, least, most, p);
-  else p = writeDoubles(encoder, values, count, kept, i, p);
-  if (kept.length <= KEPT_INTEGERS) integers = kept;
+  if (i === count) p = writeIntegers(encoder, scratch, count, min, max, p);
+  else p = writeDoubles(encoder, values, count, scratch, i, p);
+  if (scratch.length <= MAX_RETAINED_LENGTH) integers = scratch;
   return p;
 }
 
@@ -46,13 +46,13 @@ function writeIntegers(
   encoder: ValueEncoder,
   from: Int32Array,
   count: number,
-  least: number,
-  most: number,
+  min: number,
+  max: number,
   p: number,
 ): number {
   // Plain MessagePack already stores these in one byte each.
-  if (least >= -0x20 && most < 0x80) return -1;
-  const kind = narrowest(least, most);
+  if (min >= -0x20 && max < 0x80) return -1;
+  const kind = narrowest(min, max);
   let q = writeHeader(encoder, kind, count, p);
   const { bytes, view } = encoder;
   if (ELEMENT_BYTES[kind] === 1) {
@@ -65,11 +65,11 @@ function writeIntegers(
   return q;
 }
 
-function narrowest(least: number, most: number): number {
-  if (least >= -0x80 && most < 0x80) return KIND_INT8;
-  if (least >= 0 && most < 0x100) return KIND_UINT8;
-  if (least >= -0x8000 && most < 0x8000) return KIND_INT16;
-  if (least >= 0 && most < 0x10000) return KIND_UINT16;
+function narrowest(min: number, max: number): number {
+  if (min >= -0x80 && max < 0x80) return KIND_INT8;
+  if (min >= 0 && max < 0x100) return KIND_UINT8;
+  if (min >= -0x8000 && max < 0x8000) return KIND_INT16;
+  if (min >= 0 && max < 0x10000) return KIND_UINT16;
   return KIND_INT32;
 }
 
@@ -99,7 +99,7 @@ function writeDoubles(
 function writeHeader(encoder: ValueEncoder, kind: number, count: number, p: number): number {
   const bytes = count * ELEMENT_BYTES[kind]!;
   const q = encoder.writeByte(kind, encoder.writeExtHeader(c.EXT_NUMBERS, bytes + 1, p));
-  encoder.need(q, bytes);
+  encoder.ensure(q, bytes);
   return q;
 }
 
@@ -108,7 +108,7 @@ export function readNumbers(decoder: ValueDecoder, size: number): number[] {
   const kind = decoder.readByte();
   const width = ELEMENT_BYTES[kind];
   const count = (size - 1) / (width ?? 1);
-  if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes are no whole number of elements`, start);
+  if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of elements`, start);
   decoder.claim(count);
   decoder.p = start + size;
   const p = start + 1;

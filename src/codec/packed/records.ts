@@ -55,7 +55,7 @@ export function readRecords(decoder: ValueDecoder, end: number, depth: number, s
   const shape = Shape.of(keys);
   const objects = decoder.isGraph ? shape.shells(count) : null;
   if (objects !== null) {
-    decoder.admitAll(objects);
+    decoder.trackAll(objects);
     if (slot >= 0) decoder.settle(slot, objects);
   }
   const columns: Column[] = new Array(keys.length);
@@ -66,7 +66,7 @@ export function readRecords(decoder: ValueDecoder, end: number, depth: number, s
     if (column.length !== count) decoder.fail(`a list of ${column.length} values for ${count} records`, at);
     columns[k] = column;
   }
-  if (decoder.p !== end) decoder.fail("records whose contents end elsewhere", start);
+  if (decoder.p !== end) decoder.fail("packed records don't match the declared size", start);
   if (objects === null) return shape.build(columns, count);
   shape.fill(objects, columns);
   return objects;
@@ -75,9 +75,9 @@ export function readRecords(decoder: ValueDecoder, end: number, depth: number, s
 function readKeys(decoder: ValueDecoder): string[] {
   const start = decoder.p;
   const count = decoder.readArrayCount();
-  if (count < MIN_KEYS) decoder.fail(`records of ${count} keys; they have ${MIN_KEYS} at least`, start);
+  if (count < MIN_KEYS) decoder.fail(`records of ${count} keys; the minimum is ${MIN_KEYS}`, start);
   const keys: string[] = new Array(count);
-  for (let k = 0; k < count; k++) keys[k] = decoder.readKey() ?? decoder.fail("a key that is no text");
+  for (let k = 0; k < count; k++) keys[k] = decoder.readKey() ?? decoder.fail("a record key is not a string");
   if (new Set(keys).size !== count) decoder.fail("records with a repeated key", start);
   return keys;
 }

@@ -9,7 +9,7 @@ const MAX_UNITS = 1 << 24;
 const MAX_MEAN_UNITS = 512;
 /** Up to this sampled mean length, copying code units is faster than joining the strings. */
 const SHORT_UNITS = 16;
-const LOOKS = 16;
+const SAMPLES = 16;
 /**
  * A substring keeps its parent string alive, so strings are sliced from bounded windows: at most `WINDOW` strings, or
  * `WINDOW_BYTES` unless a single string is longer.
@@ -30,18 +30,18 @@ export function writeStrings(encoder: ValueEncoder, values: readonly unknown[], 
 /** Estimated from a sample. */
 function areShort(values: readonly unknown[], count: number): boolean {
   let units = 0;
-  for (let i = 0; i < LOOKS; i++) {
-    const value = values[Math.floor((i * count) / LOOKS)];
+  for (let i = 0; i < SAMPLES; i++) {
+    const value = values[Math.floor((i * count) / SAMPLES)];
     if (typeof value === "string") units += value.length;
   }
-  return units <= LOOKS * SHORT_UNITS;
+  return units <= SAMPLES * SHORT_UNITS;
 }
 
 /** Single-pass fast path for ASCII strings shorter than 255 characters. */
 function writeShort(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
   const lengths = writeHead(encoder, count, p);
   const text = lengths + count;
-  encoder.need(text, 5);
+  encoder.ensure(text, 5);
   const q = copyAscii(encoder, values, lengths, count);
   if (q < 0) return -1;
   encoder.bytes[text] = c.STR32;
@@ -67,7 +67,7 @@ function copyAscii(encoder: ValueEncoder, values: readonly unknown[], lengths: n
     const { length } = value;
     if (length >= NO_BYTE) return -1;
     if (q + length > capacity) {
-      encoder.need(q, length);
+      encoder.ensure(q, length);
       ({ bytes, capacity } = encoder);
     }
     bytes[lengths + i] = length;
@@ -97,44 +97,44 @@ function copyAscii(encoder: ValueEncoder, values: readonly unknown[], lengths: n
 /** Writes the header, and reserves space for the lengths. */
 function writeHead(encoder: ValueEncoder, count: number, p: number): number {
   const q = encoder.writeUint(count, encoder.writeByte(KIND_UINT8, encoder.writeOpenExtHeader(c.EXT_STRINGS, 0, p)));
-  encoder.need(q, count);
+  encoder.ensure(q, count);
   return q;
 }
 
 /** Joins the strings, because one native UTF-8 conversion is cheaper than one per string. */
 function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: number, p: number): number {
-  const texts: (string | null)[] = new Array(count);
+  const strings: (string | null)[] = new Array(count);
   const lengths = writeHead(encoder, count, p);
   const bytes = encoder.bytes;
-  let most = 0;
+  let maxLength = 0;
   let units = 0;
   let union = 0;
   for (let i = 0; i < count; i++) {
     const value = values[i];
     if (typeof value === "string") {
       const { length } = value;
-      texts[i] = value;
+      strings[i] = value;
       bytes[lengths + i] = length;
       units += length;
-      if (length > most) most = length;
+      if (length > maxLength) maxLength = length;
       // Reading a character flattens a rope once; `join` alone would resolve it again on every encode.
       if (length > 0) union |= value.charCodeAt(0);
     } else {
       if (value !== null) return -1;
-      texts[i] = null;
+      strings[i] = null;
       bytes[lengths + i] = NO_BYTE;
     }
   }
   // Never true; it stops the JIT from eliminating the `charCodeAt` calls above.
   if (union > 0xffff) return -1;
-  if (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || most >= NO_WORD) return -1;
+  if (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || maxLength >= NO_WORD) return -1;
   let q = lengths + count;
-  if (most >= NO_BYTE) {
-    const long = texts.map(text => text?.length ?? -1);
+  if (maxLength >= NO_BYTE) {
+    const long = strings.map(text => text?.length ?? -1);
     q = writeLongLengths(encoder, long, p + 6, lengths);
   }
   // `join` treats null as an empty string.
-  const end = encoder.writeUtf8(texts.join(""), q);
+  const end = encoder.writeUtf8(strings.join(""), q);
   if (end >= 0) encoder.closeExt(p, end);
   return end;
 }
@@ -147,54 +147,54 @@ export function readStrings(decoder: ValueDecoder, size: number): (string | null
   const body = decoder.p;
   const bytes = decoder.readTextSize();
   const p = decoder.p;
-  if (p + bytes !== end) decoder.fail("a list of texts whose contents end elsewhere", start);
+  if (p + bytes !== end) decoder.fail("packed strings don't match the declared size", start);
   decoder.p = end;
   // Valid UTF-8 with one byte per code unit is ASCII.
   if (bytes === units)
-    return cutAscii(decoder, lengths, p) ?? decoder.fail("texts of other lengths than announced", body);
-  return cutWide(decoder, lengths, p) ?? decoder.fail("texts of other lengths than announced", body);
+    return splitAscii(decoder, lengths, p) ?? decoder.fail("packed strings don't match their declared lengths", body);
+  return splitUtf8(decoder, lengths, p) ?? decoder.fail("packed strings don't match their declared lengths", body);
 }
 
 /** Splits the ASCII data at `p` into strings. Returns null if it is not ASCII. */
-function cutAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
+function splitAscii(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
   const count = lengths.of.length;
-  const texts: (string | null)[] = new Array(count);
+  const strings: (string | null)[] = new Array(count);
   for (let i = 0; i < count; i += WINDOW) {
-    const behind = Math.min(i + WINDOW, count);
-    const units = sumLengths(lengths, i, behind);
+    const stop = Math.min(i + WINDOW, count);
+    const units = sumLengths(lengths, i, stop);
     const window = utf8Slice.call(decoder.bytes, p, p + units);
     // Invalid UTF-8 bytes also decode to one code unit each: U+FFFD.
     if (window.length !== units || window.includes("\uFFFD")) return null;
-    cut(window, lengths, i, behind, texts);
+    cut(window, lengths, i, stop, strings);
     p += units;
   }
-  return texts;
+  return strings;
 }
 
 /**
  * Splits the UTF-8 data in `[p, decoder.p)` into strings. Returns null if the lengths don't match. A window ends on a
  * character boundary, possibly inside a string; the next window then starts with that string.
  */
-function cutWide(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
+function splitUtf8(decoder: ValueDecoder, lengths: Lengths, p: number): (string | null)[] | null {
   const { bytes, p: end } = decoder;
   const count = lengths.of.length;
-  const texts: (string | null)[] = new Array(count);
+  const strings: (string | null)[] = new Array(count);
   let size = WINDOW_BYTES;
   for (let i = 0; i < count; ) {
-    const behind = p + size < end ? betweenCharacters(bytes, p + size) : end;
-    const window = readText(bytes, p, behind) ?? decoder.fail("text that is not UTF-8", p);
-    const next = wholeIn(window, lengths, i);
-    const left = window.length - cut(window, lengths, i, next, texts);
-    if (behind === end && (next === i || left > 0)) return null;
+    const stop = p + size < end ? characterBoundary(bytes, p + size) : end;
+    const window = readText(bytes, p, stop) ?? decoder.fail("invalid UTF-8", p);
+    const next = lastCompleteString(window, lengths, i);
+    const left = window.length - cut(window, lengths, i, next, strings);
+    if (stop === end && (next === i || left > 0)) return null;
     size = next === i ? size * 2 : WINDOW_BYTES;
-    if (next > i) p = left === 0 ? behind : behind - utf8Length(window.slice(-left));
+    if (next > i) p = left === 0 ? stop : stop - utf8Length(window.slice(-left));
     i = next;
   }
-  return p === end ? texts : null;
+  return p === end ? strings : null;
 }
 
 /** Returns the nearest UTF-8 character boundary at or before `p`, or `p` if the data is invalid. */
-function betweenCharacters(bytes: Uint8Array, p: number): number {
+function characterBoundary(bytes: Uint8Array, p: number): number {
   for (let back = 0; back <= MAX_TRAIL; back++) if ((bytes[p - back]! & 0xc0) !== 0x80) return p - back;
   return p;
 }
@@ -203,7 +203,7 @@ function betweenCharacters(bytes: Uint8Array, p: number): number {
  * Returns the index after the last string, counting from `i`, that fits in the window and ends on a character boundary.
  * Adjacent strings can hold the two halves of a surrogate pair, which form one character in the window.
  */
-function wholeIn(window: string, { of, none }: Lengths, i: number): number {
+function lastCompleteString(window: string, { of, none }: Lengths, i: number): number {
   let whole = i;
   let units = 0;
   while (i < of.length) {
@@ -216,14 +216,14 @@ function wholeIn(window: string, { of, none }: Lengths, i: number): number {
 }
 
 /** Slices strings `[start, end)` from the start of `window`. Returns the number of code units consumed. */
-function cut(window: string, { of, none }: Lengths, start: number, end: number, texts: (string | null)[]): number {
+function cut(window: string, { of, none }: Lengths, start: number, end: number, strings: (string | null)[]): number {
   let at = 0;
   for (let i = start; i < end; i++) {
     const length = of[i]!;
     if (length === none) {
-      texts[i] = null;
+      strings[i] = null;
     } else {
-      texts[i] = length === 2 ? pairAt(window, at) : window.substring(at, at + length);
+      strings[i] = length === 2 ? pairAt(window, at) : window.substring(at, at + length);
       at += length;
     }
   }
@@ -239,7 +239,7 @@ function pairAt(window: string, at: number): string {
   if ((a | b) >= 0x80) return String.fromCharCode(a, b);
   const known = pairs[a * 128 + b];
   if (known !== undefined) return known;
-  const made = String.fromCharCode(a, b);
-  pairs[a * 128 + b] = made;
-  return made;
+  const pair = String.fromCharCode(a, b);
+  pairs[a * 128 + b] = pair;
+  return pair;
 }

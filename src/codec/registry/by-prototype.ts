@@ -6,7 +6,7 @@ import { bindingsType, environmentType } from "../functions/environment-type.ts"
 import { blob } from "../types/blob.ts";
 import { boxed } from "../types/boxed.ts";
 import { map, nullObject, set } from "../types/collections.ts";
-import { date, standsForDate } from "../types/date.ts";
+import { date, replacesDate } from "../types/date.ts";
 import { domException, error, isCodedPrototype } from "../types/error.ts";
 import { opaqueName } from "../types/opaque.ts";
 import { regexp } from "../types/regexp.ts";
@@ -68,11 +68,11 @@ export function equivalentType(prototype: object): Leaf | Composite | undefined 
 }
 
 function findEquivalent(prototype: object): Leaf | Composite | undefined {
-  const maker = ownConstructor(prototype);
-  if (maker === undefined) return isCodedPrototype(prototype) ? (error as unknown as Composite) : undefined;
-  const type = typeByName.get(maker.name);
-  if (type !== undefined && maker.prototype === prototype && isEngineClass(maker, maker.name)) return type;
-  if (standsForDate(maker)) return date as unknown as Leaf;
+  const ctor = ownConstructor(prototype);
+  if (ctor === undefined) return isCodedPrototype(prototype) ? (error as unknown as Composite) : undefined;
+  const type = typeByName.get(ctor.name);
+  if (type !== undefined && ctor.prototype === prototype && isEngineClass(ctor, ctor.name)) return type;
+  if (replacesDate(ctor)) return date as unknown as Leaf;
   for (const [name, type] of typeByName) {
     const now = globalClass(name);
     if (typeof now === "function" && now.prototype === prototype) return type;

@@ -12,18 +12,18 @@ import {
   prototypeReason,
   UnsupportedValue,
 } from "../classes/unsupported-reasons.ts";
-import type { Allowed } from "../context.ts";
+import type { TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { codeType } from "../functions/function-type.ts";
-import { hidesState } from "../functions/private-state.ts";
+import { hasPrivateState } from "../functions/private-state.ts";
 import { unsupportedCode } from "../functions/unsupported-code.ts";
 import { isOrdinaryObject } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
 import { reduced, serialized } from "../types/custom.ts";
 import { dirent } from "../types/dirent.ts";
-import { error, isMadeByFunction, isPlainError } from "../types/error.ts";
+import { error, isLegacyError, isPlainError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
-import { misplacedReason } from "../types/misplaced.ts";
+import { lostPrototypeReason } from "../types/lost-prototype.ts";
 import { named } from "../types/named.ts";
 import { sharedBuffer } from "../types/views.ts";
 import { baseTypeOf } from "./base.ts";
@@ -45,7 +45,7 @@ export function isPlainObject(object: object): boolean {
  *
  * @throws UnsupportedValue if the object can't be encoded.
  */
-export function typeOf(value: object, prototype: object | null, allowed: Allowed): Leaf | Composite | null {
+export function typeOf(value: object, prototype: object | null, allowed: TypeOptions): Leaf | Composite | null {
   if (typeof value === "function") return functionTypeOf(value as Callable, allowed.code);
   if (prototype !== null) {
     const type = typeByPrototype.get(prototype);
@@ -57,7 +57,7 @@ export function typeOf(value: object, prototype: object | null, allowed: Allowed
   if (Array.isArray(value) && !isArrayPrototype(prototype) && !inheritsFromArray(value))
     throw new UnsupportedValue(prototypeReason(value) ?? LOST_ARRAY);
   const native = base === (instance as unknown) ? nativeAncestor(value) : null;
-  const misplaced = mayBeMisplaced(value, base, native) ? misplacedReason(value) : null;
+  const misplaced = mayHaveLostPrototype(value, base, native) ? lostPrototypeReason(value) : null;
   if (misplaced !== null) throw new UnsupportedValue(misplaced);
   if (native === "Dirent" && isDirentClass(constructorOf(value))) return dirent;
   checkClass(value, prototype, base, native, allowed);
@@ -80,9 +80,9 @@ function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
 /**
  * Whether an object's prototype implies no internal state, so that it could be a built-in with a replaced prototype.
  */
-function mayBeMisplaced(value: object, base: Leaf | Composite | null, native: string | null): boolean {
+function mayHaveLostPrototype(value: object, base: Leaf | Composite | null, native: string | null): boolean {
   if (base === null) return !Array.isArray(value);
-  if (base === (error as unknown)) return isMadeByFunction(value);
+  if (base === (error as unknown)) return isLegacyError(value);
   return base === (nullObject as unknown) || (base === (instance as unknown) && native === null);
 }
 
@@ -92,16 +92,16 @@ function checkClass(
   prototype: object | null,
   base: Leaf | Composite | null,
   native: string | null,
-  allowed: Allowed,
+  allowed: TypeOptions,
 ): void {
   if (prototype === null ? !Array.isArray(value) : isOwnPrototype(value, prototype, base)) return;
   if (isPlainError(value, allowed)) return;
-  const maker = constructorOf(value);
+  const ctor = constructorOf(value);
   const isKnown = base !== (instance as unknown);
-  const canBeTold = maker !== undefined && (allowed.code || nameOf(maker) !== undefined);
+  const isRestorable = ctor !== undefined && (allowed.code || nameOf(ctor) !== undefined);
   // Check private state first, because advising the user to register such a class would not help.
-  if (maker !== undefined && hidesState(maker)) throw new UnsupportedValue(HIDDEN);
-  if (!canBeTold || native !== null) throw new UnsupportedValue(objectReason(value, isKnown));
+  if (ctor !== undefined && hasPrivateState(ctor)) throw new UnsupportedValue(PRIVATE_STATE);
+  if (!isRestorable || native !== null) throw new UnsupportedValue(objectReason(value, isKnown));
 }
 
 /** Whether `prototype` is the base type's own, as opposed to a subclass's. */
@@ -111,7 +111,7 @@ function isOwnPrototype(value: object, prototype: object, base: Leaf | Composite
 }
 
 const LOST_ARRAY =
-  "it is an array that lost its prototype; restore it by Object.setPrototypeOf(value, Array.prototype), or copy its data to a plain object";
+  "it is an array that lost its prototype; restore it with Object.setPrototypeOf(value, Array.prototype), or copy its data to a plain object";
 
 function inheritsFromArray(value: object): boolean {
   return Object.prototype.isPrototypeOf.call(Array.prototype, value);
@@ -120,5 +120,5 @@ function inheritsFromArray(value: object): boolean {
 const SHARED =
   "its memory is shared, but not its properties or class; remove these, or encode a copy of its bytes: .slice()";
 
-const HIDDEN =
-  'its class has #private fields or accessors, which nobody outside of it can read; give it a method Symbol.for("plasmid.reduce"), or registerSerializer()';
+const PRIVATE_STATE =
+  'its class has #private fields or accessors, which the encoder cannot read; give it a method Symbol.for("plasmid.reduce"), or registerSerializer()';

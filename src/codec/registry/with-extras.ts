@@ -5,7 +5,7 @@ import { isEngineClass } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, ownConstructor } from "../classes/unsupported-reasons.ts";
-import type { Allowed, DecodeContext } from "../context.ts";
+import type { DecodeContext, TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { isPlainError } from "../types/error.ts";
 import { indexCount, isFarIndex, setProperty } from "../types/property.ts";
@@ -16,7 +16,7 @@ import { basePrototypeOf, baseTypeOf } from "./base.ts";
 import { isPrototypeOfType } from "./by-prototype.ts";
 
 const EXTENSIBLE = 0;
-const CLOSED = 1;
+const NON_EXTENSIBLE = 1;
 const SEALED = 2;
 const FROZEN = 3;
 
@@ -53,13 +53,13 @@ export const withExtras: Composite = {
   parts(value, encoder) {
     if (value instanceof OpaqueValue) return [value, ...(value.around ?? [])];
     const base = baseTypeOf(value);
-    const type = classBeside(value, base, encoder);
-    const lock = lockOf(value);
-    const leftOut = encoder.hidden?.get(value);
-    const beside = ownKeysBeside(value, base, encoder.code).filter(
-      key => leftOut?.has(key) !== true && (key !== OPAQUE_CLASS || !(type instanceof OpaqueName)),
+    const type = extraClass(value, base, encoder);
+    const level = integrityLevelOf(value);
+    const omitted = encoder.hidden?.get(value);
+    const extra = extraKeys(value, base, encoder.code).filter(
+      key => omitted?.has(key) !== true && (key !== OPAQUE_CLASS || !(type instanceof OpaqueName)),
     );
-    const keys = new Set([...beside, ...fixedKeys(value, base, lock)]);
+    const keys = new Set([...extra, ...fixedKeys(value, base, level)]);
     let flags = "";
     const members: unknown[] = [];
     for (const key of keys) {
@@ -70,11 +70,12 @@ export const withExtras: Composite = {
       flags += flagsOf(descriptor);
       members.push(key, member);
     }
-    return [value, type, lock, flags, ...members];
+    return [value, type, level, flags, ...members];
   },
 
   guard(decoder: DecodeContext) {
-    if (!isAdornable(codeAhead(decoder))) decoder.fail("properties are added only to what the message itself holds");
+    if (!allowsExtras(peekCode(decoder)))
+      decoder.fail("extra properties are allowed only on objects that the message creates");
   },
 
   create(parts) {
@@ -83,7 +84,7 @@ export const withExtras: Composite = {
   },
 
   fill(object, parts) {
-    const [, type, lock, flags] = parts;
+    const [, type, level, flags] = parts;
     if (typeof flags !== "string" || parts.length !== FIRST_KEY + flags.length * 2) return false;
     if (object instanceof OpaqueValue) {
       object.around = parts.slice(1);
@@ -102,7 +103,7 @@ export const withExtras: Composite = {
       if (!define(object, parts[FIRST_KEY + i * 2], parts[FIRST_KEY + 1 + i * 2], flags.charCodeAt(i) - 0x30))
         return false;
     }
-    return close(object, lock);
+    return setIntegrityLevel(object, level);
   },
 };
 
@@ -127,15 +128,15 @@ export function hiddenAt(parts: readonly unknown[], index: number): unknown {
 }
 
 /** Whether an object has state that its base type does not write. */
-export function hasExtras(value: object, base: Leaf | Composite | null, allowed: Allowed): boolean {
+export function hasExtras(value: object, base: Leaf | Composite | null, allowed: TypeOptions): boolean {
   if (value instanceof OpaqueValue) return value.around !== null;
   if (!Object.isExtensible(value)) return true;
   // Types without prototypes write the class themselves.
-  if (base?.isBare?.(value) === true) return base.prototypes.length > 0 && classBeside(value, base, allowed) !== null;
-  return classBeside(value, base, allowed) !== null || ownKeysBeside(value, base, allowed.code).length > 0;
+  if (base?.isBare?.(value) === true) return base.prototypes.length > 0 && extraClass(value, base, allowed) !== null;
+  return extraClass(value, base, allowed) !== null || extraKeys(value, base, allowed.code).length > 0;
 }
 
-function classBeside(value: object, base: Leaf | Composite | null, allowed: Allowed): unknown {
+function extraClass(value: object, base: Leaf | Composite | null, allowed: TypeOptions): unknown {
   const opaque = Object.getOwnPropertyDescriptor(value, OPAQUE_CLASS)?.value as unknown;
   if (opaque instanceof OpaqueName) return opaque;
   const prototype = Object.getPrototypeOf(value) as object | null;
@@ -155,20 +156,20 @@ export function isArrayPrototype(prototype: object | null): boolean {
  */
 export function isOwnArrayPrototype(prototype: object | null): boolean {
   if (isArrayPrototype(prototype)) return true;
-  const maker = prototype === null ? undefined : ownConstructor(prototype);
-  return maker?.name === "SQLResultArray" && nameOf(maker) === undefined;
+  const ctor = prototype === null ? undefined : ownConstructor(prototype);
+  return ctor?.name === "SQLResultArray" && nameOf(ctor) === undefined;
 }
 
 /** Returns the own keys that the base type does not write, except for those that `isOmitted` drops. */
-function ownKeysBeside(value: object, base: Leaf | Composite | null, code: boolean): (string | symbol)[] {
-  return allKeysBeside(value, base).filter(key => !isLeftOut(value, key, code));
+function extraKeys(value: object, base: Leaf | Composite | null, code: boolean): (string | symbol)[] {
+  return allExtraKeys(value, base).filter(key => !isOmitted(value, key, code));
 }
 
 /**
  * Whether a non-enumerable property is omitted because it is certainly unencodable: its key or value is a unique
  * symbol, or its value is a function. The encoder checks other values later.
  */
-function isLeftOut(value: object, key: string | symbol, code: boolean): boolean {
+function isOmitted(value: object, key: string | symbol, code: boolean): boolean {
   const descriptor = Object.getOwnPropertyDescriptor(value, key);
   if (descriptor === undefined) return false;
   // The buffers of a ShellError have a native, enumerable `toJSON`.
@@ -182,7 +183,7 @@ function isLeftOut(value: object, key: string | symbol, code: boolean): boolean 
   return typeof member === "function" && !code && nameOf(member as Callable) === undefined;
 }
 
-function allKeysBeside(value: object, base: Leaf | Composite | null): (string | symbol)[] {
+function allExtraKeys(value: object, base: Leaf | Composite | null): (string | symbol)[] {
   const keys = Reflect.ownKeys(value);
   if (Array.isArray(value)) return keys.slice(indexCount(keys)).filter(key => key !== "length");
   if (types.isTypedArray(value)) return keys.slice(indexCount(keys));
@@ -197,14 +198,14 @@ function allKeysBeside(value: object, base: Leaf | Composite | null): (string | 
  * Returns the read-only or non-configurable keys among those the base type writes; they are repeated with their flags.
  * Checking every descriptor is too slow, so this runs only for objects that already have extras.
  */
-function fixedKeys(value: object, base: Leaf | Composite | null, lock: number): string[] {
+function fixedKeys(value: object, base: Leaf | Composite | null, level: number): string[] {
   const holdsMembers = base === null || base.prototypes.length === 0;
-  if (!holdsMembers || lock === FROZEN) return [];
-  if (Array.isArray(value) && lock === EXTENSIBLE) return hasFixedLength(value) ? ["length"] : [];
+  if (!holdsMembers || level === FROZEN) return [];
+  if (Array.isArray(value) && level === EXTENSIBLE) return hasFixedLength(value) ? ["length"] : [];
   return Object.getOwnPropertyNames(value).filter(key => {
     const { writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
     if (Array.isArray(value) && key === "length") return hasFixedLength(value);
-    return enumerable === true && (writable === false || (configurable === false && lock !== SEALED));
+    return enumerable === true && (writable === false || (configurable === false && level !== SEALED));
   });
 }
 
@@ -244,22 +245,22 @@ function mayDefine(array: readonly unknown[], key: string, value: unknown): bool
   return String(Number(key) >>> 0) !== key || key === "4294967295" || Object.hasOwn(array, key);
 }
 
-function lockOf(value: object): number {
+function integrityLevelOf(value: object): number {
   if (Object.isExtensible(value)) return EXTENSIBLE;
   if (Object.isFrozen(value)) return FROZEN;
-  return Object.isSealed(value) ? SEALED : CLOSED;
+  return Object.isSealed(value) ? SEALED : NON_EXTENSIBLE;
 }
 
-function close(object: object, lock: unknown): boolean {
-  if (lock === FROZEN) Object.freeze(object);
-  else if (lock === SEALED) Object.seal(object);
-  else if (lock === CLOSED) return Reflect.preventExtensions(object);
-  else return lock === EXTENSIBLE;
+function setIntegrityLevel(object: object, level: unknown): boolean {
+  if (level === FROZEN) Object.freeze(object);
+  else if (level === SEALED) Object.seal(object);
+  else if (level === NON_EXTENSIBLE) return Reflect.preventExtensions(object);
+  else return level === EXTENSIBLE;
   return true;
 }
 
 /** Peeks at the next item. Returns its extension code, -1 for a plain array, map or bin, and NaN otherwise. */
-function codeAhead(decoder: DecodeContext): number {
+function peekCode(decoder: DecodeContext): number {
   const { bytes, p, end } = decoder;
   const lead = p < end ? bytes[p]! : Number.NaN;
   if (!c.isExt(lead)) return isContainer(lead) ? -1 : Number.NaN;
@@ -281,7 +282,7 @@ const SHARED_CODES: readonly number[] = [c.EXT_NAMED, c.EXT_OUT_OF_BAND, c.EXT_S
  * Whether a type may have extras. Values that the message does not create itself may be shared, so must not be
  * modified.
  */
-function isAdornable(code: number): boolean {
+function allowsExtras(code: number): boolean {
   if (code === -1 || code === c.EXT_TIMESTAMP) return true;
   return code >= c.FIRST_NUMBERED && code < c.EXT_FUNCTION && !SHARED_CODES.includes(code);
 }

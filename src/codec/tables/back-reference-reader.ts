@@ -1,10 +1,10 @@
-import { placeOf } from "../buffers/typed-array.ts";
+import { viewRange } from "../buffers/typed-array.ts";
 import { Input } from "../wire/input.ts";
 
 /** Placeholder for an object that has a number but has not been created yet. */
-const UNMADE = Symbol("not made yet");
+const PENDING = Symbol("not made yet");
 /** Placeholder for the preceding view's buffer. Reading `.buffer` allocates 300 bytes, so it is deferred. */
-const VIEWED = Symbol("the buffer of the view before");
+const LAZY_BUFFER = Symbol("the buffer of the view before");
 
 /** Adds back references, out-of-band buffers and store refs to `Input`. */
 export abstract class BackReferenceReader extends Input {
@@ -19,24 +19,24 @@ export abstract class BackReferenceReader extends Input {
   }
 
   /** Assigns the next back-reference number to `object`. */
-  admit<T>(object: T): T {
+  track<T>(object: T): T {
     if (this.objects !== null) this.objects.push(object);
     return object;
   }
 
-  admitAll(objects: readonly object[]): void {
+  trackAll(objects: readonly object[]): void {
     if (this.objects === null) return;
     for (const object of objects) this.objects.push(object);
   }
 
   /** An inline view takes two numbers: one for itself and one for its buffer. */
-  admitView(view: ArrayBufferView): void {
-    if (this.objects !== null) this.objects.push(view, VIEWED);
+  trackView(view: ArrayBufferView): void {
+    if (this.objects !== null) this.objects.push(view, LAZY_BUFFER);
   }
 
   /** Reserves a number for an object that can't be created yet. */
   reserve(): number {
-    return this.objects === null ? -1 : this.objects.push(UNMADE) - 1;
+    return this.objects === null ? -1 : this.objects.push(PENDING) - 1;
   }
 
   /** Stores the object for a reserved number. */
@@ -60,13 +60,13 @@ export abstract class BackReferenceReader extends Input {
 
   /** @internal Resolves a back-reference number. `start` is the byte offset to report in errors. */
   objectOf(number: number, start: number): unknown {
-    if (this.objects === null) return this.fail("a back reference in a message that does not announce any", start);
+    if (this.objects === null) return this.fail("a back reference in a message without a graph header", start);
     if (number >= this.objects.length) {
       this.fail(`refers to object ${number}, but only ${this.objects.length} came before`, start);
     }
     const object = this.objects[number];
-    if (object === VIEWED) return placeOf(this.objects[number - 1] as ArrayBufferView).buffer;
-    if (object === UNMADE) this.fail(`refers to object ${number}, which is not complete`, start);
+    if (object === LAZY_BUFFER) return viewRange(this.objects[number - 1] as ArrayBufferView).buffer;
+    if (object === PENDING) this.fail(`refers to object ${number}, which is not complete`, start);
     return object;
   }
 
@@ -76,7 +76,10 @@ export abstract class BackReferenceReader extends Input {
     const index = this.readIndex(size);
     const references = this.references;
     if (references !== null && index < references.length) return references[index];
-    return this.fail(`reference ${index} is not among the ${references?.length ?? 0} given; give it a store`, start);
+    return this.fail(
+      `reference ${index} is not among the ${references?.length ?? 0} given; read it through a store`,
+      start,
+    );
   }
 
   /** @internal Reads an out-of-band buffer index and returns the caller's buffer. */
@@ -84,13 +87,13 @@ export abstract class BackReferenceReader extends Input {
     const start = this.p;
     const index = this.readIndex(size);
     const { buffers } = this;
-    const given = buffers !== null && index < buffers.length ? buffers[index] : undefined;
-    if (given === undefined) {
+    const buffer = buffers !== null && index < buffers.length ? buffers[index] : undefined;
+    if (buffer === undefined) {
       return this.fail(`buffer ${index} is not among the ${buffers?.length ?? 0} given in \`buffers\``, start);
     }
-    if (!ArrayBuffer.isView(given)) return this.admit(given as ArrayBuffer);
-    if (given.byteLength === given.buffer.byteLength) return this.admit(given.buffer as ArrayBuffer);
-    return this.admit(new BufferPart(given));
+    if (!ArrayBuffer.isView(buffer)) return this.track(buffer as ArrayBuffer);
+    if (buffer.byteLength === buffer.buffer.byteLength) return this.track(buffer.buffer as ArrayBuffer);
+    return this.track(new BufferPart(buffer));
   }
 }
 

@@ -1,4 +1,4 @@
-import { isAnyBuffer, lengthOfEither } from "../buffers/buffer-fields.ts";
+import { isAnyBuffer, lengthOfAnyBuffer } from "../buffers/buffer-fields.ts";
 import type { BufferList } from "../buffers/buffer-list.ts";
 import { type Extent, UsedRanges } from "../buffers/used-ranges.ts";
 import * as c from "../wire/constants.ts";
@@ -42,10 +42,10 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** @internal */
   readonly usedRanges = new UsedRanges();
   /** Whether the message so far holds a back reference. */
-  protected refersBack = false;
+  protected hasBackReferences = false;
   protected referenceEncoder: ReferenceEncoder | null = null;
   /** Numbers of the objects that the decoder can't have created yet, because creating them needs the current part. */
-  protected readonly unmade: number[] = [];
+  protected readonly uncreated: number[] = [];
   private readonly referenceMemo = new Memo();
   // The current call's tables. A reentrant call overwrites `buffers` and `references` with its own.
   private ownBuffers = this.buffers;
@@ -56,8 +56,8 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   protected openTables(): void {
     if (this.ownBuffers.length > 0) this.ownBuffers.length = 0;
     if (this.ownReferences.length > 0) this.ownReferences.length = 0;
-    this.refersBack = false;
-    if (this.unmade.length > 0) this.unmade.length = 0;
+    this.hasBackReferences = false;
+    if (this.uncreated.length > 0) this.uncreated.length = 0;
   }
 
   /** Publishes the tables as `buffers` and `references`, and releases all tracked objects. */
@@ -83,7 +83,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   }
 
   /** @internal Writes a view with `write`, which is called again if later views cover more of its buffer. */
-  writeTentatively(write: (p: number) => number, p: number, extent?: Extent): number {
+  writeRewritable(write: (p: number) => number, p: number, extent?: Extent): number {
     const buffers = this.ownBuffers.length;
     if (this.rewrites.lastStart < 0) this.finalBuffers = buffers;
     const end = write(p);
@@ -94,33 +94,33 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** @internal */
   writeBackReference(number: number, p: number): number {
-    this.checkMade(number);
-    this.refersBack = true;
+    this.checkCreated(number);
+    this.hasBackReferences = true;
     return this.writeIndexExt(c.EXT_BACK_REFERENCE, number, p);
   }
 
   /** @internal */
   noteBackReference(): void {
-    this.refersBack = true;
+    this.hasBackReferences = true;
   }
 
   /** @internal Rejects a back reference to an object that the decoder won't have created yet. */
-  checkMade(number: number): void {
-    if (this.unmade.length > 0 && this.unmade.includes(number)) this.refuseCycle();
+  checkCreated(number: number): void {
+    if (this.uncreated.length > 0 && this.uncreated.includes(number)) this.refuseCycle();
   }
 
   /** Throws an EncodeError for an object that is needed to construct itself. */
   protected abstract refuseCycle(): never;
 
   /** Writes a back reference to a repeated object. */
-  protected writeAgain(value: object, number: number, p: number): number {
-    if (this.usedRanges.any && isAnyBuffer(value)) this.bufferAgain(value);
+  protected writeRepeated(value: object, number: number, p: number): number {
+    if (this.usedRanges.any && isAnyBuffer(value)) this.needWholeBuffer(value);
     return this.writeBackReference(number, p);
   }
 
   /** Widens a buffer's written range to all of it, because the value refers to the ArrayBuffer itself. */
-  protected bufferAgain(value: ArrayBuffer): void {
-    this.usedRanges.again(value, 0, lengthOfEither(value));
+  protected needWholeBuffer(value: ArrayBuffer): void {
+    this.usedRanges.addRange(value, 0, lengthOfAnyBuffer(value));
   }
 
   /** Returns a ref's index, adding it to the table if necessary. */
@@ -130,11 +130,11 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     if (this.referenceEncoder === null) return known < 0 ? this.ownReferences.length - 1 : known;
     const index = this.referenceEncoder.index(reference);
     if (index >>> 0 === index) return index;
-    throw new RangeError(`references.index() gave ${index}, which is no index; give an integer from 0 to 2^32 - 1`);
+    throw new RangeError(`references.index() returned ${index}; it must return an integer from 0 to 2^32 - 1`);
   }
 
   /** @internal Adds an out-of-band buffer and returns its index. */
-  handOut(bytes: Uint8Array): number {
+  addOutOfBand(bytes: Uint8Array): number {
     const { before } = this;
     if (before === null) return this.ownBuffers.push(bytes) - 1;
     const known = before.indexOf(bytes);
@@ -142,7 +142,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   }
 
   /** @internal Whether `[start, end)` of a buffer goes out of band. */
-  takesOut(buffer: ArrayBuffer, start: number, end: number): boolean {
+  isOutOfBand(buffer: ArrayBuffer, start: number, end: number): boolean {
     if (end - start < this.bufferThreshold) return false;
     return this.bufferFilter === null || this.bufferFilter(new Uint8Array(buffer, start, end - start));
   }
@@ -152,7 +152,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     const size = end + 1 + this.ownChunks.since(0);
     const header = size < 0x100 ? 3 : 6;
     this.headBytes = header + 1;
-    this.need(end, header + 1);
+    this.ensure(end, header + 1);
     const bytes = this.bytes;
     bytes.copyWithin(header + 1, 0, end);
     if (header === 3) {

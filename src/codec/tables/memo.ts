@@ -2,7 +2,7 @@
  * Up to this many objects, a linear scan beats hashing: 16 nested objects encode 25% faster than with a hash table,
  * while larger messages take 3% longer than with a limit of 8.
  */
-const FEW = 16;
+const MAX_LINEAR_SCAN = 16;
 
 /**
  * Objects added one by one, as in a tree, go into a WeakMap, which is a third faster to fill and release. Objects from
@@ -34,7 +34,7 @@ export class Memo {
   /** Number of objects so far, including pending ones. Also the next object's number. */
   count = 0;
   private stored = 0;
-  private readonly few: (object | null)[] = new Array(FEW).fill(null);
+  private readonly few: (object | null)[] = new Array(MAX_LINEAR_SCAN).fill(null);
   private numbers: Numbers | null = null;
   private pending: Pending[] | null = null;
 
@@ -52,7 +52,7 @@ export class Memo {
     }
     const few = this.few;
     for (let i = 0; i < count; i++) if (few[i] === object) return i;
-    if (count < FEW) {
+    if (count < MAX_LINEAR_SCAN) {
       few[count] = object;
       this.stored = count + 1;
     } else {

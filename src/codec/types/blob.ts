@@ -1,4 +1,4 @@
-import { accepts, classNow, engineClass, getterOf, isForeign } from "../classes/intrinsics.ts";
+import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
@@ -27,29 +27,31 @@ export const blob: Composite<Blob> = {
   pairs: false,
   step: () => "",
   partsToCreate: 4,
-  owns: value => isForeign(EngineBlob, value),
+  owns: value => isPolyfill(EngineBlob, value),
 
   parts(value, encoder) {
     const blobs = encoder.attachment;
     if (!(blobs instanceof BlobSource))
-      throw new UnsupportedValue("its bytes take time to read; await encodeAsync() or putAsync(), or its bytes()");
+      throw new UnsupportedValue(
+        "its bytes can only be read asynchronously; await encodeAsync() or putAsync(), or its bytes()",
+      );
     return [...describeBlob(value), blobs.bytesOf(value)];
   },
 
   create([type, name, lastModified, bytes]) {
     if (typeof type !== "string" || !(bytes instanceof Uint8Array)) return null;
     const part = bytes as Uint8Array<ArrayBuffer>;
-    if (name === null && lastModified === null) return new (classNow(EngineBlob, "arrayBuffer"))([part], { type });
+    if (name === null && lastModified === null) return new (currentClass(EngineBlob, "arrayBuffer"))([part], { type });
     if (typeof name !== "string" || typeof lastModified !== "number") return null;
-    return new (classNow(EngineFile, "arrayBuffer"))([part], name, { type, lastModified });
+    return new (currentClass(EngineFile, "arrayBuffer"))([part], name, { type, lastModified });
   },
 
   fill: (_, parts) => parts.length === 4,
 };
 
 /** Returns a Blob's metadata. In Bun, Blob and File share one prototype. */
-export function describeBlob(value: Blob): readonly [type: string, name: string | null, lastModified: number | null] {
-  if (isForeign(EngineBlob, value)) {
+function describeBlob(value: Blob): readonly [type: string, name: string | null, lastModified: number | null] {
+  if (isPolyfill(EngineBlob, value)) {
     const { type, name, lastModified } = value as File;
     return typeof name === "string" ? [type, name, lastModified] : [type, null, null];
   }

@@ -31,7 +31,7 @@ export const boxed: Composite = {
   parts(value) {
     const primitive = unboxed(value);
     if (nativeAncestor(value) !== nativeAncestor(Object(primitive) as object))
-      throw new TypeError("a box of another kind");
+      throw new TypeError("the boxed value's prototype doesn't match its type");
     return [primitive];
   },
 

@@ -7,7 +7,7 @@ import {
   hasNoNativeState,
   hasPlainSignature,
   isEmptyObject,
-  isNoBuiltin,
+  isNotBuiltin,
   MAX_SIZE,
 } from "../../engine/builtin-size.ts";
 import { nativeClassOf } from "../../engine/native-class.ts";
@@ -18,7 +18,7 @@ import { boxed } from "./boxed.ts";
 import { map, set } from "./collections.ts";
 import { date } from "./date.ts";
 import { domException, error } from "./error.ts";
-import { hasMembersAlone, indexCount } from "./property.ts";
+import { hasNoExtraKeys, indexCount } from "./property.ts";
 import { regexp } from "./regexp.ts";
 import { isZonedDateTime, temporal } from "./temporal.ts";
 import { arrayBuffer, sharedBuffer, view } from "./views.ts";
@@ -63,18 +63,18 @@ function candidateOf(name: BuiltinName): Candidate {
  * `Reflect.ownKeys` is used, so JavaScriptCore does not allocate that array.
  */
 export function isOrdinaryObject(object: object, keys: readonly string[]): boolean {
-  if (!hasMembersAlone(object, keys.length)) return false;
+  if (!hasNoExtraKeys(object, keys.length)) return false;
   if (keys.length === 0) return isEmptyObject(object);
   const bytes = shallowSizeOf(object);
-  return isNoBuiltin(bytes, keys) || isOrdinaryOfSize(object, keys, bytes);
+  return isNotBuiltin(bytes, keys) || isOrdinaryOfSize(object, keys, bytes);
 }
 
 /** Like `isOrdinaryObject`, but skips the full check if a similar object passed it; see `isOrdinaryWide`. */
 export function isOrdinaryMember(object: object, keys: readonly string[]): boolean {
-  if (!hasMembersAlone(object, keys.length)) return false;
+  if (!hasNoExtraKeys(object, keys.length)) return false;
   if (keys.length === 0) return isEmptyObject(object);
   const bytes = shallowSizeOf(object);
-  return isNoBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
+  return isNotBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
 }
 
 /** The result of `ordinarySize` for a built-in. */
@@ -87,7 +87,7 @@ export const BUILTIN = -1;
  */
 export function ordinarySize(object: object, keys: readonly string[]): number {
   const bytes = shallowSizeOf(object);
-  if (!isNoBuiltin(bytes, keys) && !isOrdinaryWide(object, keys, bytes)) return BUILTIN;
+  if (!isNotBuiltin(bytes, keys) && !isOrdinaryWide(object, keys, bytes)) return BUILTIN;
   return areSizesKnown && !hasIndexes(keys) ? bytes : Number.NaN;
 }
 
@@ -117,7 +117,7 @@ export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]
 }
 
 /** Returns the native class name if an object with these own keys (at least one) has unsupported native state. */
-export function strangerClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
+export function unknownNativeClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
   const names = keys.length - indexCount(keys);
   return hasNoNativeState(object, keys, shallowSizeOf(object), names) ? null : nativeClassOf(object);
 }

@@ -3,7 +3,7 @@ import { engineClass, getterOf } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep, memberStep, valueStep } from "../wire/path.ts";
-import { hasMembersAlone, hasNothingOfItsOwn, setProperty } from "./property.ts";
+import { hasNoExtraKeys, isEmptyAndExtensible, setProperty } from "./property.ts";
 
 const mapPrototype = engineClass<MapConstructor>("Map").prototype;
 const setPrototype = engineClass<SetConstructor>("Set").prototype;
@@ -24,7 +24,7 @@ export const map: Composite<Map<unknown, unknown>> = {
   code: c.EXT_MAP,
   prototypes: [mapPrototype],
   isInstance: types.isMap,
-  isBare: hasNothingOfItsOwn,
+  isBare: isEmptyAndExtensible,
   pairs: true,
   step: entryStep,
   partsToCreate: 0,
@@ -52,7 +52,7 @@ export const set: Composite<Set<unknown>> = {
   code: c.EXT_SET,
   prototypes: [setPrototype],
   isInstance: types.isSet,
-  isBare: hasNothingOfItsOwn,
+  isBare: isEmptyAndExtensible,
   pairs: false,
   step: valueStep,
   partsToCreate: 0,
@@ -79,7 +79,7 @@ export const nullObject: Composite<Record<string, unknown>> = {
   kind: "composite",
   code: c.EXT_NULL_OBJECT,
   prototypes: [],
-  isBare: value => hasMembersAlone(value, Object.keys(value).length),
+  isBare: value => hasNoExtraKeys(value, Object.keys(value).length),
   pairs: true,
   step: memberStep,
   partsToCreate: 0,

@@ -34,11 +34,11 @@ export const reduced: Composite = {
   partsToCreate: 2,
 
   parts(value) {
-    const given = asked("reduce", () => (value as Record<typeof REDUCE, () => unknown>)[REDUCE]());
-    const wrong = whatIsWrong(given);
-    if (wrong !== null)
-      throw new UnsupportedValue(`its reduce gives ${wrong}; return [build, args] or [build, args, state]`);
-    const parts = given as readonly unknown[];
+    const result = callUser("reduce", () => (value as Record<typeof REDUCE, () => unknown>)[REDUCE]());
+    const problem = describeInvalid(result);
+    if (problem !== null)
+      throw new UnsupportedValue(`its reduce method returned ${problem}; return [build, args] or [build, args, state]`);
+    const parts = result as readonly unknown[];
     return parts[2] === undefined ? [parts[0], parts[1]] : parts;
   },
 
@@ -52,7 +52,7 @@ export const reduced: Composite = {
     const object = isClass(build as Callable)
       ? (Reflect.construct(build, args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
-    return expectObject(object, build.name || "what builds it");
+    return expectObject(object, build.name || "the build function");
   },
 
   fill(object, parts) {
@@ -64,7 +64,7 @@ export const reduced: Composite = {
     if (typeof restore === "function") restore.call(object, state);
     else if (typeof state === "object" && state !== null) {
       for (const [key, value] of Object.entries(state)) setState(object as Record<string, unknown>, key, value);
-    } else throw new Error(`its state is no object; give its class a method Symbol.for("plasmid.restore")`);
+    } else throw new Error(`its state is not an object; give its class a method Symbol.for("plasmid.restore")`);
     return true;
   },
 };
@@ -97,7 +97,7 @@ export const serialized: Composite = {
     if (custom === null || custom === REDUCE) throw new UnsupportedValue("its class changed while it was encoded");
     const own = constructorOf(value);
     const type = own !== undefined && nameOf(own) !== undefined ? own : custom.type;
-    return [type, asked("serialize", () => custom.serializer.serialize(value))];
+    return [type, callUser("serialize", () => custom.serializer.serialize(value))];
   },
 
   create([type, data]) {
@@ -115,28 +115,31 @@ export const serialized: Composite = {
 };
 
 /** Describes a wrong result of a reduce method; null if it is valid. */
-function whatIsWrong(given: unknown): string | null {
-  if (!Array.isArray(given)) return given === null ? "null, no array" : `no array (${typeof given})`;
-  if (given.length < 2 || given.length > 3) return `an array of ${given.length}`;
-  if (typeof given[0] !== "function") return "no function or class to build it by";
-  return Array.isArray(given[1]) ? null : "arguments that are no array";
+function describeInvalid(result: unknown): string | null {
+  if (!Array.isArray(result)) return result === null ? "null" : `a non-array (${typeof result})`;
+  if (result.length < 2 || result.length > 3) return `an array of length ${result.length}`;
+  if (typeof result[0] !== "function") return "a builder that is not a function or class";
+  return Array.isArray(result[1]) ? null : "arguments that are not an array";
 }
 
 /** Calls a user-supplied function. An exception becomes the `cause` of an EncodeError. */
-function asked(name: string, give: () => unknown): unknown {
+function callUser(name: string, fn: () => unknown): unknown {
   try {
-    return give();
+    return fn();
   } catch (error) {
-    throw new UnsupportedValue(`its ${name} throws ${error instanceof Error ? error : "no Error"}; see the cause`, {
-      cause: error,
-    });
+    throw new UnsupportedValue(
+      `its ${name} throws ${error instanceof Error ? error : "a non-Error value"}; see the cause`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
 function expectObject(value: unknown, source: string): object {
   if ((typeof value === "object" && value !== null) || typeof value === "function") return value;
   throw new Error(
-    `${source} gives ${value === null ? "null" : `a value of type ${typeof value}`}; let it return the object`,
+    `${source} returned ${value === null ? "null" : `a value of type ${typeof value}`}; it must return an object`,
   );
 }
 

@@ -5,7 +5,7 @@ import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
-import { hasNothingOfItsOwn } from "./property.ts";
+import { isEmptyAndExtensible } from "./property.ts";
 
 // Fake timers replace the global with a subclass.
 export const EngineDate = engineClass<DateConstructor>("Date");
@@ -20,7 +20,7 @@ export const date: Leaf<Date> = {
   kind: "leaf",
   prototypes: [EngineDate.prototype],
   isInstance: types.isDate,
-  isBare: isBareDate,
+  isBare: isEmptyAndExtensible,
   owns: (value, key) => key === "constructor" && isDateClass((value as { constructor?: unknown }).constructor),
   readers: new Map([
     [c.EXT_TIMESTAMP, readTimestamp],
@@ -38,10 +38,6 @@ export const date: Leaf<Date> = {
   },
 };
 
-export function isBareDate(date: object): boolean {
-  return hasNothingOfItsOwn(date);
-}
-
 /** Writes a valid Date as a MessagePack timestamp, in the shortest of its three forms. */
 export function writeTimestamp(output: Output, value: Date, p: number): number {
   const time = getTime.call(value);
@@ -50,18 +46,18 @@ export function writeTimestamp(output: Output, value: Date, p: number): number {
   if (seconds >= 0 && seconds < TWO_34) {
     if (nanoseconds === 0 && seconds < TWO_32) {
       const q = output.writeExtHeader(c.EXT_TIMESTAMP, 4, p);
-      output.need(q, 4);
+      output.ensure(q, 4);
       output.view.setUint32(q, seconds);
       return q + 4;
     }
     const q = output.writeExtHeader(c.EXT_TIMESTAMP, 8, p);
-    output.need(q, 8);
+    output.ensure(q, 8);
     output.view.setUint32(q, nanoseconds * 4 + Math.floor(seconds / TWO_32));
     output.view.setUint32(q + 4, seconds >>> 0);
     return q + 8;
   }
   const q = output.writeExtHeader(c.EXT_TIMESTAMP, 12, p);
-  output.need(q, 12);
+  output.ensure(q, 12);
   output.view.setUint32(q, nanoseconds);
   output.view.setInt32(q + 4, Math.floor(seconds / TWO_32));
   output.view.setUint32(q + 8, seconds >>> 0);
@@ -88,24 +84,24 @@ function readTimestamp(decoder: DecodeContext, size: number): Date {
   if (nanoseconds >= 1e9) decoder.fail(`a timestamp with ${nanoseconds} nanoseconds`, start);
   // Dates have millisecond precision.
   const time = seconds * 1000 + Math.floor(nanoseconds / 1e6);
-  if (Math.abs(time) > MAX_DATE_MS) decoder.fail("a timestamp beyond what a Date can hold", start);
+  if (Math.abs(time) > MAX_DATE_MS) decoder.fail("a timestamp outside the range of Date", start);
   decoder.p = start + size;
-  return decoder.admit(new EngineDate(time));
+  return decoder.track(new EngineDate(time));
 }
 
 function readInvalidDate(decoder: DecodeContext, size: number): Date {
   if (size !== 0) decoder.fail(`an invalid Date has no payload, not ${size} bytes`);
-  return decoder.admit(new EngineDate(Number.NaN));
+  return decoder.track(new EngineDate(Number.NaN));
 }
 
 /** Whether a value is Date or a replacement for it. Fake timers set it as each Date's own `constructor`. */
 function isDateClass(value: unknown): boolean {
   if (typeof value !== "function") return false;
-  return value.prototype === EngineDate.prototype || standsForDate(value as Callable);
+  return value.prototype === EngineDate.prototype || replacesDate(value as Callable);
 }
 
 /** Whether a class replaces Date, as fake timers do: it extends Date, and `instanceof` accepts every Date. */
-export function standsForDate(type: Callable): boolean {
+export function replacesDate(type: Callable): boolean {
   const prototype = (type as { prototype?: unknown }).prototype;
   if (type === EngineDate || !Object.prototype.isPrototypeOf.call(EngineDate.prototype, prototype as object))
     return false;

@@ -25,7 +25,7 @@ export const dirent: Composite = {
   parts(value) {
     const entry = value as DirentLike;
     if (!Object.isExtensible(entry))
-      throw new UnsupportedValue("it is frozen, which is lost; encode a copy: { ...value }");
+      throw new UnsupportedValue("its frozen state can't be preserved; encode a copy: { ...value }");
     const build = entry.constructor as unknown as DirentClass;
     const args = [entry.name, KINDS.findIndex(is => entry[is]()) + 1, entry.parentPath] as const;
     const plain = new build(...args);

@@ -2,16 +2,16 @@ import { isNative } from "../../base/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
 import {
   accepts,
-  classNow,
+  currentClass,
   engineClass,
   getterOf,
   isEngineClass,
-  isForeign,
+  isPolyfill,
   withoutStack,
 } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import { constructorOf, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
-import type { Allowed } from "../context.ts";
+import type { TypeOptions } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
@@ -60,15 +60,15 @@ export const error: Composite<Error> = {
 
   parts(value, encoder) {
     const isPlain = isPlainError(value, encoder);
-    if (!isError(value) && !isPlain && !isMadeByFunction(value)) throw new TypeError("no error");
+    if (!isError(value) && !isPlain && !isLegacyError(value)) throw new TypeError("not an Error");
     const parts: unknown[] = [null, kindOf(value)];
     for (const key of HIDDEN)
       if (isHidden(value, key)) parts.push(key, (value as unknown as Record<string, unknown>)[key]);
     if (isPlain) parts.push(...inheritedParts(value, parts[1] as string));
     const prototype = Object.getPrototypeOf(value) as Record<string, unknown> | null;
     if (prototype !== null && isCodedPrototype(prototype)) {
-      const beside = INHERITED.filter(key => !Object.hasOwn(value, key) && prototype[key] !== parts[1]);
-      for (const key of beside) parts.push(key, prototype[key]);
+      const inherited = INHERITED.filter(key => !Object.hasOwn(value, key) && prototype[key] !== parts[1]);
+      for (const key of inherited) parts.push(key, prototype[key]);
     }
     const stack: unknown = encoder.errorStacks ? value.stack : undefined;
     if (stack !== undefined) parts.push("stack", stack);
@@ -93,10 +93,10 @@ export const error: Composite<Error> = {
 function createError(name: string): Error | null {
   const kind = KINDS.get(name);
   if (kind === undefined) return null;
-  const made = withoutStack(() => (name === "AggregateError" ? new kind([] as never) : new kind()));
-  for (const key of [...HIDDEN, ...ORIGIN]) Reflect.deleteProperty(made, key as string);
-  decoded.add(made);
-  return made;
+  const created = withoutStack(() => (name === "AggregateError" ? new kind([] as never) : new kind()));
+  for (const key of [...HIDDEN, ...ORIGIN]) Reflect.deleteProperty(created, key as string);
+  decoded.add(created);
+  return created;
 }
 
 /**
@@ -108,25 +108,25 @@ export function isOrigin(value: object, key: string | symbol): boolean {
   if (key !== "line" && key !== "column") return true;
   const { stack, sourceURL, [key]: position } = value as Record<string, unknown>;
   if (typeof position !== "number") return false;
-  const behindFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
-  const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(behindFile ?? "")?.groups?.[key];
+  const afterFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
+  const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(afterFile ?? "")?.groups?.[key];
   return named === undefined || +named === position;
 }
 
 /** Whether an ES5-style constructor created the object, which only inherits from Error. It decodes as a real error. */
-export function isMadeByFunction(value: object): boolean {
-  const maker = isError(value) ? undefined : constructorOf(value);
-  return maker !== undefined && !isNative(maker) && KINDS.has(nativeAncestor(value) ?? "");
+export function isLegacyError(value: object): boolean {
+  const ctor = isError(value) ? undefined : constructorOf(value);
+  return ctor !== undefined && !isNative(ctor) && KINDS.has(nativeAncestor(value) ?? "");
 }
 
 /** Whether `plainErrors` applies, so that an error of an unregistered class is written as a built-in error. */
-export function isPlainError(value: object, { plainErrors }: Allowed): boolean {
+export function isPlainError(value: object, { plainErrors }: TypeOptions): boolean {
   if (!plainErrors || !(value instanceof EngineError) || kindOfPrototype.has(Object.getPrototypeOf(value) as object))
     return false;
-  const maker = constructorOf(value);
-  if (maker === undefined || nameOf(maker) !== undefined) return false;
+  const ctor = constructorOf(value);
+  if (ctor === undefined || nameOf(ctor) !== undefined) return false;
   // Bun's module loading errors lack Error's internal slots, but have getters for the same properties.
-  return isError(value) || isNative(maker) || isMadeByFunction(value) || accepts(domName, value);
+  return isError(value) || isNative(ctor) || isLegacyError(value) || accepts(domName, value);
 }
 
 /** Returns the inherited properties that an error would lose along with its class. */
@@ -160,8 +160,8 @@ function domExceptionClass(): typeof DOMException {
   try {
     structuredClone(Symbol());
   } catch (error) {
-    const maker: unknown = (error as Error).constructor;
-    if (isEngineClass(maker, "DOMException")) return maker as typeof DOMException;
+    const ctor: unknown = (error as Error).constructor;
+    if (isEngineClass(ctor, "DOMException")) return ctor as typeof DOMException;
   }
   return DOMException;
 }
@@ -175,10 +175,10 @@ export const domException: Composite<DOMException> = {
   pairs: false,
   step: () => "",
   partsToCreate: 2,
-  owns: (value, key) => key === "stack" || isOrigin(value, key) || isForeign(EngineDOMException, value),
+  owns: (value, key) => key === "stack" || isOrigin(value, key) || isPolyfill(EngineDOMException, value),
 
   parts(value, encoder) {
-    const foreign = isForeign(EngineDOMException, value);
+    const foreign = isPolyfill(EngineDOMException, value);
     const name = foreign ? String(value.name) : domName.call(value);
     const message = foreign ? String(value.message) : domMessage.call(value);
     const stack: unknown = encoder.errorStacks ? Object.getOwnPropertyDescriptor(value, "stack")?.value : undefined;
@@ -187,7 +187,7 @@ export const domException: Composite<DOMException> = {
 
   create([name, message]) {
     if (typeof name !== "string" || typeof message !== "string") return null;
-    return new (classNow(EngineDOMException, "toString"))(message, name);
+    return new (currentClass(EngineDOMException, "toString"))(message, name);
   },
 
   fill(object, parts) {
@@ -216,8 +216,8 @@ function kindOf(value: Error): string {
 
 /** Returns the class name if `prototype` belongs to a built-in error class of another realm. */
 function kindOfOtherContext(prototype: object): string | undefined {
-  const maker = ownConstructor(prototype);
-  return maker !== undefined && KINDS.has(maker.name) && isEngineClass(maker, maker.name) ? maker.name : undefined;
+  const ctor = ownConstructor(prototype);
+  return ctor !== undefined && KINDS.has(ctor.name) && isEngineClass(ctor, ctor.name) ? ctor.name : undefined;
 }
 
 function isHidden(value: object, key: string): boolean {

@@ -4,7 +4,7 @@ import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { hasMembersAlone, setProperty } from "./property.ts";
+import { hasNoExtraKeys, setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 
@@ -15,7 +15,7 @@ export const instance: Composite<Record<string, unknown>> = {
   kind: "composite",
   code: c.EXT_INSTANCE,
   prototypes: [],
-  isBare: value => hasMembersAlone(value, Object.keys(value).length),
+  isBare: value => hasNoExtraKeys(value, Object.keys(value).length),
   pairs: true,
   step,
   partsToCreate: 2,
@@ -35,7 +35,9 @@ export const instance: Composite<Record<string, unknown>> = {
     const object = Object.create(prototype) as Record<string, unknown>;
     const native = nativeAncestor(object);
     if (native !== null)
-      throw new Error(`an object of ${(type as Callable).name} is more than its properties: it is a ${native}`);
+      throw new Error(
+        `an object of ${(type as Callable).name} can't be rebuilt from its properties: it is a native ${native}`,
+      );
     return object;
   },
 

@@ -24,8 +24,9 @@ export const named: Leaf<Callable> = {
 function readNamed(decoder: DecodeContext, size: number): unknown {
   const start = decoder.p;
   const slot = decoder.reserve();
-  const name = decoder.readKey() ?? decoder.fail("a name is text");
-  const module = decoder.p < start + size ? (decoder.readKey() ?? decoder.fail("a module's specifier is text")) : null;
+  const name = decoder.readKey() ?? decoder.fail("a class or function name must be a string");
+  const module =
+    decoder.p < start + size ? (decoder.readKey() ?? decoder.fail("a module specifier must be a string")) : null;
   const value = decoder.resolve({ name, module }, start);
   decoder.settle(slot, value);
   return value;

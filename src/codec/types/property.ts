@@ -8,7 +8,7 @@ const SPARSE_INDEX = 100_000;
 let slots = 0;
 
 /** Keys whose first character code is below this may need `setProperty`. */
-let oddBelow = 0x3a;
+let specialBelow = 0x3a;
 const ALL = 0x10000;
 
 /** Resets the slot budget for a message of this size. A nested decode resets it too, which is harmless. */
@@ -22,9 +22,9 @@ export function allowSlots(bytes: number): void {
  *
  * @returns true on first detection, in which case the failed message should be decoded again
  */
-export function learnOfFreeze(): boolean {
-  if (oddBelow === ALL || Object.isExtensible(Object.prototype)) return false;
-  oddBelow = ALL;
+export function detectFrozenPrototype(): boolean {
+  if (specialBelow === ALL || Object.isExtensible(Object.prototype)) return false;
+  specialBelow = ALL;
   return true;
 }
 
@@ -33,7 +33,7 @@ export function learnOfFreeze(): boolean {
  * as 999 makes JavaScriptCore allocate 1,000 slots, which would let a short message exhaust memory.
  */
 export function setProperty(object: Record<string, unknown>, key: string, value: unknown): void {
-  if (key === "__proto__" || (oddBelow === ALL && key in object)) {
+  if (key === "__proto__" || (specialBelow === ALL && key in object)) {
     Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
     return;
   }
@@ -48,9 +48,9 @@ export function setProperty(object: Record<string, unknown>, key: string, value:
 }
 
 /** Whether a key may need `setProperty`: it starts with `_` or may be an index, or `Object.prototype` is frozen. */
-export function isOddKey(key: string): boolean {
+export function isSpecialKey(key: string): boolean {
   const unit = key.charCodeAt(0);
-  return unit < oddBelow || unit === 0x5f;
+  return unit < specialBelow || unit === 0x5f;
 }
 
 /** Whether a key is an index that would allocate many empty slots if its neighbors are unset. */
@@ -85,11 +85,11 @@ function isIndex(key: string | symbol | undefined): boolean {
 }
 
 /** Whether an object with `count` enumerable string keys has no other keys and is extensible. */
-export function hasMembersAlone(object: object, count: number): boolean {
+export function hasNoExtraKeys(object: object, count: number): boolean {
   return Reflect.ownKeys(object).length === count && Object.isExtensible(object);
 }
 
 /** Whether an object has no own properties and is extensible. */
-export function hasNothingOfItsOwn(object: object): boolean {
+export function isEmptyAndExtensible(object: object): boolean {
   return Reflect.ownKeys(object).length === 0 && Object.isExtensible(object);
 }

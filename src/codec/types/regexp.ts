@@ -17,9 +17,9 @@ const FLAGS = [
   ["y", "sticky"],
 ].map(([flag, name]) => [flag!, getterOf<RegExp, boolean>(prototype, name!)] as const);
 
-const FEW_NAMES = 50;
+const MAX_FREE_NAMES = 50;
 /** Cost per pair of named groups: JavaScriptCore compares each name with all earlier ones. */
-const MS_A_PAIR = 80e-6;
+const MS_PER_PAIR = 80e-6;
 
 function countOf(text: string, part: string): number {
   let count = 0;
@@ -60,7 +60,8 @@ export const regexp: Composite<RegExp> = {
   create([source, flags], decoder) {
     if (typeof source !== "string" || typeof flags !== "string") return null;
     const names = countOf(source, "(?<");
-    if (names > FEW_NAMES) decoder.claimWork((names + countOf(source, "\\k<")) * names * MS_A_PAIR, "named groups");
+    if (names > MAX_FREE_NAMES)
+      decoder.claimWork((names + countOf(source, "\\k<")) * names * MS_PER_PAIR, "named groups");
     return new RegExp(source, flags);
   },
 

@@ -8,7 +8,7 @@ import type { Output } from "../wire/output.ts";
 export function writeBigInt(output: Output, value: bigint, p: number): number {
   if (fitsInt64(value)) {
     const q = output.writeExtHeader(c.EXT_BIGINT, 8, p);
-    output.need(q, 8);
+    output.ensure(q, 8);
     output.view.setBigInt64(q, value);
     return q + 8;
   }
@@ -23,7 +23,7 @@ function readBigInt(decoder: DecodeContext, size: number): bigint {
   try {
     return bigIntFromBytes(decoder.bytes.subarray(start, start + size));
   } catch {
-    return decoder.fail(`a BigInt of ${size} bytes is more than this engine can hold`, start);
+    return decoder.fail(`a BigInt of ${size} bytes exceeds this runtime's limit`, start);
   }
 }
 
@@ -40,7 +40,7 @@ function readConstant(decoder: DecodeContext, size: number): undefined {
 /** Reads a little-endian UTF-16 string, the encoding for strings with lone surrogates. */
 export function readWideText(decoder: DecodeContext, size: number): string {
   const start = decoder.p;
-  if (size % 2 === 1) decoder.fail(`UTF-16 of ${size} bytes`, start);
+  if (size % 2 === 1) decoder.fail(`a UTF-16 string has an odd size of ${size} bytes`, start);
   const end = start + size;
   decoder.p = end;
   let text = "";

@@ -25,7 +25,7 @@ export function isSparse(array: readonly unknown[]): boolean {
  * Returns the constant for an element that reads as undefined: undefined or a hole. `hasOwn` converts the index to a
  * string, which takes up to 1 µs, so it is called only if the index may be inherited.
  */
-export function emptiness(array: readonly unknown[], index: number): number {
+export function undefinedOrHole(array: readonly unknown[], index: number): number {
   if (!(index in array)) return c.CONSTANT_HOLE;
   return !(index in Array.prototype) || Object.hasOwn(array, index) ? c.CONSTANT_UNDEFINED : c.CONSTANT_HOLE;
 }

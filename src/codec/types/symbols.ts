@@ -17,7 +17,7 @@ for (const name of Object.getOwnPropertyNames(Symbol)) {
 /** Why a symbol can't be written; null if it can. */
 export function symbolReason(value: symbol): string | null {
   if (Symbol.keyFor(value) !== undefined || wellKnownNames.has(value)) return null;
-  return "nothing else is equal to it, so it can't leave its process; use Symbol.for(), or a string";
+  return "it is unique to this process; use Symbol.for(), or a string";
 }
 
 /** Writes a registered or well-known symbol: a kind byte, then its key or name. */
@@ -38,7 +38,7 @@ function readSymbol(decoder: DecodeContext): symbol {
   const start = decoder.p;
   const kind = decoder.readByte();
   if (kind > WELL_KNOWN) decoder.fail(`unknown kind of symbol ${kind}`, start);
-  const name = decoder.readKey() ?? decoder.fail("a symbol's name is text");
+  const name = decoder.readKey() ?? decoder.fail("a symbol's name must be a string");
   if (kind === REGISTERED) return Symbol.for(name);
   return wellKnown.get(name) ?? decoder.fail(`there is no symbol Symbol.${name} here`, start);
 }

@@ -97,7 +97,7 @@ function kindOf(value: object): Kind {
     const kind = kindOfPrototype.get(at);
     if (kind !== undefined) return kind;
   }
-  throw new TypeError("no Temporal object");
+  throw new TypeError("not a Temporal object");
 }
 
 /**

@@ -29,22 +29,22 @@ export function writeInline(encoder: EncodeContext, kind: number, own: Uint8Arra
 /** Writes a view that covers all of `own`, which goes out of band. */
 export function writeOutOfBand(encoder: EncodeContext, kind: number, own: Uint8Array, p: number): number {
   const { length } = own;
-  return writeIndexed(encoder, at => writeHandedOut(encoder, kind, 0, length, own, at), p);
+  return writeIndexed(encoder, at => writeOutOfBandView(encoder, kind, 0, length, own, at), p);
 }
 
 /** Writes an ArrayBuffer, out of band or inline. */
 export function writeBuffer(encoder: EncodeContext, bytes: Uint8Array, outOfBand: boolean, p: number): number {
   if (!outOfBand) return encoder.writeBytes(bytes, encoder.writeExtHeader(c.EXT_BUFFER, bytes.length, p));
-  return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(bytes), at), p);
+  return writeIndexed(encoder, at => encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(bytes), at), p);
 }
 
 /** Writes an item that contains an out-of-band index. After a view that may be rewritten, the index may change too. */
 function writeIndexed(encoder: EncodeContext, write: (p: number) => number, p: number): number {
-  return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeTentatively(write, p);
+  return encoder.rewrites.lastStart < 0 ? write(p) : encoder.writeRewritable(write, p);
 }
 
 /** Writes a view whose buffer is already in the message. */
-export function writeViewAgain(
+export function writeViewWithBackReference(
   encoder: EncodeContext,
   kind: number,
   at: number,
@@ -58,25 +58,26 @@ export function writeViewAgain(
 
 /** Writes a view on a buffer of which only `extent` is encoded. */
 export function writePart(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
-  return encoder.writeTentatively(at => writeInExtent(encoder, part, extent, at), p, extent);
+  return encoder.writeRewritable(at => writeInExtent(encoder, part, extent, at), p, extent);
 }
 
 function writeInExtent(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
   const { buffer, kind, start, end, number } = part;
   const { ranges } = extent;
-  const at = ranges === null ? start - extent.start : ranges.placeOf(start);
+  const at = ranges === null ? start - extent.start : ranges.offsetOf(start);
   const bytes = end - start;
-  if (number >= 0) return writeViewAgain(encoder, kind, at, bytes, number, p);
+  if (number >= 0) return writeViewWithBackReference(encoder, kind, at, bytes, number, p);
   if (isDetached(buffer)) failResized();
-  if (ranges !== null) return writeApart(encoder, kind, at, bytes, ranges, p);
+  if (ranges !== null) return writeCompacted(encoder, kind, at, bytes, ranges, p);
   const all = new Uint8Array(buffer, extent.start, extent.end - extent.start);
-  if (encoder.takesOut(buffer, extent.start, extent.end)) return writeHandedOut(encoder, kind, at, bytes, all, p);
+  if (encoder.isOutOfBand(buffer, extent.start, extent.end))
+    return writeOutOfBandView(encoder, kind, at, bytes, all, p);
   if (all.length === bytes) return writeInline(encoder, kind, all, p);
   return writeWithBuffer(encoder, kind, at, bytes, all.length, [all], p);
 }
 
 /** Writes a view whose buffer is compacted to `ranges`, omitting the gaps between its views. */
-function writeApart(
+function writeCompacted(
   encoder: EncodeContext,
   kind: number,
   at: number,
@@ -86,13 +87,13 @@ function writeApart(
 ): number {
   if (ranges.bytes >= encoder.bufferThreshold) {
     const copy = ranges.copy();
-    if (encoder.takesOut(copy.buffer as ArrayBuffer, 0, copy.length))
-      return writeHandedOut(encoder, kind, at, bytes, copy, p);
+    if (encoder.isOutOfBand(copy.buffer as ArrayBuffer, 0, copy.length))
+      return writeOutOfBandView(encoder, kind, at, bytes, copy, p);
   }
   return writeWithBuffer(encoder, kind, at, bytes, ranges.bytes, ranges.parts(), p);
 }
 
-function writeHandedOut(
+function writeOutOfBandView(
   encoder: EncodeContext,
   kind: number,
   at: number,
@@ -101,7 +102,7 @@ function writeHandedOut(
   p: number,
 ): number {
   const q = writeShortView(encoder, kind, at, bytes / ELEMENT_BYTES[kind]!, p);
-  return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.handOut(all), q));
+  return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(all), q));
 }
 
 /** Writes a view with a nested buffer of `size` bytes, concatenated from `parts`. */
@@ -135,7 +136,7 @@ export function writeShortView(
   length: number,
   p: number,
 ): number {
-  encoder.need(p, 3);
+  encoder.ensure(p, 3);
   encoder.bytes[p] = c.EXT8;
   encoder.bytes[p + 2] = c.EXT_VIEW;
   return writeViewFields(encoder, kind, byteOffset, length, p + 3);

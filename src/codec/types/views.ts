@@ -4,8 +4,8 @@ import {
   isArrayBuffer,
   isDetached,
   isResizable,
+  lengthOfAnyBuffer,
   lengthOfBuffer,
-  lengthOfEither,
   maxLengthOfBuffer,
 } from "../buffers/buffer-fields.ts";
 import { shortView } from "../buffers/short-view.ts";
@@ -15,10 +15,10 @@ import {
   KIND_UINT8,
   makeTrackingView,
   makeView,
-  placeOf,
   VIEW_PROTOTYPES,
   viewKind,
   viewName,
+  viewRange,
 } from "../buffers/typed-array.ts";
 import { engineClass, isEngineClass } from "../classes/intrinsics.ts";
 import { isSerialized } from "../classes/serializers.ts";
@@ -26,7 +26,7 @@ import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf, PayloadReader } from "../extension.ts";
 import { BufferPart } from "../tables/back-reference-reader.ts";
 import * as c from "../wire/constants.ts";
-import { hasNothingOfItsOwn } from "./property.ts";
+import { isEmptyAndExtensible } from "./property.ts";
 import {
   closeShortView,
   writeBuffer,
@@ -34,7 +34,7 @@ import {
   writeOutOfBand,
   writePart,
   writeShortView,
-  writeViewAgain,
+  writeViewWithBackReference,
 } from "./view-forms.ts";
 
 const uint8Slice = Uint8Array.prototype.slice as (
@@ -47,13 +47,13 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
   kind: "leaf",
   prototypes: [engineClass<ArrayBufferConstructor>("ArrayBuffer").prototype],
   isInstance: types.isArrayBuffer,
-  isBare: hasNothingOfItsOwn,
+  isBare: isEmptyAndExtensible,
   readers: new Map<number, PayloadReader>([
     [c.EXT_BUFFER, readBuffer],
     [c.EXT_OUT_OF_BAND, readOutOfBand],
     [c.EXT_RESIZABLE, readResizable],
   ]),
-  unsupportedReason: bufferRefusal,
+  unsupportedReason: bufferReason,
 
   write(encoder: EncodeContext, value: ArrayBuffer, p: number): number {
     if (isDetached(value)) encoder.refuse(value);
@@ -64,7 +64,7 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
     if (isResizable(value)) return writeResizable(encoder, value, p);
     const bytes = lengthOfBuffer(value);
     // A buffer with extras is written inline, because the decoder must not modify a buffer that its caller supplied.
-    return writeBuffer(encoder, new Uint8Array(value, 0, bytes), isBare && encoder.takesOut(value, 0, bytes), p);
+    return writeBuffer(encoder, new Uint8Array(value, 0, bytes), isBare && encoder.isOutOfBand(value, 0, bytes), p);
   },
 };
 
@@ -74,7 +74,7 @@ export const sharedBuffer: Leaf<SharedArrayBuffer> = {
   prototypes: [engineClass<SharedArrayBufferConstructor>("SharedArrayBuffer").prototype],
   isInstance: types.isSharedArrayBuffer,
   readers: new Map([[c.EXT_SHARED, readShared]]),
-  unsupportedReason: bufferRefusal,
+  unsupportedReason: bufferReason,
   write: writeShared,
 };
 
@@ -88,7 +88,7 @@ export const view: Leaf<ArrayBufferView> = {
   prototypes: VIEW_PROTOTYPES,
   isInstance: ArrayBuffer.isView,
   isBare: isBareView,
-  underneath: view => (types.isArrayBufferView(view) ? bareView(view) : view),
+  unwrap: view => (types.isArrayBufferView(view) ? bareView(view) : view),
   readers: new Map<number, PayloadReader>([
     [c.EXT_VIEW, readView],
     [c.EXT_INLINE_VIEW, readInlineView],
@@ -96,7 +96,7 @@ export const view: Leaf<ArrayBufferView> = {
   ]),
 
   unsupportedReason(value, encoder) {
-    return bufferRefusal(placeOf(value).buffer, encoder) ?? viewRefusal(value);
+    return bufferReason(viewRange(value).buffer, encoder) ?? viewReason(value);
   },
 
   write(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
@@ -104,16 +104,18 @@ export const view: Leaf<ArrayBufferView> = {
     const buffer = value.buffer as ArrayBuffer;
     const bytes = value.byteLength;
     if (bytes === 0 && isDetached(buffer)) encoder.refuse(value);
-    if (isArrayBuffer(buffer) ? isResizable(buffer) : !encoder.copiesShared) return writeOnWhole(encoder, value, p);
+    if (isArrayBuffer(buffer) ? isResizable(buffer) : !encoder.copiesShared)
+      return writeUntrimmedView(encoder, value, p);
     const kind = viewKind(value);
     const start = value.byteOffset;
     const end = start + bytes;
     const { usedRanges } = encoder;
     const number = encoder.memo.add(buffer);
-    const extent = number < 0 ? usedRanges.first(buffer, start, end) : usedRanges.again(buffer, start, end);
+    const extent = number < 0 ? usedRanges.addFirstView(buffer, start, end) : usedRanges.addRange(buffer, start, end);
     if (extent !== undefined) return writePart(encoder, { buffer, kind, start, end, number }, extent, p);
-    if (number >= 0) return writeViewAgain(encoder, kind, start, bytes, number, p);
-    if (encoder.takesOut(buffer, 0, bytes)) return writeOutOfBand(encoder, kind, new Uint8Array(buffer, 0, bytes), p);
+    if (number >= 0) return writeViewWithBackReference(encoder, kind, start, bytes, number, p);
+    if (encoder.isOutOfBand(buffer, 0, bytes))
+      return writeOutOfBand(encoder, kind, new Uint8Array(buffer, 0, bytes), p);
     return writeInline(encoder, kind, value instanceof Uint8Array ? value : new Uint8Array(buffer, 0, bytes), p);
   },
 };
@@ -140,7 +142,7 @@ export const loneView: Leaf<LoneView> = {
     // The decoder numbers the view's buffer, so use up that number with a dummy object.
     encoder.memo.add({});
     const own = new Uint8Array(buffer, byteOffset, byteLength);
-    if (!encoder.takesOut(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
+    if (!encoder.isOutOfBand(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
     return writeOutOfBand(encoder, kind, own, p);
   },
 };
@@ -154,7 +156,7 @@ export function writeWholeView(
   p: number,
 ): number {
   const own = new Uint8Array(buffer, 0, bytes);
-  return encoder.takesOut(buffer, 0, bytes)
+  return encoder.isOutOfBand(buffer, 0, bytes)
     ? writeOutOfBand(encoder, kind, own, p)
     : writeInline(encoder, kind, own, p);
 }
@@ -170,8 +172,8 @@ export function wholeViewMessage(encoder: EncodeContext, kind: number, length: n
 }
 
 /** Whether a view is extensible and has no named properties. */
-export function isBareView(value: object): boolean {
-  if (types.isDataView(value)) return hasNothingOfItsOwn(value);
+function isBareView(value: object): boolean {
+  if (types.isDataView(value)) return isEmptyAndExtensible(value);
   try {
     return ArrayBuffer.isView(value) && isOrdinaryTypedArray(value);
   } catch {
@@ -192,22 +194,22 @@ export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
 export function isBareBuffer(value: ArrayBuffer): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null;
   const isOwn = prototype === ArrayBuffer.prototype;
-  return (isOwn || isEngineClass(prototype?.constructor, "ArrayBuffer")) && hasNothingOfItsOwn(value);
+  return (isOwn || isEngineClass(prototype?.constructor, "ArrayBuffer")) && isEmptyAndExtensible(value);
 }
 
 /** Why a buffer, or a view on it, can't be written; null if it can. */
-function bufferRefusal(buffer: ArrayBufferLike, encoder: EncodeContext): string | null {
-  if (!types.isAnyArrayBuffer(buffer)) throw new TypeError("no buffer");
+function bufferReason(buffer: ArrayBufferLike, encoder: EncodeContext): string | null {
+  if (!types.isAnyArrayBuffer(buffer)) throw new TypeError("not a buffer");
   if (!isArrayBuffer(buffer)) {
     if (encoder.shared !== null || encoder.copiesShared) return null;
-    return "its memory is shared with this process only; give `shared` on both sides, or encode a copy: .slice()";
+    return "its memory is shared with this process only; pass `shared` on both sides, or encode a copy: .slice()";
   }
   return isDetached(buffer)
     ? "its buffer is detached: transferred, or released by the store; encode it before that"
     : null;
 }
 
-function viewRefusal(value: ArrayBufferView): string | null {
+function viewReason(value: ArrayBufferView): string | null {
   return isOutOfBounds(value) ? "its buffer has shrunk below it; resize it, or leave the view out" : null;
 }
 
@@ -220,7 +222,7 @@ function writeResizable(encoder: EncodeContext, value: ArrayBuffer, p: number): 
 }
 
 function writeShared(encoder: EncodeContext, value: SharedArrayBuffer, p: number): number {
-  if (!types.isSharedArrayBuffer(value)) throw new TypeError("no SharedArrayBuffer");
+  if (!types.isSharedArrayBuffer(value)) throw new TypeError("not a SharedArrayBuffer");
   if (encoder.copiesShared) return writeCopy(encoder, value as unknown as ArrayBuffer, p);
   const table = encoder.shared ?? encoder.refuse(value);
   const known = table.indexOf(value);
@@ -230,12 +232,12 @@ function writeShared(encoder: EncodeContext, value: SharedArrayBuffer, p: number
 /** Writes a SharedArrayBuffer so that it decodes as an ArrayBuffer. */
 function writeCopy(encoder: EncodeContext, buffer: ArrayBuffer, p: number): number {
   encoder.usedRanges.any = true;
-  const bytes = lengthOfEither(buffer);
-  return writeBuffer(encoder, new Uint8Array(buffer, 0, bytes), encoder.takesOut(buffer, 0, bytes), p);
+  const bytes = lengthOfAnyBuffer(buffer);
+  return writeBuffer(encoder, new Uint8Array(buffer, 0, bytes), encoder.isOutOfBand(buffer, 0, bytes), p);
 }
 
 /** Writes a view on a resizable or shared buffer, which is never trimmed to the view's range. */
-function writeOnWhole(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
+function writeUntrimmedView(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
   if (isOutOfBounds(value)) encoder.refuse(value);
   const buffer = value.buffer;
   const kind = viewKind(value);
@@ -268,19 +270,16 @@ function readResizable(decoder: DecodeContext, size: number): ArrayBuffer {
   try {
     buffer = new ArrayBuffer(bytes, { maxByteLength });
   } catch {
-    return decoder.fail(
-      `a buffer that may grow to ${maxByteLength} bytes, which is more than this engine can give`,
-      start,
-    );
+    return decoder.fail(`a buffer that may grow to ${maxByteLength} bytes, which exceeds this runtime's limit`, start);
   }
   new Uint8Array(buffer).set(decoder.bytes.subarray(decoder.p, end));
   decoder.p = end;
-  return decoder.admit(buffer);
+  return decoder.track(buffer);
 }
 
 function readShared(decoder: DecodeContext, size: number): SharedArrayBuffer {
   const start = decoder.p;
-  return decoder.admit(decoder.sharedBuffer(decoder.readIndex(size), start));
+  return decoder.track(decoder.sharedBuffer(decoder.readIndex(size), start));
 }
 
 function readTrackingView(decoder: DecodeContext): ArrayBufferView {
@@ -288,21 +287,21 @@ function readTrackingView(decoder: DecodeContext): ArrayBufferView {
   const slot = decoder.reserve();
   const kind = readKind(decoder);
   const byteOffset = decoder.readUint();
-  const buffer = readBufferBelow(decoder);
+  const buffer = readViewBuffer(decoder);
   const grows = isArrayBuffer(buffer) ? buffer.resizable : types.isSharedArrayBuffer(buffer) && buffer.growable;
-  if (!grows) decoder.fail("a view that follows its buffer's length, on one of fixed length", start);
+  if (!grows) decoder.fail("a length-tracking view on a fixed-length buffer", start);
   if (byteOffset > buffer.byteLength || byteOffset % ELEMENT_BYTES[kind]! !== 0) {
     decoder.fail(`${viewName(kind)} at byte ${byteOffset} of a buffer of ${buffer.byteLength}`, start);
   }
-  const made = makeTrackingView(kind, buffer as ArrayBuffer, byteOffset);
-  decoder.settle(slot, made);
-  return made;
+  const result = makeTrackingView(kind, buffer as ArrayBuffer, byteOffset);
+  decoder.settle(slot, result);
+  return result;
 }
 
 function readBuffer(decoder: DecodeContext, size: number): ArrayBuffer {
   const start = decoder.p;
   decoder.p = start + size;
-  return decoder.admit(copyBuffer(decoder, start, size));
+  return decoder.track(copyBuffer(decoder, start, size));
 }
 
 /** Reads a MessagePack bin as a Uint8Array. */
@@ -311,7 +310,7 @@ export function readBin(decoder: DecodeContext, size: number): Uint8Array {
   if (size > decoder.end - start) decoder.truncated();
   decoder.p = start + size;
   const bytes = copyBytes(decoder, start, size);
-  decoder.admitView(bytes);
+  decoder.trackView(bytes);
   return bytes;
 }
 
@@ -322,16 +321,16 @@ function readInlineView(decoder: DecodeContext, size: number): ArrayBufferView {
   const bytes = size - 1;
   const length = bytes / ELEMENT_BYTES[kind]!;
   if (!Number.isInteger(length))
-    decoder.fail(`${bytes} bytes are no whole number of elements of ${viewName(kind)}`, start);
+    decoder.fail(`${bytes} bytes is not a whole number of elements of ${viewName(kind)}`, start);
   decoder.p = start + size;
   const short = shortView(kind, decoder.bytes, start + 1, length);
   if (short !== null) {
-    if (decoder.isGraph) decoder.admitView(short);
+    if (decoder.isGraph) decoder.trackView(short);
     return short;
   }
-  const made = makeView(kind, copyBuffer(decoder, start + 1, bytes), 0, length);
-  decoder.admitView(made);
-  return made;
+  const result = makeView(kind, copyBuffer(decoder, start + 1, bytes), 0, length);
+  decoder.trackView(result);
+  return result;
 }
 
 function readView(decoder: DecodeContext): ArrayBufferView {
@@ -341,7 +340,7 @@ function readView(decoder: DecodeContext): ArrayBufferView {
   const byteOffset = decoder.readUint();
   const length = decoder.readUint();
   const elementBytes = ELEMENT_BYTES[kind]!;
-  let buffer = readBufferBelow(decoder);
+  let buffer = readViewBuffer(decoder);
   let base = 0;
   let bytes = buffer.byteLength;
   if (buffer instanceof BufferPart) {
@@ -351,17 +350,17 @@ function readView(decoder: DecodeContext): ArrayBufferView {
   }
   if (byteOffset + length * elementBytes > bytes) {
     decoder.fail(
-      `${viewName(kind)} of ${length} at ${byteOffset} passes the end of its buffer of ${bytes} bytes`,
+      `${viewName(kind)} of ${length} at ${byteOffset} extends past the end of its buffer of ${bytes} bytes`,
       start,
     );
   }
   if ((base + byteOffset) % elementBytes !== 0) {
     const where = `at byte ${base + byteOffset} of its buffer is not aligned`;
-    decoder.fail(`${viewName(kind)} ${where}; give buffers at multiples of 8, or copies: .slice()`, start);
+    decoder.fail(`${viewName(kind)} ${where}; pass 8-byte aligned buffers, or copies: .slice()`, start);
   }
-  const made = makeView(kind, buffer as ArrayBuffer, base + byteOffset, length);
-  decoder.settle(slot, made);
-  return made;
+  const result = makeView(kind, buffer as ArrayBuffer, base + byteOffset, length);
+  decoder.settle(slot, result);
+  return result;
 }
 
 function readOutOfBand(decoder: DecodeContext, size: number): ArrayBuffer {
@@ -372,7 +371,7 @@ function readOutOfBand(decoder: DecodeContext, size: number): ArrayBuffer {
 }
 
 /** Reads a view's buffer: inline, out of band, or a back reference. */
-function readBufferBelow(decoder: DecodeContext): ArrayBufferLike | BufferPart {
+function readViewBuffer(decoder: DecodeContext): ArrayBufferLike | BufferPart {
   const start = decoder.p;
   const lead = decoder.readByte();
   if (c.isExt(lead)) {
@@ -386,7 +385,7 @@ function readBufferBelow(decoder: DecodeContext): ArrayBufferLike | BufferPart {
     const buffer = code === c.EXT_BACK_REFERENCE ? decoder.readBackReference(size) : undefined;
     if (types.isAnyArrayBuffer(buffer) || buffer instanceof BufferPart) return buffer;
   }
-  return decoder.fail("the buffer of a view is expected", start);
+  return decoder.fail("expected a view's buffer", start);
 }
 
 /** Rejects a slice of a buffer where an ArrayBuffer is needed, since converting it would silently copy. */

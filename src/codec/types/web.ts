@@ -1,11 +1,11 @@
 import { wrongReceiverTest } from "../../engine/native-class.ts";
 import { searchParamsOf } from "../classes/engine-classes.ts";
-import { accepts, classNow, engineClass, getterOf, isForeign } from "../classes/intrinsics.ts";
+import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
-import { hasNothingOfItsOwn } from "./property.ts";
+import { isEmptyAndExtensible } from "./property.ts";
 import { UrlLinks } from "./url-links.ts";
 
 // Preloads such as happy-dom replace these classes with polyfills that lack the internal slots. Their instances are
@@ -14,8 +14,8 @@ import { UrlLinks } from "./url-links.ts";
 const EngineURL = engineClass<typeof URL>("URL");
 const hrefOf = getterOf<URL, string>(EngineURL.prototype, "href");
 /** These classes' inspect methods double as cheap brand checks; see `wrongReceiverTest`. */
-const SHOW = Symbol.for("nodejs.util.inspect.custom");
-const isNoURL = wrongReceiverTest(Reflect.get(EngineURL.prototype, SHOW));
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+const isNotURL = wrongReceiverTest(Reflect.get(EngineURL.prototype, INSPECT));
 
 /**
  * Extracts a URL's authority as the URL parser does: leading control characters are skipped, and a file path starts at
@@ -26,11 +26,11 @@ const AUTHORITY = /^[^a-z]*(?:(?:https?|wss?|ftp):[/\\]*|file:[/\\]{2})([^/?#\\]
 const WIDE = /[%\u0080-\uffff]/;
 const LONG_HOST = 1000;
 /** Cost per pair of characters in a host: sorting combining marks is quadratic. */
-const MS_A_MARK = 0.5e-6;
+const MS_PER_MARK_PAIR = 0.5e-6;
 
 /** Whether an object is a native URL, not a polyfill. */
 function isEngineURL(value: object): value is URL {
-  return !isForeign(EngineURL, value) && !isNoURL(value) && accepts(hrefOf, value);
+  return !isPolyfill(EngineURL, value) && !isNotURL(value) && accepts(hrefOf, value);
 }
 
 /** A URL: `[href]`. */
@@ -38,22 +38,22 @@ export const url: Composite<URL> = {
   kind: "composite",
   code: c.EXT_URL,
   prototypes: [EngineURL.prototype],
-  isInstance: value => !isNoURL(value) && accepts(hrefOf, value),
-  isBare: hasNothingOfItsOwn,
+  isInstance: value => !isNotURL(value) && accepts(hrefOf, value),
+  isBare: isEmptyAndExtensible,
   pairs: false,
   step: () => ".href",
   partsToCreate: 1,
-  owns: value => isForeign(EngineURL, value),
-  parts: value => [isForeign(EngineURL, value) ? String(value.href) : hrefOf.call(value)],
+  owns: value => isPolyfill(EngineURL, value),
+  parts: value => [isPolyfill(EngineURL, value) ? String(value.href) : hrefOf.call(value)],
   create([href], decoder) {
     if (typeof href !== "string") return null;
     if (href.length > LONG_HOST) {
       // The URL parser strips tabs and newlines.
       const authority = AUTHORITY.exec(href.replace(/[\t\n\r]/g, ""))?.[1] ?? "";
       const host = authority.slice(authority.lastIndexOf("@") + 1);
-      if (WIDE.test(host)) decoder.claimWork(host.length ** 2 * MS_A_MARK, "long hosts");
+      if (WIDE.test(host)) decoder.claimWork(host.length ** 2 * MS_PER_MARK_PAIR, "long hosts");
     }
-    return new (classNow(EngineURL, "toJSON"))(href);
+    return new (currentClass(EngineURL, "toJSON"))(href);
   },
   fill: (_, parts) => parts.length === 1,
   refine(value, encoder) {
@@ -85,26 +85,28 @@ const linkedParams: Composite = {
 };
 
 /** Cost per pair of headers: Bun compares each name with all earlier ones. */
-const MS_A_NAME = 10e-6;
+const MS_PER_NAME_PAIR = 10e-6;
 
 function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composite<T> {
   const { forEach, has } = type.prototype;
-  const isNone = wrongReceiverTest(Reflect.get(type.prototype, SHOW) ?? Reflect.get(type.prototype, "getSetCookie"));
+  const isWrongClass = wrongReceiverTest(
+    Reflect.get(type.prototype, INSPECT) ?? Reflect.get(type.prototype, "getSetCookie"),
+  );
   return {
     kind: "composite",
     code,
     prototypes: [type.prototype],
-    isInstance: value => !isNone(value) && accepts(() => has.call(value as T, "a"), value),
-    isBare: hasNothingOfItsOwn,
+    isInstance: value => !isWrongClass(value) && accepts(() => has.call(value as T, "a"), value),
+    isBare: isEmptyAndExtensible,
     pairs: false,
     step: entryStep,
     partsToCreate: 0,
-    owns: value => isForeign(type, value),
+    owns: value => isPolyfill(type, value),
 
     parts(value) {
       const parts: string[] = [];
       const add = (entry: string, name: string) => void parts.push(name, entry);
-      if (!isForeign(type, value)) {
+      if (!isPolyfill(type, value)) {
         forEach.call(value, add);
         return parts;
       }
@@ -117,11 +119,11 @@ function pairsType<T extends Pairs>(code: number, type: PairsClass<T>): Composit
       return parts;
     },
 
-    create: () => new (classNow(type, "append"))(),
+    create: () => new (currentClass(type, "append"))(),
 
     fill(object, parts, decoder) {
       if (parts.length % 2 === 1) return false;
-      if (code === c.EXT_HEADERS) decoder.claimWork((parts.length / 2) ** 2 * MS_A_NAME, "many headers");
+      if (code === c.EXT_HEADERS) decoder.claimWork((parts.length / 2) ** 2 * MS_PER_NAME_PAIR, "many headers");
       for (let i = 0; i < parts.length; i += 2) {
         const name = parts[i];
         const value = parts[i + 1];

@@ -20,7 +20,7 @@ const bufferCopy = Buffer.prototype.copy as (
 ) => number;
 
 /** Intermediate buffer, allocated on first use. */
-let between: Uint8Array | null = null;
+let bounce: Uint8Array | null = null;
 
 /**
  * Copies `source` to `target` at offset `at`.
@@ -41,12 +41,12 @@ export function copyBytes(source: Uint8Array, target: Uint8Array, at: number): v
 }
 
 function copyInTwoSteps(source: Uint8Array, from: number, target: Uint8Array, at: number): void {
-  between ??= new Uint8Array(PAGE_BYTES + PIECE_BYTES);
+  bounce ??= new Uint8Array(PAGE_BYTES + PIECE_BYTES);
   // Offset the bounce buffer by half a page from both source and target.
-  const start = (from + PAGE_BYTES / 2 - ptr(between)) & (PAGE_BYTES - 1);
+  const start = (from + PAGE_BYTES / 2 - ptr(bounce)) & (PAGE_BYTES - 1);
   for (let i = 0; i < source.length; i += PIECE_BYTES) {
     const size = Math.min(PIECE_BYTES, source.length - i);
-    bufferCopy.call(source, between, start, i, i + size);
-    bufferCopy.call(between, target, at + i, start, start + size);
+    bufferCopy.call(source, bounce, start, i, i + size);
+    bufferCopy.call(bounce, target, at + i, start, start + size);
   }
 }

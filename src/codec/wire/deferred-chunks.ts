@@ -3,7 +3,7 @@ import { copyBytes } from "./copy-bytes.ts";
 import { EncodeError } from "./errors.ts";
 
 /** Bytes that belong at the offset `at` of the output. */
-export interface Gap {
+export interface Chunk {
   readonly at: number;
   readonly bytes: Uint8Array;
   readonly size: number;
@@ -16,7 +16,7 @@ export interface Gap {
  * growing the output and slicing the message from it would copy it again.
  */
 export class DeferredChunks {
-  private readonly deferredChunks: Gap[] = [];
+  private readonly deferredChunks: Chunk[] = [];
   private total = 0;
 
   /** Defers bytes that belong at offset `at`. Chunks must be added in message order. */
@@ -28,17 +28,17 @@ export class DeferredChunks {
 
   /** Returns the total size of the chunks after offset `start`. */
   since(start: number): number {
-    const first = this.firstBehind(start);
+    const first = this.firstAfter(start);
     return first === this.deferredChunks.length ? 0 : this.total - this.deferredChunks[first]!.before;
   }
 
   /** Removes and returns the chunks after offset `start`. */
-  takeSince(start: number): Gap[] {
+  takeSince(start: number): Chunk[] {
     this.total -= this.since(start);
-    return this.deferredChunks.splice(this.firstBehind(start));
+    return this.deferredChunks.splice(this.firstAfter(start));
   }
 
-  private firstBehind(start: number): number {
+  private firstAfter(start: number): number {
     const { deferredChunks } = this;
     let low = 0;
     for (let high = deferredChunks.length; low < high; ) {
@@ -94,9 +94,9 @@ export class DeferredChunks {
 }
 
 function failSize(): never {
-  throw new EncodeError("the message would pass 4 GiB; give `buffers`, so that large buffers stay out of it", "$");
+  throw new EncodeError("the message would exceed 4 GiB; pass `buffers`, so that large buffers stay out of it", "$");
 }
 
 export function failResized(): never {
-  throw new EncodeError("a getter changed the size of a buffer that was met before; encode a snapshot of it", "$");
+  throw new EncodeError("a getter resized a buffer during encoding; encode a snapshot of it", "$");
 }

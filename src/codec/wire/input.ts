@@ -9,24 +9,24 @@ const WINDOWED_BYTES = 128;
 /** Up to this size, the string cache is as fast as slicing a window. */
 const SHORT_BYTES = 8;
 /** A window that yields fewer strings than this is a net loss, and disables windows for the rest of the message. */
-const LEAST_USES = 3;
+const MIN_WINDOW_USES = 3;
 
 /** Up to this message size, assembling doubles byte by byte is cheaper than creating a DataView. */
 const SMALL_BYTES = 256;
 const double = new Float64Array(1);
 const doubleBytes = new Uint8Array(double.buffer);
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 /** Limit on the total `maxByteLength` of a message's resizable buffers. */
 const MAX_RESERVED_BYTES = 2 ** 33;
 const WORK_MS = 100;
-const WORK_MS_A_BYTE = 0.0005;
+const WORK_MS_PER_BYTE = 0.0005;
 /** Each resizable buffer needs its own memory mapping, which takes at least 10 µs; a process can have about 65,000. */
 const MAX_RESIZABLE = 4096;
 
 /** A cursor over a message: reads MessagePack primitives, enforces resource limits and reports errors. */
 export abstract class Input {
-  bytes: Uint8Array = NOTHING;
+  bytes: Uint8Array = EMPTY;
   /** Offset of the next byte. */
   p = 0;
   /** Offset just past the message. */
@@ -55,28 +55,28 @@ export abstract class Input {
   /** Number of strings sliced from the current window. */
   private windowUses = 0;
   private windows = false;
-  private viewed: Uint8Array = NOTHING;
+  private viewed: Uint8Array = EMPTY;
 
   protected open(bytes: Uint8Array, start: number, end: number): void {
     this.bytes = bytes;
     this.failure = null;
     this.reservable = MAX_RESERVED_BYTES;
     this.resizable = 0;
-    this.workMs = this.maxWorkMs ?? WORK_MS + (end - start) * WORK_MS_A_BYTE;
+    this.workMs = this.maxWorkMs ?? WORK_MS + (end - start) * WORK_MS_PER_BYTE;
     this.start = start;
     this.p = start;
     this.end = end;
     this.budget = end - start;
     this.windows = end - start >= WINDOW_BYTES;
-    this.windowUses = LEAST_USES;
+    this.windowUses = MIN_WINDOW_USES;
     this.windowStart = end;
   }
 
   /** Releases the reference to the message's memory. */
   protected close(): void {
-    this.bytes = NOTHING;
+    this.bytes = EMPTY;
     this.window = "";
-    this.viewed = NOTHING;
+    this.viewed = EMPTY;
     this.view = null;
   }
 
@@ -107,7 +107,7 @@ export abstract class Input {
   /** @internal Charges `count` elements to the budget, for a container whose header was just read. */
   claim(count: number): void {
     this.budget -= count;
-    if (this.budget < 0) this.fail(`${count} elements are more than may still come`, this.p - 1);
+    if (this.budget < 0) this.fail(`${count} elements exceed the message size or maxElements`, this.p - 1);
   }
 
   /** @internal Refunds elements charged in advance, before the nested container charges them itself. */
@@ -122,7 +122,7 @@ export abstract class Input {
     let count = lead & 0x0f;
     if (lead === c.ARRAY16) count = this.readU16();
     else if (lead === c.ARRAY32) count = this.readU32();
-    else if (lead < c.FIXARRAY || lead >= c.FIXSTR) this.fail("an array is expected", start);
+    else if (lead < c.FIXARRAY || lead >= c.FIXSTR) this.fail("expected an array", start);
     this.claim(count);
     return count;
   }
@@ -131,18 +131,18 @@ export abstract class Input {
   claimWork(ms: number, what: string): void {
     this.workMs -= ms;
     if (this.workMs < 0)
-      this.fail(`${what} would take too long; if they are meant, decode with a higher \`maxWorkMs\``);
+      this.fail(`${what} would take too long; if this is intended, decode with a higher \`maxWorkMs\``);
   }
 
   /** Charges a resizable buffer and its maximum size to the limits. */
   claimReserve(bytes: number): void {
     if (++this.resizable > this.maxResizable) {
       this.fail(
-        `more resizable buffers than ${this.maxResizable}; if they are meant, decode with a higher \`maxResizable\``,
+        `more than ${this.maxResizable} resizable buffers; if this is intended, decode with a higher \`maxResizable\``,
       );
     }
     this.reservable -= bytes;
-    if (this.reservable < 0) this.fail(`resizable buffers of more than ${MAX_RESERVED_BYTES} bytes together`);
+    if (this.reservable < 0) this.fail(`resizable buffers of more than ${MAX_RESERVED_BYTES} bytes in total`);
   }
 
   readByte(): number {
@@ -209,7 +209,7 @@ export abstract class Input {
     else if (lead === c.UINT16) value = this.readU16();
     else if (lead === c.UINT32) value = this.readU32();
     else if (lead === c.UINT64) value = this.readU64();
-    if (typeof value === "bigint" || value < 0) return this.fail("an integer from 0 to 2^53 - 1 is expected", start);
+    if (typeof value === "bigint" || value < 0) return this.fail("expected an integer from 0 to 2^53 - 1", start);
     return value;
   }
 
@@ -221,7 +221,7 @@ export abstract class Input {
     if (lead === c.STR8) return this.readByte();
     if (lead === c.STR16) return this.readU16();
     if (lead === c.STR32) return this.readU32();
-    return this.fail("text is expected", start);
+    return this.fail("expected a string", start);
   }
 
   /** Reads `size` bytes of UTF-8. */
@@ -234,7 +234,7 @@ export abstract class Input {
       const text = this.readWindowed(p, end);
       if (text !== null) return text;
     }
-    return readText(this.bytes, p, end) ?? this.fail("text that is not UTF-8", p);
+    return readText(this.bytes, p, end) ?? this.fail("invalid UTF-8", p);
   }
 
   /**
@@ -247,7 +247,7 @@ export abstract class Input {
     for (let i = p; i < end; i++) union |= bytes[i]!;
     if (union >= 0x80) return null;
     if (p < this.windowStart || end > this.windowEnd) {
-      if (this.windowUses < LEAST_USES) {
+      if (this.windowUses < MIN_WINDOW_USES) {
         this.windows = false;
         return null;
       }

@@ -1,7 +1,7 @@
 import { latin1Slice } from "./text.ts";
 
 /** Longer keys are not cached. */
-const LONGEST = 31;
+const MAX_KEY_BYTES = 31;
 const SLOTS = 4096;
 
 /**
@@ -19,7 +19,7 @@ export class Key {
   ) {}
 
   /** Whether the bytes at `p` match this key. The caller has already compared the lengths. */
-  standsAt(bytes: Uint8Array, p: number): boolean {
+  matchesAt(bytes: Uint8Array, p: number): boolean {
     const { text } = this;
     for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[p + i]) return false;
     return true;
@@ -35,7 +35,7 @@ export const keyHeads: readonly Key[] = Array.from({ length: 16 }, () => new Key
 /** Returns the cached key for bytes `[start, end)`, adding it if needed; null if it is not ASCII or too long. */
 export function findKey(bytes: Uint8Array, start: number, end: number): Key | null {
   const size = end - start;
-  if (size > LONGEST) return null;
+  if (size > MAX_KEY_BYTES) return null;
   let hash = size;
   let union = 0;
   for (let i = start; i < end; i++) {
@@ -46,7 +46,7 @@ export function findKey(bytes: Uint8Array, start: number, end: number): Key | nu
   if (union >= 0x80) return null;
   const slot = (hash ^ (hash >>> 10)) & (SLOTS - 1);
   const known = recentKeys[slot]!;
-  if (known.text.length === size && known.standsAt(bytes, start)) return known;
+  if (known.text.length === size && known.matchesAt(bytes, start)) return known;
   const key = new Key(latin1Slice.call(bytes, start, end), slot);
   recentKeys[slot] = key;
   return key;

@@ -6,7 +6,7 @@ import { Rewrites } from "./rewrites.ts";
 import { utf8Length, utf8Write } from "./text.ts";
 
 /** Byte arrays of at least this size are deferred, so that they are copied once instead of twice. */
-const GAP_BYTES = 1 << 14;
+const MIN_DEFERRED_BYTES = 1 << 14;
 
 /**
  * Thrown when a caller's memory is full; `Encoder.encodeInto` catches it. It is a constant without a stack, because it
@@ -46,7 +46,7 @@ export class Output {
   root: unknown = undefined;
   /** @internal */
   readonly rewrites = new Rewrites();
-  protected areTextsCounted = false;
+  protected stringsCounted = false;
   /** Whether `bytes` is the caller's memory, which cannot grow. */
   protected fixed = false;
   /** Large chunks to copy at the end; null if everything must be written immediately. */
@@ -73,7 +73,7 @@ export class Output {
   }
 
   /** Reserves `size` bytes at `p`. */
-  need(p: number, size: number): void {
+  ensure(p: number, size: number): void {
     if (p + size > this.capacity) this.grow(p, size);
   }
 
@@ -97,8 +97,8 @@ export class Output {
 
   /** Whether the value's strings alone exceed the message size limit. Checked once per message. */
   private willPassLimit(): boolean {
-    if (this.areTextsCounted) return false;
-    this.areTextsCounted = true;
+    if (this.stringsCounted) return false;
+    this.stringsCounted = true;
     return this.exceeds(this.root, c.MAX_MESSAGE_BYTES);
   }
 
@@ -108,7 +108,7 @@ export class Output {
   }
 
   writeNumber(value: number, p: number): number {
-    this.need(p, 9);
+    this.ensure(p, 9);
     const bytes = this.bytes;
     if ((value | 0) === value) {
       if (value > 0) {
@@ -139,7 +139,7 @@ export class Output {
 
   /** Writes a non-negative safe integer in its shortest form. */
   writeUint(value: number, p: number): number {
-    this.need(p, 9);
+    this.ensure(p, 9);
     const bytes = this.bytes;
     if (value < 0x80) {
       bytes[p] = value;
@@ -193,7 +193,7 @@ export class Output {
   writeString(text: string, p: number): number {
     const length = text.length;
     if (length > 10) return this.writeLongString(text, p);
-    this.need(p, 11);
+    this.ensure(p, 11);
     const bytes = this.bytes;
     for (let i = 0, q = p + 1; i < length; i++, q++) {
       const unit = text.charCodeAt(i);
@@ -216,7 +216,7 @@ export class Output {
   /** Writes an ASCII string shorter than 32 characters. Returns -1 if it is not ASCII. */
   private copyAscii(text: string, p: number): number {
     const { length } = text;
-    this.need(p, length + 1);
+    this.ensure(p, length + 1);
     const bytes = this.bytes;
     let union = 0;
     let k = 0;
@@ -246,7 +246,7 @@ export class Output {
   writeUtf8(text: string, p: number): number {
     const length = text.length;
     // Three bytes per code unit always suffice. Compute the exact length only if that much does not fit.
-    if (p + 5 + length * 3 > this.capacity) this.need(p, 5 + utf8Length(text));
+    if (p + 5 + length * 3 > this.capacity) this.ensure(p, 5 + utf8Length(text));
     // Size the header assuming ASCII, and move the bytes if the string turns out to need a longer one.
     const guess = p + textHeaderBytes(length);
     const size = utf8Write.call(this.bytes, text, guess);
@@ -280,7 +280,7 @@ export class Output {
   private writeWideText(text: string, p: number): number {
     const length = text.length;
     let q = this.writeExtHeader(c.EXT_WIDE_TEXT, length * 2, p);
-    this.need(q, length * 2);
+    this.ensure(q, length * 2);
     const view = this.view;
     for (let i = 0; i < length; i++, q += 2) view.setUint16(q, text.charCodeAt(i), true);
     return q;
@@ -295,7 +295,7 @@ export class Output {
   }
 
   private writeCount(count: number, fix: number, lead16: number, p: number): number {
-    this.need(p, 5);
+    this.ensure(p, 5);
     const bytes = this.bytes;
     if (count < 16) {
       bytes[p] = fix | count;
@@ -313,7 +313,7 @@ export class Output {
   }
 
   writeBinHeader(size: number, p: number): number {
-    this.need(p, 5);
+    this.ensure(p, 5);
     const bytes = this.bytes;
     if (size < 0x100) {
       bytes[p] = c.BIN8;
@@ -332,7 +332,7 @@ export class Output {
   }
 
   writeExtHeader(code: number, size: number, p: number): number {
-    this.need(p, 6);
+    this.ensure(p, 6);
     const bytes = this.bytes;
     if (size <= 16 && size > 0 && (size & (size - 1)) === 0) {
       bytes[p] = c.FIXEXT1 + 31 - Math.clz32(size);
@@ -357,7 +357,7 @@ export class Output {
 
   /** Writes an ext 32 header, whose size `closeExt` can patch after the payload is written. */
   writeOpenExtHeader(code: number, size: number, p: number): number {
-    this.need(p, 6);
+    this.ensure(p, 6);
     this.bytes[p] = c.EXT32;
     this.view.setUint32(p + 1, size);
     this.bytes[p + 5] = code;
@@ -377,7 +377,7 @@ export class Output {
 
   /** Writes an extension whose payload is an index: a back reference, a store ref or an out-of-band buffer. */
   writeIndexExt(code: number, index: number, p: number): number {
-    this.need(p, 6);
+    this.ensure(p, 6);
     const bytes = this.bytes;
     bytes[p + 1] = code;
     if (index < 0x100) {
@@ -397,7 +397,7 @@ export class Output {
   }
 
   writeConstant(constant: number, p: number): number {
-    this.need(p, 3);
+    this.ensure(p, 3);
     const bytes = this.bytes;
     bytes[p] = c.FIXEXT1;
     bytes[p + 1] = c.EXT_CONSTANT;
@@ -406,18 +406,18 @@ export class Output {
   }
 
   writeByte(byte: number, p: number): number {
-    this.need(p, 1);
+    this.ensure(p, 1);
     this.bytes[p] = byte;
     return p + 1;
   }
 
   /** Writes raw bytes. Copying large ones may be deferred. */
   writeBytes(source: Uint8Array, p: number): number {
-    if (this.deferredChunks !== null && source.length >= GAP_BYTES) {
+    if (this.deferredChunks !== null && source.length >= MIN_DEFERRED_BYTES) {
       this.deferredChunks.add(p, source);
       return p;
     }
-    this.need(p, source.length);
+    this.ensure(p, source.length);
     copyBytes(source, this.bytes, p);
     return p + source.length;
   }
@@ -425,7 +425,7 @@ export class Output {
 
 function tooLarge(): EncodeError {
   return new EncodeError(
-    "the message would pass 4 GiB, the limit for everything but out-of-band buffers; split the value, or encode long texts as " +
+    "the message would exceed 4 GiB, the limit for everything but out-of-band buffers; split the value, or encode long strings as " +
       "bytes: new TextEncoder().encode(text)",
     "$",
   );

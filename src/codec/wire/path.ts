@@ -6,7 +6,7 @@
 export type Step = (index: number, key: unknown) => string;
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
-const LONGEST_TEXT = 60;
+const MAX_KEY_LENGTH = 60;
 const SHOWN_STEPS = 40;
 
 export const elementStep: Step = index => `[${index}]`;
@@ -38,5 +38,5 @@ export function formatPath(allSteps: readonly string[]): string {
 
 function show(key: unknown): string {
   if (typeof key !== "string") return String(key);
-  return JSON.stringify(key.length <= LONGEST_TEXT ? key : `${key.slice(0, LONGEST_TEXT)}…`);
+  return JSON.stringify(key.length <= MAX_KEY_LENGTH ? key : `${key.slice(0, MAX_KEY_LENGTH)}…`);
 }

@@ -84,7 +84,7 @@ export class ReusableOutput extends Output {
     this.useOwn();
     // Deferred chunks would need newly allocated memory for the result, which costs more than a second copy.
     this.deferredChunks = null;
-    this.need(0, p + size);
+    this.ensure(0, p + size);
     this.bytes.set(written);
   }
 

@@ -1,4 +1,4 @@
-import type { DeferredChunks, Gap } from "./deferred-chunks.ts";
+import type { Chunk, DeferredChunks } from "./deferred-chunks.ts";
 
 /** Up to this size, a loop is faster than creating a view for a native copy. */
 const LOOP_BYTES = 64;
@@ -10,7 +10,7 @@ const { slice } = Uint8Array.prototype;
 interface Output {
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  need(p: number, size: number): void;
+  ensure(p: number, size: number): void;
   sizeOf(start: number, p: number): number;
 }
 
@@ -100,8 +100,8 @@ export class Rewrites {
 /** A snapshot of the output's tail, which is copied back in order during a rewrite. */
 class OldOutput {
   private readonly bytes: Uint8Array;
-  private readonly gaps: Gap[];
-  private gap = 0;
+  private readonly chunks: Chunk[];
+  private chunk = 0;
   private at: number;
 
   constructor(
@@ -111,15 +111,15 @@ class OldOutput {
     end: number,
   ) {
     this.bytes = slice.call(output.bytes, start, end);
-    this.gaps = deferred.takeSince(start);
+    this.chunks = deferred.takeSince(start);
     this.at = start;
   }
 
   /** Copies the old bytes up to offset `until` to position `p`. */
   copyUntil(until: number, p: number): number {
-    for (let gap = this.nextGap(until); gap !== undefined; gap = this.nextGap(until)) {
-      p = this.copyBytes(gap.at, p);
-      this.deferred.add(p, gap.bytes, gap.size);
+    for (let chunk = this.nextChunk(until); chunk !== undefined; chunk = this.nextChunk(until)) {
+      p = this.copyBytes(chunk.at, p);
+      this.deferred.add(p, chunk.bytes, chunk.size);
     }
     return this.copyBytes(until, p);
   }
@@ -127,17 +127,17 @@ class OldOutput {
   /** Skips the old bytes up to offset `until`. Returns their size, including deferred chunks. */
   skipUntil(until: number): number {
     let size = until - this.at;
-    for (let gap = this.nextGap(until); gap !== undefined; gap = this.nextGap(until)) size += gap.size;
+    for (let chunk = this.nextChunk(until); chunk !== undefined; chunk = this.nextChunk(until)) size += chunk.size;
     this.at = until;
     return size;
   }
 
   /** A chunk follows its header, so a chunk at exactly `until` belongs to the preceding bytes. */
-  private nextGap(until: number): Gap | undefined {
-    const gap = this.gaps[this.gap];
-    if (gap === undefined || gap.at > until) return undefined;
-    this.gap++;
-    return gap;
+  private nextChunk(until: number): Chunk | undefined {
+    const chunk = this.chunks[this.chunk];
+    if (chunk === undefined || chunk.at > until) return undefined;
+    this.chunk++;
+    return chunk;
   }
 
   private copyBytes(until: number, p: number): number {
@@ -145,7 +145,7 @@ class OldOutput {
     const from = this.at - this.start;
     const size = until - this.at;
     this.at = until;
-    output.need(p, size);
+    output.ensure(p, size);
     const target = output.bytes;
     if (size > LOOP_BYTES) target.set(bytes.subarray(from, from + size), p);
     else for (let i = 0; i < size; i++) target[p + i] = bytes[from + i]!;

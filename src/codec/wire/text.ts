@@ -20,7 +20,7 @@ const CACHED_BYTES = 16;
 const SCANNED_BYTES = 48;
 const SLOTS = 2048;
 /** `utf8Slice` rejects more bytes than the maximum string length, even if they would decode to a shorter string. */
-const MOST_SLICED_BYTES = 0x7fffffff;
+const MAX_SLICED_BYTES = 0x7fffffff;
 
 /** Direct-mapped cache of short ASCII strings. Comparing ten bytes is five times faster than allocating a string. */
 const recent: string[] = new Array(SLOTS).fill("");
@@ -61,7 +61,7 @@ function readShort(bytes: Uint8Array, start: number, end: number): string | null
 }
 
 function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
-  if (end - start > MOST_SLICED_BYTES) return readStrictly(bytes, start, end);
+  if (end - start > MAX_SLICED_BYTES) return readStrictly(bytes, start, end);
   const text = utf8Slice.call(bytes, start, end);
   // U+FFFD either replaces invalid UTF-8 or was in the original string; strict decoding tells which.
   return text.includes("\uFFFD") ? readStrictly(bytes, start, end) : text;

@@ -2,7 +2,7 @@ import { isCertainlyPlain } from "../../engine/builtin-size.ts";
 import { nativeClassOf } from "../../engine/native-class.ts";
 import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
-import { builtinTypeOf, strangerClassOf } from "./builtin-objects.ts";
+import { builtinTypeOf, unknownNativeClassOf } from "./builtin-objects.ts";
 
 /** Returns a typed array's class name whatever its prototype, and undefined for other values. */
 const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);
@@ -11,7 +11,7 @@ const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.proto
  * Detects a built-in whose prototype was replaced, which would otherwise be encoded as a plain object and lose its
  * internal data. Returns the reason to reject it, or null.
  */
-export function misplacedReason(value: object): string | null {
+export function lostPrototypeReason(value: object): string | null {
   if (isCertainlyPlain(value)) return null;
   const prototype = prototypeReason(value);
   if (prototype !== null) return prototype;
@@ -22,10 +22,10 @@ export function misplacedReason(value: object): string | null {
     const name = ArrayBuffer.isView(value)
       ? (arrayName.call(value) ?? "DataView")
       : ownConstructor(type.prototypes[0]!)?.name;
-    return `it is a ${name} that lost its prototype; restore it by Object.setPrototypeOf(value, ${name}.prototype), or copy its data`;
+    return `it is a ${name} that lost its prototype; restore it with Object.setPrototypeOf(value, ${name}.prototype), or copy its data`;
   }
   if (keys.length > 0) {
-    const name = strangerClassOf(value, keys);
+    const name = unknownNativeClassOf(value, keys);
     return (
       name && `it lost its prototype, and holds the native state of class ${name}; copy its properties: { ...value }`
     );
@@ -33,5 +33,5 @@ export function misplacedReason(value: object): string | null {
   // No properties, yet it failed the plain object check, so it probably has native state.
   const parent = Object.getPrototypeOf(value) as object | null;
   if (parent !== null && parent !== Object.prototype && nativeClassOf(value) === null) return null;
-  return "it lost its prototype, and holds native state, which no other process can have; leave it out";
+  return "it lost its prototype, and holds native state, which cannot leave this process; leave it out";
 }

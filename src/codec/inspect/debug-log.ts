@@ -4,17 +4,17 @@ import { show } from "./failure.ts";
 import { grouped, treeLines } from "./print-tree.ts";
 import { readTree } from "./tree.ts";
 
-type Narrated = Pick<Encoder, "encode" | "encodeInto" | "encodeIntoOwn" | "buffers">;
+type LoggedEncoder = Pick<Encoder, "encode" | "encodeInto" | "encodeIntoOwn" | "buffers">;
 
 /**
  * Logs all encoding to stderr: a summary per message at level 1, plus its structure at level 2 and above. Patches the
  * prototype, so there is no cost when logging is off.
  */
-export function narrate(prototype: Narrated, level: number): void {
+export function enableDebugLog(prototype: LoggedEncoder, level: number): void {
   const { encode, encodeInto, encodeIntoOwn } = prototype;
 
   prototype.encode = function (value) {
-    return tell(
+    return logEncode(
       this,
       value,
       () => encode.call(this, value),
@@ -25,44 +25,44 @@ export function narrate(prototype: Narrated, level: number): void {
 
   prototype.encodeInto = function (value, target) {
     const encoded = () => encodeInto.call(this, value, target);
-    return tell(this, value, encoded, level, size => (size < 0 ? null : target.subarray(0, size)));
+    return logEncode(this, value, encoded, level, size => (size < 0 ? null : target.subarray(0, size)));
   };
 
   prototype.encodeIntoOwn = function (value, target) {
     const encoded = () => encodeIntoOwn.call(this, value, target);
-    return tell(this, value, encoded, level, result =>
+    return logEncode(this, value, encoded, level, result =>
       typeof result === "number" ? target.subarray(0, result) : result,
     );
   };
 }
 
-function tell<T>(
-  encoder: Narrated,
+function logEncode<T>(
+  encoder: LoggedEncoder,
   value: unknown,
   run: () => T,
   level: number,
   messageOf: (result: T) => Uint8Array | null,
 ): T {
-  say(`encoding ${show(value)}`);
+  log(`encoding ${show(value)}`);
   try {
     const result = run();
     const message = messageOf(result);
-    if (message === null) say("it did not fit");
-    else sayMessage(message, encoder.buffers, level);
+    if (message === null) log("it did not fit");
+    else logMessage(message, encoder.buffers, level);
     return result;
   } catch (error) {
-    say(`failed: ${error instanceof Error ? error.message : String(error)}`);
+    log(`failed: ${error instanceof Error ? error.message : String(error)}`);
     throw error;
   }
 }
 
-function sayMessage(message: Uint8Array, buffers: readonly Uint8Array[], level: number): void {
-  const beside = buffers.length === 0 ? "" : ` and ${buffers.length} out of band`;
-  say(`encoded: ${grouped(message.length)} bytes${beside}`);
+function logMessage(message: Uint8Array, buffers: readonly Uint8Array[], level: number): void {
+  const outOfBand = buffers.length === 0 ? "" : ` and ${buffers.length} out of band`;
+  log(`encoded: ${grouped(message.length)} bytes${outOfBand}`);
   if (level < 2) return;
-  for (const line of treeLines(readTree(message, { depth: 6, items: 20, buffers }))) say(`  ${line}`);
+  for (const line of treeLines(readTree(message, { depth: 6, items: 20, buffers }))) log(`  ${line}`);
 }
 
-function say(line: string): void {
+function log(line: string): void {
   writeSync(2, `plasmid codec: ${line}\n`);
 }

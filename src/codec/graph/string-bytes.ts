@@ -1,35 +1,35 @@
 import { isSerialized, REDUCE } from "../classes/serializers.ts";
 
 /** The scan gives up on values with more parts than this. */
-const MOST_PARTS = 1_000_000;
+const MAX_PARTS = 1_000_000;
 
 /**
  * Whether the strings in a value certainly exceed `limit` bytes, so that an oversized message fails before gigabytes
  * are written. Counts only strings in plain containers, which are always encoded.
  */
-export function hasTextsBeyond(root: unknown, limit: number): boolean {
+export function stringsExceed(root: unknown, limit: number): boolean {
   try {
-    return countTexts(root, limit) > limit;
+    return countStringBytes(root, limit) > limit;
   } catch {
     // A getter threw, or an object lacks its internal slots. The encoder will report that properly.
     return false;
   }
 }
 
-function countTexts(root: unknown, limit: number): number {
-  const open: unknown[] = [root];
+function countStringBytes(root: unknown, limit: number): number {
+  const pending: unknown[] = [root];
   const seen = new Set<object>();
-  let left = MOST_PARTS;
+  let left = MAX_PARTS;
   let bytes = 0;
-  while (open.length > 0 && bytes <= limit) {
-    const value = open.pop();
+  while (pending.length > 0 && bytes <= limit) {
+    const value = pending.pop();
     // Each UTF-16 code unit takes at least one byte.
     if (typeof value === "string") bytes += value.length;
     if (typeof value !== "object" || value === null || seen.has(value)) continue;
     seen.add(value);
     left -= sizeOf(value);
     if (left < 0) return 0;
-    for (const part of partsOf(value)) open.push(part);
+    for (const part of partsOf(value)) pending.push(part);
   }
   return bytes;
 }
