@@ -165,7 +165,7 @@ const tooLate = 1 + a;`,
     '["arrow","method","property","odd key","handler","made","assigned","pattern"]',
     "undefined function",
     "11,13",
-    "$: a function can't be encoded: what it captures can't be re",
+    "$: a function can't be encoded: its captured variables can't",
   ]);
 });
 
