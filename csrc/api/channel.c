@@ -11,10 +11,10 @@
 #include "object/session.h"
 #include "object/space.h"
 
-/* The thread is woken when the channel has changed for it. */
+/* Arranges for this thread to be woken when it can send or receive. */
 static void await_change(plasmid_store *store, const pm_channel *channel) {
 	pm_listen(store, pm_session_key(store->client, store->session));
-	/* Others may die, and give back their messages or places. */
+	/* Another party may die, which frees its messages or rows. */
 	if (channel->header->used != 0)
 		pm_watch_owners(store->client);
 }
@@ -45,17 +45,19 @@ PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structu
 
 /* ---- sending ------------------------------------------------------------------------------------------- */
 
-/* Small messages of one call share an object up to this size, because an object costs more than their bytes. It ends with the last of them. */
+/* Small messages from one call share an object of up to this size, because the per-object overhead exceeds their
+ * bytes. The object is removed with its last message. */
 #define BUNDLE_BYTES 16384u
 #define MSGPACK_BIN16 0xc5
 
 enum may_send {
 	FULL = 0,
 	YES = 1,
-	UNHEARD = 2 /* the message ends at once */
+	DISCARDED = 2 /* the message is accepted but not queued */
 };
 
-/* Finds the channel. Returns enum may_send, ENDED or an error. With YES, it lowers *count to the number of free places. */
+/* Resolves the channel and checks for room. Returns enum may_send, ENDED or an error. On YES, caps *count at the
+ * number of free rows. */
 static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sender, pm_channel *channel,
                         uint32_t *count) {
 	int32_t r = pm_channel_of(store, structure, channel);
@@ -63,8 +65,8 @@ static int32_t may_send(plasmid_store *store, uint32_t structure, uint32_t sende
 		r = pm_channel_space(store, channel, sender);
 	if (r <= 0 || r == PLASMID_CHANNEL_ENDED)
 		return r;
-	if (r == PM_CHANNEL_UNHEARD)
-		return UNHEARD;
+	if (r == PM_CHANNEL_DISCARDED)
+		return DISCARDED;
 	*count = (uint32_t)r < *count ? (uint32_t)r : *count;
 	return YES;
 }
@@ -73,7 +75,7 @@ static const plasmid_message *message_at(const plasmid_store *store, uint32_t at
 	return (const plasmid_message *)(store->exchange->data + at);
 }
 
-/* Returns the end of the message at `at` of the exchange; 0 if it is outside, or too large. */
+/* Returns the end offset of the message at offset `at` in the exchange, or 0 if it is out of bounds or too large. */
 static uint32_t end_of(const plasmid_store *store, uint32_t at) {
 	if (at % 8 != 0 || at > PLASMID_DATA_BYTES - sizeof(plasmid_message))
 		return 0;
@@ -81,17 +83,18 @@ static uint32_t end_of(const plasmid_store *store, uint32_t at) {
 	return bytes < PLASMID_BUFFER_BYTES && end <= PLASMID_DATA_BYTES ? end : 0;
 }
 
-/* Messages that follow each other in the exchange, and become one object. */
+/* Consecutive messages in the exchange that are stored as one object. */
 typedef struct bundle {
 	uint32_t count;
 	uint32_t from, to; /* the object's bytes in the exchange */
 } bundle;
 
-/* Finds up to `most` messages from the valid one at `at` on. The object of several is an array of bytes, so that it is a value like any other.
- * Its head takes the place of unused bytes before the first message. */
-static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t most) {
+/* Bundles up to `max` messages, starting with the valid one at `at`. A bundle of several is encoded as a MessagePack
+ * byte array, so that it is a valid value like any other object. That header overwrites unused bytes before the
+ * first message. */
+static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t max) {
 	bundle found = {.count = 1, .from = at + (uint32_t)sizeof(plasmid_message), .to = end_of(store, at)};
-	for (bool has_bytes = found.to > found.from; has_bytes && found.count < most; found.count++) {
+	for (bool has_bytes = found.to > found.from; has_bytes && found.count < max; found.count++) {
 		uint32_t next = (uint32_t)pm_align(found.to, 8), end = end_of(store, next);
 		if (end <= next + sizeof(plasmid_message) || end - found.from > BUNDLE_BYTES)
 			break;
@@ -106,8 +109,8 @@ static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t most) {
 	return found;
 }
 
-/* Makes one object of up to *count small messages from *at on, sends them, and moves *at behind them. Returns 1 with their number in *count, or
- * as may_send. */
+/* Stores up to *count small messages, starting at *at, in one object, sends them, and advances *at past them.
+ * Returns YES with the number sent in *count, or another result of may_send. */
 static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t *at, uint32_t *count,
                           bool *locked) {
 	pm_client *client = store->client;
@@ -145,24 +148,24 @@ static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sen
 
 PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
                                          uint32_t count) {
-	uint32_t sent = 0, most = UINT32_MAX;
+	uint32_t sent = 0, max = UINT32_MAX;
 	bool locked = true;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	for (r = YES; r == YES && sent < count;) {
-		uint32_t some = count - sent < most ? count - sent : most;
+		uint32_t some = count - sent < max ? count - sent : max;
 		r = end_of(store, at) != 0
 		        ? send_small(store, structure, sender, &at, &some, &locked)
 		        : pm_fail(PLASMID_E_INVALID, "message %u is outside of the exchange, or too large", sent);
 		if (r == YES) {
 			sent += some;
-		} else if (r == UNHEARD) {
+		} else if (r == DISCARDED) {
 			at = (uint32_t)pm_align(end_of(store, at), 8);
 			sent++;
 			r = YES;
-		} else if (r < 0 && locked && some > 1 && most > 1) {
-			most = 1; /* the store may have space for single messages */
+		} else if (r < 0 && locked && some > 1 && max > 1) {
+			max = 1; /* the store may still have space for single messages */
 			r = YES;
 		}
 	}
@@ -242,7 +245,7 @@ PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structur
 		return r;
 	r = pm_channel_of(store, structure, &channel);
 	if (r == 0)
-		pm_channel_look(&channel, (plasmid_channel_state *)store->exchange->data);
+		pm_channel_inspect(&channel, (plasmid_channel_state *)store->exchange->data);
 	pm_exit_call(store);
 	return r;
 }

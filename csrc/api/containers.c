@@ -1,4 +1,5 @@
-/* containers.c - finds the objects that contain an object. They have no list, so this reads the refs of all objects. */
+/* containers.c - finds the objects that contain a given object. There is no reverse index, so this scans the refs of
+ * all objects. */
 #include <string.h>
 
 #include "api/store.h"
@@ -10,7 +11,7 @@
 #define FIND_SLOTS 512u       /* per call, and so per critical section */
 #define FIND_REFERENCES 8192u /* likewise; a longer list continues in the next call */
 
-/* Searches some references of an object, from cursor[1] on. Afterwards, *cursor is the next position. */
+/* Searches the references of the object in slot cursor[0], starting at index cursor[1], and advances the cursor. */
 static bool find_reference(const pm_client *client, const uint32_t id[4], uint32_t *cursor, uint32_t *budget) {
 	const pm_entry *entry = pm_entry_at(client, cursor[0]);
 	uint32_t state = pm_state_of(entry), linked = entry->linked, at = cursor[1];

@@ -19,10 +19,11 @@
 #include "object/token.h"
 #include "segment/view_mapping.h"
 
-#define COPY_LOCKED_BYTES 4096u /* up to here copying is shorter than letting the lock go and taking it again */
+#define COPY_LOCKED_BYTES 4096u /* up to this size, copying is faster than releasing and retaking the lock */
 #define FULFILLED_PER_LOCK 64u
 
-/* Copies all parts with an address, and sets *view to the first buffer without one. A failure ends the draft. */
+/* Copies all parts that have an address, and sets *view to the first buffer that has none. Aborts the draft on
+ * failure. */
 static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item, uint8_t **view) {
 	pm_token *at = pm_token_at(client, token);
 	if (item->reference_count > 0)
@@ -51,7 +52,7 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 	return r;
 }
 
-/* The token is taken before the object is begun, so that nothing can fail once it is CREATED. */
+/* The token is allocated first, so that nothing can fail once the object is CREATED. */
 static int32_t create(plasmid_store *store, plasmid_item *item) {
 	pm_client *client = store->client;
 	pm_object_layout layout;
@@ -102,7 +103,7 @@ static int32_t create(plasmid_store *store, plasmid_item *item) {
 
 PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item) {
 	int32_t r = create(store, item);
-	/* An oversize object: removes disk copies of objects that are also in memory. */
+	/* For an oversize object, free disk space by dropping the disk copies of objects that are also in memory. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = create(store, item);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)
@@ -110,7 +111,7 @@ PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item) {
 	return r;
 }
 
-/* Finds the draft of a token. NOT_DRAFT, ALREADY_SEALED. Under the lock. */
+/* Resolves a draft's token. Errors: NOT_DRAFT, ALREADY_SEALED. Requires the lock. */
 static int32_t draft_of(plasmid_store *store, uint32_t draft, pm_token **at) {
 	pm_client *client = store->client;
 	if (draft == 0 || draft >= client->token_high)
@@ -146,7 +147,7 @@ static int32_t check_promised(const pm_client *client, const pm_token *at) {
 	if (at->promised == 0 || pm_load(&entry->word) == at->promised)
 		return 0;
 	int32_t r = pm_state_of(entry) == PLASMID_FREED ? PLASMID_E_FREED : PLASMID_E_LOST;
-	return pm_fail(r, "the promised object has ended before its seal");
+	return pm_fail(r, "the promised object was freed or lost before it was sealed");
 }
 
 /* Computes the checksum of an oversize draft and renames its file. Releases the lock in between. */
@@ -166,8 +167,8 @@ static int32_t close_oversize(plasmid_store *store, uint32_t draft, pm_token **a
 	return draft_of(store, draft, at);
 }
 
-/* Makes the draft's pages read-only before another process reads them. If it is sealed next, computes its checksum. Without the lock, because
- * only its own store uses a draft. */
+/* Makes the draft's pages read-only before other processes can read them, and computes its checksum if it is about
+ * to be `sealed`. Needs no lock, because only the owning store uses a draft. */
 static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) {
 	if (draft == 0 || draft >= pm_load_relaxed(&store->client->token_high) || pm_usable(store) != 0)
 		return 0; /* the caller reports the error */
@@ -179,7 +180,7 @@ static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) 
 	return r;
 }
 
-/* A promised object is here. */
+/* Finishes a promised object's draft after its seal. */
 static void end_promised(pm_client *client, uint32_t slot) {
 	if (pm_promise_is_copy(client, slot) && pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED)
 		pm_promise_list(client, slot, PM_PROMISE_COPIES);
@@ -237,7 +238,7 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 	return r;
 }
 
-/* Makes a promised object of a few bytes. Under the lock, which is lost if `*locked` becomes false. */
+/* Fulfils a promise with a small payload. Requires the lock, and sets *locked to false if it was lost. */
 static int32_t fulfil(pm_client *client, const plasmid_ref *ref, const uint8_t *from, uint32_t bytes, bool *locked) {
 	if (bytes > COPY_LOCKED_BYTES)
 		return pm_fail(PLASMID_E_INVALID, "a promised object of %u bytes needs a draft", bytes);

@@ -21,18 +21,18 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	r = pm_locate_sealed(client, slot, id, &found);
 	if (r == 0 && client->spill == NULL)
 		pm_weak_pins_end_of(client, found);
-	bool is_cache = r == 0 && pm_evictable(pm_entry_at(client, found));
-	bool is_copy = r == 0 && !is_cache && pm_state_of(pm_entry_at(client, found)) == PLASMID_SEALED &&
+	bool is_evictable = r == 0 && pm_evictable(pm_entry_at(client, found));
+	bool is_copy = r == 0 && !is_evictable && pm_state_of(pm_entry_at(client, found)) == PLASMID_SEALED &&
 	               !pm_leased(client, found) && pm_promise_is_copy(client, found);
-	if (is_cache)
+	if (is_evictable)
 		pm_evict_object(client, found);
 	if (is_copy)
-		pm_promise_again(client, found);
+		pm_promise_reset(client, found);
 	pm_exit_call(store);
-	if (r != 0 || is_cache || is_copy)
+	if (r != 0 || is_evictable || is_copy)
 		return r;
 	if (client->spill == NULL)
-		return pm_fail(PLASMID_E_INVALID, "somebody keeps the object, and the store has no folder on disk for it");
+		return pm_fail(PLASMID_E_INVALID, "the object is still referenced, and the store has no spill directory");
 	return pm_spill_object(client, slot, id);
 }
 

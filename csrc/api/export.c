@@ -1,4 +1,4 @@
-/* export.c - exports refs as text: creates the pins that keep their objects, and lets readers adopt them. */
+/* export.c - creates the pins that retain objects whose refs are exported as strings, and lets readers adopt them. */
 #include "segment/entry.h"
 #include "base/error.h"
 #include "object/lifecycle.h"
@@ -11,17 +11,17 @@
 #include "object/token.h"
 
 /* Creates a pin record. The lock may be released to find a free slot, so the object is looked up again after that. */
-static int32_t make_pin(pm_client *client, const plasmid_ref *ref, pm_pin_terms *terms, uint32_t *record,
-                        bool *locked) {
+static int32_t create_pin(pm_client *client, const plasmid_ref *ref, pm_pin_options *terms, uint32_t *record,
+                          bool *locked) {
 	int32_t r = pm_space_take_slot(client, record, locked);
 	if (r != 0)
 		return r;
-	r = pm_locate_keepable(client, ref->slot, ref->id, &terms->target);
+	r = pm_locate_retainable(client, ref->slot, ref->id, &terms->target);
 	if (r != 0) {
 		pm_slot_return(client, *record);
 		return r;
 	}
-	pm_pin_make(client, *record, terms);
+	pm_pin_create(client, *record, terms);
 	client->owns_pins |= terms->owned;
 	pm_update_retention(client, terms->target);
 	return 0;
@@ -32,20 +32,20 @@ PLASMID_API int32_t plasmid_export(plasmid_store *store, uint32_t slot, uint32_t
 	pm_client *client = store->client;
 	const plasmid_ref ref = {.slot = slot, .id = {a, b, c, d}};
 	bool shared = (flags & PLASMID_EXPORT_SHARED) != 0, locked = true;
-	pm_pin_terms terms = {.kind = shared ? PM_PIN_SHARED : PM_PIN_NAMED,
-	                      .owned = shared || (flags & PLASMID_EXPORT_OWNED) != 0,
-	                      .ttl_ms = shared ? 0 : ttl_ms};
+	pm_pin_options terms = {.kind = shared ? PM_PIN_SHARED : PM_PIN_NAMED,
+	                        .owned = shared || (flags & PLASMID_EXPORT_OWNED) != 0,
+	                        .ttl_ms = shared ? 0 : ttl_ms};
 	if (!terms.owned && terms.ttl_ms == 0)
 		return pm_fail(PLASMID_E_INVALID, "the pin has neither an owner nor a time limit");
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = pm_locate_keepable(client, ref.slot, ref.id, &terms.target);
+	r = pm_locate_retainable(client, ref.slot, ref.id, &terms.target);
 	uint32_t record = r == 0 && shared ? pm_pin_shared(client, terms.target, true) : 0;
 	if (record != 0)
 		pm_store(&pm_entry_at(client, record)->pins, pm_entry_at(client, record)->pins + 1);
 	else if (r == 0)
-		r = make_pin(client, &ref, &terms, &record, &locked);
+		r = create_pin(client, &ref, &terms, &record, &locked);
 	if (r == 0)
 		pm_ref_of(client, record, &store->exchange->ref);
 	if (locked)
@@ -54,20 +54,20 @@ PLASMID_API int32_t plasmid_export(plasmid_store *store, uint32_t slot, uint32_t
 }
 
 static int32_t not_pinned(void) {
-	return pm_fail(PLASMID_E_NOT_PINNED, "the pin of this text has ended, or was adopted already");
+	return pm_fail(PLASMID_E_NOT_PINNED, "the pin of this exported ref has expired or was already adopted");
 }
 
-/* Returns the pin record that a text names, or 0. */
+/* Returns the pin record identified by an exported ref, or 0. */
 static uint32_t record_of(const pm_client *client, uint32_t target, uint32_t pin, uint32_t first, uint32_t second) {
 	if (pin == 0 || pin > pm_slots_used(client))
 		return 0;
 	const pm_entry *record = pm_entry_at(client, pin);
 	bool same = pm_state_of(record) == PM_PIN && record->id[0] == first && record->id[1] == second;
-	return same && pm_pin_good(record) && record->references == target ? pin : 0;
+	return same && pm_pin_intact(record) && record->references == target ? pin : 0;
 }
 
-/* Does the object have a pin that a text without options may have made? pm_unpin removes these first. The pin of its name, and
- * pins that other texts name, belong to others. */
+/* Returns true if the object has a pin that an export without options may have created; pm_unpin removes those
+ * first. The name's pin, and pins identified by other exported refs, do not count. */
 static bool has_plain_pin(const pm_client *client, uint32_t target) {
 	return pm_entry_at(client, target)->pins != 0 || pm_pin_shared(client, target, false) != 0 ||
 	       pm_pin_shared(client, target, true) != 0;
@@ -81,7 +81,7 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = pm_locate_keepable(client, slot, id, &target);
+	r = pm_locate_retainable(client, slot, id, &target);
 	if (r == 0 && pin != 0 && (record = record_of(client, target, pin, first, second)) == 0)
 		r = not_pinned();
 	if (r == 0 && pin == 0 && !has_plain_pin(client, target) && (record = pm_pin_weak(client, target)) == 0)
@@ -90,7 +90,7 @@ PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t 
 	if (r == 0 && token == 0)
 		r = pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 	if (r == 0) {
-		/* The handle comes first, so that a death between the two steps leaves the pin unchanged. */
+		/* Add the handle first, so that a crash between the two steps leaves the pin intact. */
 		pm_handle_add(client, target);
 		if (pin != 0)
 			pm_pin_end(client, record);
@@ -113,7 +113,7 @@ PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t 
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = pm_locate_keepable(client, slot, id, &found);
+	r = pm_locate_retainable(client, slot, id, &found);
 	if (r == 0 && !pm_entry_pinned(pm_entry_at(client, found)))
 		r = pm_fail(PLASMID_E_NOT_PINNED, "the object has no pin");
 	if (r == 0) {

@@ -1,4 +1,4 @@
-/* heap_map.c - where in the heap the objects are, for pictures of its fragmentation. */
+/* heap_map.c - reports where objects lie in the heap, for visualizing fragmentation. */
 #include "api/store.h"
 #include "object/eviction/list.h"
 #include "object/object_table.h"
@@ -8,12 +8,12 @@
 #define MAP_STEP 512u /* slots per call, and so per critical section */
 
 /* Adds an extent to the parts that it overlaps. Each part has `size` granules, except the last. */
-static void add_extent(const pm_extent *extent, uint32_t size, bool is_cache, plasmid_heap_part *parts) {
+static void add_extent(const pm_extent *extent, uint32_t size, bool is_evictable, plasmid_heap_part *parts) {
 	uint64_t at = extent->start, end = at + extent->size;
 	while (at < end) {
 		uint64_t part = at / size, part_end = (part + 1) * size;
 		uint64_t bytes = ((end < part_end ? end : part_end) - at) * PM_GRANULE;
-		*(is_cache ? &parts[part].cache : &parts[part].kept) += bytes;
+		*(is_evictable ? &parts[part].cache : &parts[part].kept) += bytes;
 		at = part_end;
 	}
 }

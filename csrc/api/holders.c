@@ -19,7 +19,7 @@ static void add(plasmid_hold_sum *sum, const pm_entry *entry, uint64_t extent_by
 		sum->oldest_s = entry->made_s;
 }
 
-/* Returns a word of lease bits. A draft has none, because its lease belongs to the draft's own view. */
+/* Returns one word of lease bits, or 0 for a draft, whose lease belongs to its own view. */
 static uint64_t lease_bits(const pm_client *client, uint32_t slot, uint32_t word) {
 	bool is_draft = pm_state_of(pm_entry_at(client, slot)) == PLASMID_CREATED;
 	return is_draft ? 0 : pm_leases_at(client, slot)[word];
@@ -50,7 +50,7 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 	}
 }
 
-/* Gives each row to the client that has the record now. The sums of a client that has left end with it. */
+/* Assigns each row to the current owner of its record, resetting the sums if the client has changed. */
 static void assign_rows(const pm_client *client, plasmid_holder_row *rows) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
@@ -103,7 +103,7 @@ static void list_hold(hold_list *list, uint32_t pid, uint32_t kind, uint32_t tim
 		list->rows[list->count++] = (plasmid_hold_row){.pid = pid, .kind = kind, .count = times};
 }
 
-/* Lists the clients in a word of bits. How many views or refs another client has is only in its own memory, so it counts as one. */
+/* Lists the clients in one word of holder bits. Other clients' counts are private to them, so each is reported as 1. */
 static void list_bits(const pm_client *client, uint64_t bits, uint32_t word, uint32_t kind, uint32_t own,
                       hold_list *list) {
 	for (; bits != 0; bits &= bits - 1) {
@@ -113,14 +113,14 @@ static void list_bits(const pm_client *client, uint64_t bits, uint32_t word, uin
 	}
 }
 
-/* Lists the pins with an end, summed up by owner. */
+/* Lists the object's pin records, counted per owner. */
 static void list_pins(const pm_client *client, const pm_entry *entry, hold_list *list) {
 	uint32_t count = 0;
 	for (uint32_t slot = entry->pin_records; slot != 0; slot = pm_entry_at(client, slot)->name_next) {
 		uint64_t word = pm_load(&pm_entry_linked(client, slot)->word);
 		uint32_t pid = pm_word_creator(word) == 0 ? 0 : pm_creator_of(client, word)->pid, at = 0;
 		PM_VERIFY(count++ < client->super->pin_records);
-		/* A weak pin has its own row, because it does not last. */
+		/* A weak pin gets its own row, because it can be released at any time. */
 		if (pm_pin_is_weak(pm_entry_at(client, slot)))
 			at = list->count;
 		while (at < list->count && (list->rows[at].pid != pid || list->rows[at].kind != PLASMID_HOLD_PIN))
@@ -150,10 +150,11 @@ PLASMID_API int32_t plasmid_holders_of(plasmid_store *store, uint32_t slot, uint
 			list_bits(client, lease_bits(client, found, i), i, PLASMID_HOLD_LEASE, client->lease_count[found], &list);
 			list_bits(client, pm_handles_at(client, found)[i], i, PLASMID_HOLD_HANDLE, client->handle_count[found], &list);
 		}
-		list_hold(&list, 0, PLASMID_HOLD_PIN, pm_entry_keepable(entry) ? entry->pins + pm_entry_pinned_by_name(entry) : 0);
-		if (pm_entry_keepable(entry))
+		list_hold(&list, 0, PLASMID_HOLD_PIN,
+		          pm_entry_retainable(entry) ? entry->pins + pm_entry_pinned_by_name(entry) : 0);
+		if (pm_entry_retainable(entry))
 			list_pins(client, entry, &list);
-		list_hold(&list, 0, PLASMID_HOLD_CONTAINMENT, pm_entry_keepable(entry) ? entry->contained : 0);
+		list_hold(&list, 0, PLASMID_HOLD_CONTAINMENT, pm_entry_retainable(entry) ? entry->contained : 0);
 	}
 	pm_exit_call(store);
 	return found != 0 ? (int32_t)list.count : r;

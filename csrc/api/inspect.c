@@ -1,4 +1,4 @@
-/* inspect.c - statistics, the list of objects, the checker, trims, and functions for tests. */
+/* inspect.c - statistics, object listing, consistency checks, trimming, and test hooks. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +32,7 @@
 static uint64_t metadata_bytes(const pm_client *client) {
 	const pm_superblock *super = client->super;
 	uint64_t unit = sizeof(pm_entry) + 16u * client->plan.holder_words + sizeof(uint32_t) +
-	                (pm_sums_exist(client) ? sizeof(uint64_t) : 0);
+	                (pm_sums_enabled(client) ? sizeof(uint64_t) : 0);
 	uint64_t fixed = pm_align(sizeof *super, PM_PAGE) + client->plan.names_at - client->plan.clients_at;
 	return fixed + super->entries_reserved * unit + (uint64_t)super->nodes_reserved * sizeof(pm_extent);
 }
@@ -59,7 +59,7 @@ static void add_spill(const pm_client *client, plasmid_stats *stats) {
 	stats->spilled_bytes = spill->spilled_bytes;
 	stats->disk_bytes = spill->disk_bytes;
 	stats->spilled = spill->spilled;
-	stats->spill_folders = client->plan.spill_folders;
+	stats->spill_folders = client->plan.spill_directories;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		stats->spill_files += client->spill_files[i].state != PM_FILE_FREE;
 }
@@ -91,14 +91,14 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.charged = (uint64_t)pm_charged(&client->records[client->slot]) * PM_GRANULE,
 			.objects = super->objects - super->pin_records - pm_slots_preallocated(client),
 			.evictable = super->evictable,
-			.max_objects = pm_most_objects(client),
+			.max_objects = pm_max_objects(client),
 			.max_clients = client->plan.max_clients,
 			.clients = clients_of(client),
 			.leases = leases - pm_detached_objects(client),
 			.handles = handles,
 			.tokens = client->tokens,
 			.subscribers = super->subscribers,
-			.checksums = pm_sums_exist(client),
+			.checksums = pm_sums_enabled(client),
 	};
 	if (client->spill != NULL)
 		add_spill(client, stats);

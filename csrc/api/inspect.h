@@ -4,7 +4,7 @@
 
 #include "segment/client.h"
 
-/* Fills the row of the object in this slot. Under the lock. */
+/* Fills the row of the object in this slot. Requires the lock. */
 void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row);
 
 #endif

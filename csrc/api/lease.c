@@ -23,27 +23,27 @@
 #include "segment/view_mapping.h"
 #include "platform/prefetch.h"
 
-#define AHEAD_LEAST (32u << 20) /* the pages of an object of so many bytes are mapped ahead of its reader */
-#define GROUPS_LEAST 16u        /* up to here each ref of a value has a handle of its own */
-#define GROUP_MOST 64u          /* refs */
-#define GROUP_BYTES (64u << 10) /* larger objects have handles of their own, because a group keeps all of its objects */
-#define PREFETCH_AHEAD 32u      /* refs */
-#define REFS_PER_SECTION 8192u  /* then other threads may take the lock */
+#define MIN_PREFAULT_BYTES (32u << 20) /* objects of at least this size are prefaulted for their reader */
+#define MIN_GROUPS 16u                 /* with up to this many refs, each gets its own handle token */
+#define MAX_GROUP_REFS 64u             /* refs */
+#define GROUP_BYTES (64u << 10)        /* larger objects get their own token, because a group retains all its objects */
+#define PREFETCH_AHEAD 32u             /* refs */
+#define REFS_PER_SECTION 8192u         /* the lock is yielded after this many */
 
-/* The memory of an object's views, if it is not in the heap. */
+/* Where an object's views point, if not into the heap. */
 typedef struct view_source {
 	uint32_t mapping; /* of an oversize object */
 	pm_private_copy *copy;
 } view_source;
 
-/* Which objects on disk a call may lease. */
+/* Which spilled objects a call may lease. */
 enum spilled_policy {
 	NONBLOCKING, /* an oversize object, if its file is mapped already */
 	OVERSIZE,    /* any oversize object */
 	ANY          /* any object: as a private copy if there is no space in the heap, or no free mapping */
 };
 
-/* Grows *rows to at least `bytes`. The memory belongs to the store, and is valid until its next call. */
+/* Grows *rows to at least `bytes`. The memory belongs to the store and is valid until its next call. */
 static int32_t grow_rows(void **rows, uint64_t *have, uint64_t bytes) {
 	if (*have >= bytes)
 		return 0;
@@ -55,7 +55,7 @@ static int32_t grow_rows(void **rows, uint64_t *have, uint64_t bytes) {
 	return 0;
 }
 
-/* Returns the address of the payload for one more view. NULL: no memory, or no free mapping. */
+/* Returns the payload address for one more view, or NULL if out of memory or mappings. */
 static const uint8_t *add_view(pm_client *client, uint32_t slot, const view_source *source, pm_token *at) {
 	if (source->copy != NULL) {
 		at->copy = pm_private_copy_share(source->copy);
@@ -68,7 +68,8 @@ static const uint8_t *add_view(pm_client *client, uint32_t slot, const view_sour
 	return payload;
 }
 
-/* Leases the object, or shares the private copy, for one view. Returns the token, and the address of the object's first byte. */
+/* Leases the object, or shares the private copy, for one view. Returns the token, and the address of the object's
+ * first byte. */
 static int32_t lease_view(plasmid_store *store, uint32_t slot, const view_source *source, const uint8_t **payload,
                           uint32_t *token) {
 	pm_client *client = store->client;
@@ -81,8 +82,9 @@ static int32_t lease_view(plasmid_store *store, uint32_t slot, const view_source
 	pm_token_retire(client, *token);
 	pm_token_recycle(client, *token);
 	*token = 0;
-	return pm_fail(PLASMID_E_NO_VIEW,
-	               "no place for one more view on an object that was written to: let go of such views, they keep copies");
+	return pm_fail(
+			PLASMID_E_NO_VIEW,
+			"cannot map another view of an object that was written to: release such views, because each holds a copy");
 }
 
 /* Takes a lease for each buffer that has bytes. */
@@ -108,15 +110,15 @@ static int32_t lease_buffers(plasmid_store *store, uint32_t slot, const view_sou
 	return 0;
 }
 
-/* Returns the number of groups into which the refs of a value are divided. It never falls when there are more refs, because each group costs the
- * caller a buffer. */
+/* Returns the number of groups to divide a value's refs into. Each group costs the caller a buffer, so the count is
+ * kept low, but it never decreases as the number of refs grows. */
 static uint32_t group_count(uint32_t references) {
-	uint32_t least = references < GROUPS_LEAST ? references : GROUPS_LEAST;
-	uint32_t count = (references + GROUP_MOST - 1) / GROUP_MOST;
-	return count < least ? least : count;
+	uint32_t min = references < MIN_GROUPS ? references : MIN_GROUPS;
+	uint32_t count = (references + MAX_GROUP_REFS - 1) / MAX_GROUP_REFS;
+	return count < min ? min : count;
 }
 
-/* Takes one token for all objects of a group. Returns 0 without memory. */
+/* Takes one token for all objects of a group. Returns 0 if out of memory. */
 static uint32_t retain_group(plasmid_store *store, const uint32_t *members, uint32_t count) {
 	pm_client *client = store->client;
 	uint32_t token = pm_token_take(client, count == 1 ? PM_TOKEN_HANDLE : PM_TOKEN_GROUP, members[0], store->index);
@@ -136,8 +138,8 @@ static uint32_t retain_group(plasmid_store *store, const uint32_t *members, uint
 	return token;
 }
 
-/* Prefetches the memory that the handle of reference `i` will use, because the objects may be anywhere in the table. The memory system can only fetch a few
- * lines at a time, so the one with the holder bits is left out if this process has a handle already. */
+/* Prefetches what later references' handles will touch, because the objects may be anywhere in the table. Only a few
+ * cache lines can be in flight at once, so the holder bits are skipped if this process already has a handle. */
 static inline void prefetch_handles(const pm_client *client, const pm_reference *references, uint32_t i, uint32_t count,
                                     uint32_t used) {
 	if (i + PREFETCH_AHEAD < count) {
@@ -152,7 +154,7 @@ static inline void prefetch_handles(const pm_client *client, const pm_reference 
 	}
 }
 
-/* Makes a leased object unevictable. One that got no lease counts as used. */
+/* Removes a leased object from the eviction list. An object that got no lease is marked as recently used instead. */
 static void update_recency(pm_client *client, uint32_t slot) {
 	if (!pm_evictable(pm_entry_at(client, slot)))
 		return;
@@ -162,15 +164,15 @@ static void update_recency(pm_client *client, uint32_t slot) {
 		pm_promise_changed(client, slot);
 }
 
-/* The refs of an object whose handles are being taken. */
+/* State of the iteration that takes handles on an object's refs. */
 typedef struct ref_walk {
 	uint32_t slot;
-	uint32_t rows; /* number of rows that are written */
-	uint32_t members[GROUP_MOST], present, first, group;
+	uint32_t rows; /* number of rows written */
+	uint32_t members[MAX_GROUP_REFS], present, first, group;
 	uint64_t bytes;
 } ref_walk;
 
-/* Takes the handle of the group that is complete. */
+/* Takes the handles for the current group and starts a new one. */
 static int32_t end_group(plasmid_store *store, ref_walk *walk) {
 	if (walk->present == 0)
 		return 0;
@@ -184,7 +186,7 @@ static int32_t end_group(plasmid_store *store, ref_walk *walk) {
 	return 0;
 }
 
-/* Takes handles for the refs from walk->rows on, and stops at the end of a group after REFS_PER_SECTION refs. */
+/* Takes handles for the refs starting at walk->rows. Stops at the first group boundary after REFS_PER_SECTION refs. */
 static int32_t retain_some(plasmid_store *store, ref_walk *walk) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, walk->slot);
@@ -197,7 +199,7 @@ static int32_t retain_some(plasmid_store *store, ref_walk *walk) {
 		uint32_t target = pm_reference_slot_within(client, &references[i], used);
 		const pm_entry *object = pm_entry_at(client, target);
 		uint32_t state = pm_state_of(object);
-		bool here = target != 0 && (pm_state_sealed(state) || state == PLASMID_FREED || pm_entry_keepable(object));
+		bool here = target != 0 && (pm_state_sealed(state) || state == PLASMID_FREED || pm_entry_retainable(object));
 		if (i == end || (here && walk->bytes + object->bytes > GROUP_BYTES)) {
 			int32_t r = end_group(store, walk);
 			if (r != 0 || i - from >= REFS_PER_SECTION)
@@ -222,14 +224,14 @@ static int32_t retain_some(plasmid_store *store, ref_walk *walk) {
 static int32_t yield_lock(pm_client *client, uint32_t slot, bool *locked) {
 	pm_unlock(client);
 	PM_FAILPOINT("lease:retaining");
-	pm_lock_give_turn(client);
+	pm_lock_await_handoff(client);
 	int32_t r = pm_relock(client);
 	*locked = r == 0;
 	uint32_t state = pm_state_of(pm_entry_at(client, slot));
 	return r != 0 || pm_state_sealed(state) ? r : pm_state_code(state);
 }
 
-/* As retain_references, for so many refs that it releases the lock in between. A handle keeps the object meanwhile. */
+/* Like retain_references, but yields the lock between batches. A temporary handle retains the object meanwhile. */
 static int32_t retain_in_sections(plasmid_store *store, ref_walk *walk, bool *locked) {
 	pm_client *client = store->client;
 	uint32_t count = pm_entry_at(client, walk->slot)->references;
@@ -247,7 +249,7 @@ static int32_t retain_in_sections(plasmid_store *store, ref_walk *walk, bool *lo
 	return r;
 }
 
-/* Takes handles for the contained refs whose objects exist. If there are many refs, groups of neighbours share one. */
+/* Takes handles on the contained refs whose objects exist. If there are many, adjacent refs share a token. */
 static int32_t retain_references(plasmid_store *store, ref_walk *walk, bool *locked) {
 	uint32_t count = pm_entry_at(store->client, walk->slot)->references;
 	if (count == 0)
@@ -255,7 +257,7 @@ static int32_t retain_references(plasmid_store *store, ref_walk *walk, bool *loc
 	return count <= REFS_PER_SECTION ? retain_some(store, walk) : retain_in_sections(store, walk, locked);
 }
 
-/* Ends the tokens of a call that failed half-way, because its caller does not know them. */
+/* Drops the tokens of a call that failed midway, because the caller never sees them. */
 static void end_rows(plasmid_store *store, uint32_t buffers, uint32_t references, bool locked) {
 	const plasmid_buffer_row *rows = store->rows;
 	const plasmid_reference_row *reference_rows = store->reference_rows;
@@ -344,11 +346,11 @@ static int32_t lease_on_disk(plasmid_store *store, uint32_t slot, enum spilled_p
 	return allowed ? lease_oversize(store, slot, locked) : PLASMID_E_SPILLED;
 }
 
-/* Leases an object in the heap. *at and *bytes are the part of the heap to map ahead of the reader. */
+/* Leases an object in the heap. Sets *at and *bytes to the heap range to prefault for the reader. */
 static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, uint64_t *bytes, bool *locked) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
-	if (client->lease_count[slot] == 0 && entry->bytes >= AHEAD_LEAST) {
+	if (client->lease_count[slot] == 0 && entry->bytes >= MIN_PREFAULT_BYTES) {
 		*at = (uint64_t)entry->start * PM_GRANULE;
 		*bytes = entry->bytes;
 	}
@@ -358,7 +360,7 @@ static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, 
 	return r;
 }
 
-/* Copies an object that is in memory. It releases the lock for that, while a lease keeps the bytes. */
+/* Copies an in-memory object, releasing the lock during the copy while a lease protects the bytes. */
 static int32_t copy_out(pm_client *client, uint32_t slot, uint8_t *to, bool *locked) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	const uint8_t *payload = pm_payload(client, entry);
@@ -394,8 +396,8 @@ static int32_t lease_heap_copy(plasmid_store *store, uint32_t slot, bool *locked
 	return r;
 }
 
-/* Leases a private copy, because there is no free mapping for a view. For an oversize object, the lock was released meanwhile, so it is looked
- * up again. */
+/* Leases a private copy because no mapping is available for a view. Looks the object up again, because the lock was
+ * released if it is oversize. */
 static int32_t lease_without_mapping(plasmid_store *store, uint32_t slot, const uint32_t id[4], bool *locked) {
 	uint32_t found;
 	int32_t r = pm_locate_sealed(store->client, slot, id, &found);

@@ -1,11 +1,11 @@
 /* open.c - opens, closes and destroys stores.
  *
- *   plasmid_open   creates a store of this thread. The first store on a segment attaches the process as a client
- *   plasmid_close  ends the store's drafts and handles. With the last store, the client detaches if it has no leases. Otherwise it lingers,
- *                  and the notifier thread detaches it after the end of the last view
- *   thread's end   closes the thread's stores
- *   fork           the child has no stores: mappings and descriptors are dropped, and every call fails. An access to a view of the parent
- *                  ends the child with a message */
+ *   plasmid_open    Creates a store for this thread. The first store on a segment attaches the process as a client.
+ *   plasmid_close   Releases the store's drafts and handles. After the last store, the client detaches if it has no
+ *                   leases. Otherwise it lingers, and the notifier thread detaches it once the last view is released.
+ *   thread exit     Closes the thread's stores.
+ *   fork            The child inherits no stores: mappings and descriptors are dropped, and every call fails.
+ *                   Accessing one of the parent's views kills the child with a message. */
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -42,14 +42,14 @@
 #include "process/sweep.h"
 #include "object/token.h"
 
-#define STEPS_PER_SECTION 4096u        /* tokens and handles; then other threads may take the lock */
-#define TOKENS_READ_PER_SECTION 65536u /* of tokens that are only read */
-#define ATTEMPTS 16                    /* a store may be destroyed between the open of its file and the attach */
+#define STEPS_PER_SECTION 4096u        /* tokens and handles processed before yielding the lock */
+#define TOKENS_READ_PER_SECTION 65536u /* likewise, for a read-only scan of tokens */
+#define ATTEMPTS 16                    /* a store may be destroyed between opening its file and attaching */
 
 static pm_once once = PM_ONCE_INIT;
 static pm_thread_key thread_key;
 
-/* Closed stores with tokens that have not ended: a list through `previous`, under the registry's mutex. */
+/* Closed stores whose tokens are not ended yet, linked through `previous`. Under the registry's mutex. */
 static plasmid_store *late_stores;
 
 /* Exchanges of closed stores, linked through their first bytes. Under the registry's mutex. */
@@ -61,7 +61,8 @@ static plasmid_store *owned_by_thread(pm_thread thread) {
 	for (uint32_t i = 1; i <= pm_registry_last(); i++) {
 		pm_client *client = pm_registry_at(i);
 		bool ours =
-				client != NULL && pm_load(&client->refused) != PM_REFUSED_FORKED; /* a child has nothing of its parent's */
+				/* a forked child owns none of its parent's stores */
+				client != NULL && pm_load(&client->refused) != PM_REFUSED_FORKED;
 		for (plasmid_store *store = ours ? client->stores : NULL; store != NULL; store = store->next)
 			if (pm_thread_equal(store->owner, thread) && !store->claimed) {
 				store->claimed = true;
@@ -71,7 +72,7 @@ static plasmid_store *owned_by_thread(pm_thread thread) {
 	return NULL;
 }
 
-static void thread_ended(void *unused) {
+static void on_thread_exit(void *unused) {
 	(void)unused;
 	for (;;) {
 		pm_mutex_lock(&pm_registry_mutex);
@@ -79,7 +80,7 @@ static void thread_ended(void *unused) {
 		pm_mutex_unlock(&pm_registry_mutex);
 		if (store == NULL)
 			return;
-		/* An error is ignored: the store is closed, and the next ones must be closed as well. */
+		/* Ignore errors: the store is closed regardless, and the remaining ones must be closed too. */
 		plasmid_close(store);
 	}
 }
@@ -94,8 +95,8 @@ static void drop_client(pm_client *client) {
 
 static void forked_child(void) {
 	pm_registry_each(drop_client);
-	/* This thread locked the mutex before the fork. After a second initialization, the thread sanitizer would still take it for
-	 * locked. It would then end the child when another thread uses the mutex, perhaps with a store's lock taken. */
+	/* This thread locked the mutex before the fork. Unlock rather than reinitialize it: ThreadSanitizer would still
+	 * consider it locked and abort the child on its next use, possibly while a store's lock is held. */
 	pm_mutex_unlock(&pm_registry_mutex);
 }
 
@@ -107,8 +108,8 @@ static void unlock_registry(void) {
 	pm_mutex_unlock(&pm_registry_mutex);
 }
 
-static void first_time(void) {
-	pm_thread_key_create(&thread_key, thread_ended);
+static void initialize(void) {
+	pm_thread_key_create(&thread_key, on_thread_exit);
 	pm_process_at_fork(lock_registry, unlock_registry, forked_child);
 	pm_fault_handler_install();
 	pm_exit_install();
@@ -124,8 +125,8 @@ static void detach_client(pm_client *client) {
 	pm_client_recycle(client);
 }
 
-/* Stops the client's threads, and detaches it. The notifier thread needs the registry's mutex too, so this function releases it meanwhile. The
- * client is hidden first, so that no new store uses it. */
+/* Stops the client's threads and detaches it. Releases the registry's mutex meanwhile, because the notifier thread
+ * needs it. The client is hidden first so that no new store uses it. */
 static void stop_and_detach(pm_client *client) {
 	pm_registry_hide(client);
 	pm_mutex_unlock(&pm_registry_mutex);
@@ -135,7 +136,7 @@ static void stop_and_detach(pm_client *client) {
 	detach_client(client);
 }
 
-/* Detaches a client without stores if its last token has ended. Returns whether it did. The notifier thread calls this. */
+/* Detaches a client that has no stores or tokens left. Returns true if it did. Called by the notifier thread. */
 static bool detach_unused(pm_client *client) {
 	bool done = false;
 	pm_mutex_lock(&pm_registry_mutex);
@@ -153,7 +154,7 @@ static bool detach_unused(pm_client *client) {
 static int32_t end_tokens(plasmid_store *store);
 static int32_t close_store(plasmid_store *store, bool by_notifier);
 
-/* Returns whether there are views of objects that were read through the store. Then the store stays, as if the program still referred to it. */
+/* Returns true if views read through the store still exist. They keep a dropped store open. */
 static bool has_views(const plasmid_store *store) {
 	pm_client *client = store->client;
 	bool found = false;
@@ -178,7 +179,8 @@ static plasmid_store *late_store(const pm_client *client) {
 	return store;
 }
 
-/* Returns a store of this client that the program has dropped. The caller must close it. *more: another one stays for its views. */
+/* Claims a store that the application has dropped; the caller must close it. Sets *more if another dropped store has
+ * to stay open for its views. */
 static plasmid_store *dropped_store(const pm_client *client, bool *more) {
 	for (plasmid_store *store = client->stores; store != NULL; store = store->next) {
 		if (!store->dropped || store->claimed)
@@ -204,12 +206,13 @@ static void end_late_store(plasmid_store *store) {
 	pm_mutex_unlock(&pm_registry_mutex);
 }
 
-/* Finishes closes that could not take the lock in time, and closes stores that were dropped. The notifier thread calls this. */
+/* Finishes closes that could not take the lock in time, and closes stores that were dropped. The notifier thread
+ * calls this. */
 static void end_late(pm_client *client) {
 	for (;;) {
 		bool more = false;
 		pm_mutex_lock(&pm_registry_mutex);
-		pm_store(&client->late, 0); /* first: a store that is dropped from here on sets it again */
+		pm_store(&client->late, 0); /* cleared first, so that a store dropped during this pass sets it again */
 		pm_closed_stores_free();
 		plasmid_store *late = late_store(client), *dropped = late == NULL ? dropped_store(client, &more) : NULL;
 		if (late != NULL || dropped != NULL || more)
@@ -250,7 +253,7 @@ static int32_t attach_client(pm_client *client, const plasmid_options *options) 
 	return r;
 }
 
-/* The file of an open store may have been unlinked. Its own thread would notice that only later. */
+/* Checks whether an already open store's file was unlinked, which its own thread would notice only later. */
 static void check_file_of(const char *directory, const char *name) {
 	char *path = NULL;
 	if (pm_segment_path(directory, name, &path) != 0)
@@ -303,7 +306,7 @@ static plasmid_exchange *take_exchange(void) {
 	return exchange;
 }
 
-static void give_exchange(plasmid_exchange *exchange) {
+static void recycle_exchange(plasmid_exchange *exchange) {
 	if (exchange == NULL)
 		return;
 	memcpy((void *)exchange, &spare_exchanges, sizeof spare_exchanges);
@@ -314,12 +317,13 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	plasmid_store *store = calloc(1, sizeof *store);
 	plasmid_exchange *exchange = take_exchange();
 	if (store == NULL || exchange == NULL) {
-		give_exchange(exchange);
+		recycle_exchange(exchange);
 		free(store);
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a store");
 	}
 	store->wake_socket = -1;
-	memset(exchange, 0, offsetof(plasmid_exchange, data)); /* the rest costs pages that many stores never use */
+	/* clearing `data` would touch pages that many stores never use */
+	memset(exchange, 0, offsetof(plasmid_exchange, data));
 	store->client = client;
 	client->named++;
 	store->exchange = exchange;
@@ -329,7 +333,7 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	store->next = client->stores;
 	client->stores = store;
 	pm_notify_sockets_changed(client);
-	pm_store_relaxed(&client->store_count, client->store_count + 1); /* read by loops that wait */
+	pm_store_relaxed(&client->store_count, client->store_count + 1); /* read without the mutex by waiting event loops */
 	pm_store(&client->closing, 0);
 	pm_store(&client->records[client->slot].state, PM_CLIENT_ACTIVE);
 	pm_thread_set(thread_key, store);
@@ -337,10 +341,10 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	return 0;
 }
 
-/* Gives the store checksums. Entries that were reserved before would be filled without. */
+/* Enables checksums, and revokes reserved entries, which would be filled without one. */
 static int32_t add_sums(pm_client *client) {
 	bool locked;
-	if (pm_sums_exist(client))
+	if (pm_sums_enabled(client))
 		return 0;
 	int32_t r = pm_lock(client);
 	if (r != 0)
@@ -355,11 +359,11 @@ static int32_t add_sums(pm_client *client) {
 
 PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const plasmid_options *options,
                                  plasmid_store **store) {
-	pm_call_once(&once, first_time);
+	pm_call_once(&once, initialize);
 	pm_client *client = NULL;
 	pm_mutex_lock(&pm_registry_mutex);
 	pm_closed_stores_free();
-	int32_t r = pm_exiting() ? pm_fail(PLASMID_E_CLOSED, "the process is exiting, and cannot open a store any more")
+	int32_t r = pm_exiting() ? pm_fail(PLASMID_E_CLOSED, "the process is exiting and can no longer open a store")
 	                         : client_for(directory, name, options, &client);
 	if (r == 0 && (options->flags & PLASMID_OPEN_CHECKSUM) != 0)
 		r = add_sums(client);
@@ -375,9 +379,9 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	if (copied)
 		client->copied_in_use = false;
 	if (r == 0 && pm_load(&client->late) != 0)
-		pm_notifier_wake(client); /* a program may open and drop stores in a loop */
+		pm_notifier_wake(client); /* an application may open and drop stores in a loop */
 	pm_mutex_unlock(&pm_registry_mutex);
-	/* This removes the files of dead processes. The store also works without it. */
+	/* Best-effort removal of spill files left by dead processes. */
 	if (r == 0 && client->spill != NULL) {
 		pm_spill_remove_orphan_files(client);
 		pm_segment_clean_spill(client, options->spill_count > 0);
@@ -387,7 +391,7 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	return r == 0 && copied && (options->flags & PLASMID_OPEN_WARN) != 0 ? PLASMID_COPIED_IN_USE : r;
 }
 
-/* Ends the store's tokens, except for leases, which end with their views. */
+/* Ends the store's tokens except for leases, which last as long as their views. */
 static int32_t end_tokens(plasmid_store *store) {
 	pm_client *client = store->client;
 	if (pm_load(&client->refused) != 0)
@@ -405,7 +409,7 @@ static int32_t end_tokens(plasmid_store *store) {
 			if (r != 0)
 				return r;
 		}
-		/* Another store may be changing its tokens without the lock, so only their field `store` may be read. */
+		/* Check `store` first: other stores may be modifying their tokens' other fields without the lock. */
 		if (at->store != store->index || at->slot == 0 || at->kind == PM_TOKEN_FREE || at->kind == PM_TOKEN_LEASE ||
 		    at->kind == PM_TOKEN_COPY)
 			continue;
@@ -432,7 +436,8 @@ static void remove_store(plasmid_store *store) {
 		}
 }
 
-/* Handles the close of the client's last store. True: the caller must detach the client. Otherwise it lingers. Under the registry's mutex. */
+/* Handles the closing of the client's last store. Returns true if the caller must detach the client, or false if it
+ * lingers. Requires the registry's mutex. */
 static bool close_last(pm_client *client, bool by_notifier) {
 	if (!by_notifier && pm_load(&client->tokens) == 0)
 		return true;
@@ -442,7 +447,7 @@ static bool close_last(pm_client *client, bool by_notifier) {
 	return false;
 }
 
-/* Closes a store, which may be freed by this. */
+/* Closes a store, and may free it. */
 static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	if (pm_exchange(&store->closed, 1) != 0)
 		return 0;
@@ -450,7 +455,7 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	if (pm_load(&client->refused) == PM_REFUSED_FORKED)
 		return 0;
 	pm_io_thread_end_orders(client, store->index);
-	pm_receiver_leave(&store->receives); /* first: it writes to drafts */
+	pm_receiver_leave(&store->receives); /* before the drafts are aborted, because the receiver writes to them */
 	pm_sender_leave(&store->sends);
 	int32_t r = end_tokens(store);
 	/* Remove the spill files that have just died, because the notifier thread may not run again. */
@@ -461,7 +466,7 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	remove_store(store);
 	pm_notify_sockets_changed(client);
 	if (!store->kept)
-		give_exchange(store->exchange);
+		recycle_exchange(store->exchange);
 	free(store->rows);
 	free(store->reference_rows);
 	store->rows = store->reference_rows = NULL;

@@ -1,7 +1,7 @@
-/* payloads.c - verifies the payloads of the objects in memory against their checksums.
+/* payloads.c - verifies in-memory payloads against their checksums.
  *
- * The bytes are read without the lock. A wrong sum counts only if the object is still the same afterwards, because its
- * space may have been given to another object meanwhile. */
+ * The bytes are read without the lock, so a mismatch counts only if the object is unchanged afterwards. Otherwise
+ * its space may have been reused during the read. */
 #include "api/inspect.h"
 #include "api/store.h"
 #include "base/error.h"
@@ -14,20 +14,20 @@
 #include "spill/evict_to_disk.h"
 #include "spill/victims.h"
 
-#define OBJECTS 64u               /* the most in a call */
-#define SLOTS 4096u               /* that one critical section searches */
-#define PART (uint64_t)(64 << 20) /* bytes: a call takes no further object after so many */
+#define MAX_OBJECTS 64u                /* per call */
+#define MAX_SLOTS 4096u                /* scanned per critical section */
+#define MAX_BYTES (uint64_t)(64 << 20) /* a call stops adding objects once they reach this size */
 
 typedef struct subject {
 	uint64_t word, sum, bytes;
 	uint32_t slot, start;
 } subject;
 
-/* Lists the next objects that have a checksum. Under the lock. */
-static uint32_t list_subjects(const pm_client *client, plasmid_payload_check *check, subject *subjects, uint32_t most) {
+/* Lists the next objects that have a checksum. Requires the lock. */
+static uint32_t list_subjects(const pm_client *client, plasmid_payload_check *check, subject *subjects, uint32_t max) {
 	uint32_t count = 0, used = pm_slots_used(client), slot = check->cursor == 0 ? 1 : check->cursor;
 	uint64_t bytes = 0;
-	for (uint32_t steps = 0; slot <= used && steps < SLOTS && count < most && bytes < PART; slot++, steps++) {
+	for (uint32_t steps = 0; slot <= used && steps < MAX_SLOTS && count < max && bytes < MAX_BYTES; slot++, steps++) {
 		const pm_entry *entry = pm_entry_at(client, slot);
 		if (pm_state_of(entry) != PLASMID_SEALED)
 			continue;
@@ -45,21 +45,22 @@ static uint32_t list_subjects(const pm_client *client, plasmid_payload_check *ch
 	return count;
 }
 
-/* Is the damaged object still there? Under the lock. */
+/* Returns true if the object is unchanged since it was listed. Requires the lock. */
 static bool is_unchanged(const pm_client *client, const subject *at) {
 	return pm_load(&pm_entry_at(client, at->slot)->word) == at->word && pm_sum_of(client, at->slot) == at->sum;
 }
 
-/* Gives up the bytes in memory. The next read of a copy fetches it from its node again. */
-static void give_up(pm_client *client, uint32_t slot) {
+/* Discards the corrupt bytes. A copy of a remote object is fetched again by the next read. */
+static void discard(pm_client *client, uint32_t slot) {
 	if (pm_promise_is_copy(client, slot) && !pm_leased(client, slot))
-		pm_promise_again(client, slot);
+		pm_promise_reset(client, slot);
 	else
 		pm_quarantine(client, slot);
 }
 
-/* Returns 1 with the row of a damaged object, or an error. 0: it has changed meanwhile. *on_disk: its file has the bytes, and nobody uses those in
- * memory. Such an object is only given up if `last`. */
+/* Fills the row of a corrupt object and returns 1, or returns 0 if the object has changed, or an error. Sets
+ * *on_disk if a spill file has its bytes and the in-memory copy is unused; such an object is discarded only if
+ * `last` is set. */
 static int32_t report(plasmid_store *store, const subject *at, bool repairs, bool last, plasmid_object_row *row,
                       bool *on_disk) {
 	pm_client *client = store->client;
@@ -72,7 +73,7 @@ static int32_t report(plasmid_store *store, const subject *at, bool repairs, boo
 		*on_disk = client->locations != NULL && client->locations[at->slot].file_offset != 0 &&
 		           pm_victim_can_spill(client, at->slot);
 		if (repairs && (last || !*on_disk))
-			give_up(client, at->slot);
+			discard(client, at->slot);
 		row->state = pm_state_of(pm_entry_at(client, at->slot));
 	}
 	pm_exit_call(store);
@@ -84,7 +85,7 @@ static int32_t handle_damaged(plasmid_store *store, const subject *at, bool repa
 	int32_t r = report(store, at, repairs, false, row, &on_disk);
 	if (r != 1 || !repairs || !on_disk)
 		return r;
-	/* This writes nothing, because the file has the object. */
+	/* This writes nothing, because the object is already in a spill file. */
 	if (pm_spill_object(store->client, row->ref.slot, row->ref.id) == 0) {
 		row->state = PLASMID_SPILLED;
 		return 1;
@@ -96,18 +97,18 @@ static int32_t handle_damaged(plasmid_store *store, const subject *at, bool repa
 PLASMID_API int32_t plasmid_check_payloads(plasmid_store *store, uint32_t repairs, plasmid_payload_check *check,
                                            plasmid_object_row *rows, uint32_t limit) {
 	pm_client *client = store->client;
-	subject subjects[OBJECTS];
+	subject subjects[MAX_OBJECTS];
 	uint32_t count = 0;
 	int32_t damaged = 0, r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	if (pm_sums_exist(client))
-		count = list_subjects(client, check, subjects, limit < OBJECTS ? limit : OBJECTS);
+	if (pm_sums_enabled(client))
+		count = list_subjects(client, check, subjects, limit < MAX_OBJECTS ? limit : MAX_OBJECTS);
 	else
-		r = pm_fail(PLASMID_E_INVALID, "the store has no checksums of the payloads in memory");
+		r = pm_fail(PLASMID_E_INVALID, "the store has no checksums for in-memory payloads");
 	pm_exit_call(store);
 	for (uint32_t i = 0; i < count && r >= 0; i++) {
-		if (pm_sum_fits(subjects[i].sum, pm_sum_compute(client, subjects[i].start, subjects[i].bytes))) {
+		if (pm_sum_matches(subjects[i].sum, pm_sum_compute(client, subjects[i].start, subjects[i].bytes))) {
 			check->verified++;
 			check->bytes += subjects[i].bytes;
 			continue;
@@ -115,7 +116,7 @@ PLASMID_API int32_t plasmid_check_payloads(plasmid_store *store, uint32_t repair
 		r = handle_damaged(store, &subjects[i], repairs != 0, &rows[damaged]);
 		damaged += r > 0;
 		if (r < 0)
-			check->cursor = subjects[i].slot; /* after earlier rows, the next call reports the error */
+			check->cursor = subjects[i].slot; /* if rows were already written, the next call reports the error */
 	}
 	return r < 0 && damaged == 0 ? r : damaged;
 }

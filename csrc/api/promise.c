@@ -1,4 +1,4 @@
-/* promise.c - promised objects: those of other nodes, which the server fetches, and those that somebody is still to make. */
+/* promise.c - promised objects: remote ones that the server fetches, and local ones that have yet to be created. */
 #include "api/promise.h"
 
 #include "api/server.h"
@@ -17,14 +17,14 @@
 
 #define ROWS_PER_SECTION 128u /* each may search all tombstones */
 #define SCAN 4096u            /* slots per critical section */
-#define FAILURE_MS 250u       /* for so long, waiters get the last failure instead of another request */
+#define FAILURE_MS 250u       /* waiters get the last failure for this long before a new request is made */
 #define UNTRIED 1             /* status of a row */
 
 /* ---- promise --------------------------------------------------------------------------------------- */
 
 static int32_t unavailable(uint64_t node) {
 	return pm_fail(PLASMID_E_NODE_UNAVAILABLE,
-	               "the object is on node %016llx, and no `plasmid serve` of this store runs that can fetch it",
+	               "the object is on node %016llx, and no `plasmid serve` that can fetch it is running for this store",
 	               (unsigned long long)node);
 }
 
@@ -33,8 +33,8 @@ static int32_t code_of(const pm_client *client, uint32_t slot) {
 	return r == PLASMID_E_NOT_SEALED || r == PLASMID_E_SPILLED ? 0 : r;
 }
 
-/* Makes the entry of an object that this store does not know. */
-static int32_t make_entry(pm_client *client, const plasmid_remote *row, uint32_t *slot, bool *locked) {
+/* Creates the entry for an object that is unknown to this store. */
+static int32_t create_entry(pm_client *client, const plasmid_remote *row, uint32_t *slot, bool *locked) {
 	if (row->home.node != 0 && !pm_server_fetches(client))
 		return unavailable(row->home.node);
 	int32_t r = pm_space_reserve_promises(client, locked);
@@ -49,11 +49,11 @@ static int32_t make_entry(pm_client *client, const plasmid_remote *row, uint32_t
 		*slot = other;
 		return code_of(client, other);
 	}
-	pm_promise_make(client, *slot, row->ref.id, &row->home);
+	pm_promise_create(client, *slot, row->ref.id, &row->home);
 	return 0;
 }
 
-/* Gives the caller a handle on the object in this slot, and makes it responsible for an object that is still to be made. */
+/* Takes a handle on the object in `slot`. If it is a local promise, makes this client responsible for it. */
 static int32_t take_handle(plasmid_store *store, uint32_t slot, plasmid_remote *row) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -78,13 +78,14 @@ static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *locked) 
 	bool is_home = row->home.node == client->plan.generation;
 	int32_t r;
 	uint32_t slot = pm_locate(client, is_home ? row->home.slot : row->ref.slot, row->ref.id, &r);
-	/* An old ref keeps the entry of a lost object, and its slot can equal that at the home. The home may be back. */
+	/* An old ref can retain a lost object's entry in the same slot number that the object has at its home. Skip that
+	 * entry, because the home may be reachable again. */
 	if (slot != 0 && !is_home && row->home.node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_GONE)
 		slot = pm_locate(client, 0, row->ref.id, &r);
 	if (slot != 0)
 		r = code_of(client, slot);
 	else if (r == PLASMID_E_LOST && !is_home)
-		r = make_entry(client, row, &slot, locked);
+		r = create_entry(client, row, &slot, locked);
 	return r != 0 ? r : take_handle(store, slot, row);
 }
 
@@ -110,7 +111,7 @@ PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, 
 	}
 	for (uint32_t i = 0; i < count && r == 0; i += ROWS_PER_SECTION) {
 		if (i > 0)
-			pm_lock_give_turn(store->client);
+			pm_lock_await_handoff(store->client);
 		r = promise_some(store, rows + i, count - i < ROWS_PER_SECTION ? count - i : ROWS_PER_SECTION);
 	}
 	for (uint32_t i = 0; i < count; i++) {
@@ -121,7 +122,7 @@ PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, 
 	return first;
 }
 
-/* Nobody knows the new id yet, so this does not search for it. */
+/* The id is new, so there is no need to look it up first. */
 PLASMID_API int32_t plasmid_promise_new(plasmid_store *store) {
 	pm_client *client = store->client;
 	plasmid_remote row = {0};
@@ -134,8 +135,8 @@ PLASMID_API int32_t plasmid_promise_new(plasmid_store *store) {
 	if (r == 0)
 		r = pm_space_take_slot(client, &slot, &locked);
 	if (r == 0) {
-		pm_id_make(client, row.ref.id);
-		pm_promise_make(client, slot, row.ref.id, &row.home);
+		pm_id_generate(client, row.ref.id);
+		pm_promise_create(client, slot, row.ref.id, &row.home);
 		r = take_handle(store, slot, &row);
 	}
 	if (locked)
@@ -148,7 +149,7 @@ PLASMID_API int32_t plasmid_promise_new(plasmid_store *store) {
 
 /* ---- requests -------------------------------------------------------------------------------------- */
 
-/* Returns 1 if the object may arrive, or the reason why it does not. */
+/* Requests the object if needed. Returns 1 if it may arrive, or the error that prevents it. */
 static int32_t request(pm_client *client, uint32_t slot, uint32_t priority) {
 	const pm_promise *promise = pm_promise_at(client, slot);
 	if (promise->failure != 0 && (uint32_t)pm_monotonic_ms() - promise->failed_ms < FAILURE_MS)
@@ -162,16 +163,16 @@ static int32_t request(pm_client *client, uint32_t slot, uint32_t priority) {
 	return 1;
 }
 
-/* Returns whether a process of this store will make the object, so that there is nothing to request. Without the lock. A failure that is
- * recorded later notifies the waiters. */
-static bool is_made_here(const pm_client *client, const pm_snapshot *snapshot) {
+/* Returns true if a local process will create the object, so there is nothing to request. Lock-free: a failure that
+ * is recorded later notifies the waiters. */
+static bool is_local_promise(const pm_client *client, const pm_snapshot *snapshot) {
 	const pm_promise *promise = &client->promises[snapshot->slot];
 	return pm_promise_intact(client, snapshot->slot) && pm_load_relaxed(&promise->node) == 0 &&
 	       pm_load_relaxed(&promise->failure) == 0 && pm_snapshot_valid(client, snapshot);
 }
 
 int32_t pm_promise_await(pm_client *client, const pm_snapshot *snapshot, const uint32_t id[4], uint64_t timeout_ns) {
-	if (is_made_here(client, snapshot))
+	if (is_local_promise(client, snapshot))
 		return 1;
 	uint32_t slot = snapshot->slot;
 	int32_t r = pm_lock_within(client, timeout_ns);
@@ -191,7 +192,7 @@ PLASMID_API int32_t plasmid_request(plasmid_store *store, uint32_t slot, uint32_
 	pm_client *client = store->client;
 	const uint32_t id[4] = {a, b, c, d};
 	if (priority < 1 || priority > 2)
-		return pm_fail(PLASMID_E_INVALID, "a priority is 1 or 2, not %u", priority);
+		return pm_fail(PLASMID_E_INVALID, "the priority must be 1 or 2, not %u", priority);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
@@ -216,12 +217,12 @@ PLASMID_API int32_t plasmid_watch_requests(plasmid_store *store) {
 	       pm_load_relaxed(&lists[PM_PROMISE_PREFETCHED - 1].first) == 0;
 }
 
-/* Does anything but a draft keep the object? */
-static bool is_kept(const pm_client *client, uint32_t slot) {
+/* Returns true if anything other than a draft retains the object. */
+static bool is_retained(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	bool leased = pm_state_of(entry) != PLASMID_CREATED && pm_leased(client, slot);
 	return leased || pm_handled(client, slot) ||
-	       (pm_entry_keepable(entry) && (pm_entry_pinned(entry) || entry->contained != 0));
+	       (pm_entry_retainable(entry) && (pm_entry_pinned(entry) || entry->contained != 0));
 }
 
 static void describe(const pm_client *client, uint32_t slot, plasmid_remote *row) {
@@ -229,7 +230,7 @@ static void describe(const pm_client *client, uint32_t slot, plasmid_remote *row
 	*row = (plasmid_remote){.state = pm_state_of(pm_entry_at(client, slot)),
 	                        .home = {.node = promise->node, .slot = promise->slot},
 	                        .priority = promise->priority,
-	                        .kept = is_kept(client, slot)};
+	                        .kept = is_retained(client, slot)};
 	pm_ref_of(client, slot, &row->ref);
 }
 
@@ -255,7 +256,7 @@ PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows,
 	do {
 		uint32_t left = limit - (uint32_t)count;
 		if (count > 0)
-			pm_lock_give_turn(store->client);
+			pm_lock_await_handoff(store->client);
 		some = take_requests(store, rows + count, left < ROWS_PER_SECTION ? left : ROWS_PER_SECTION);
 		if (some < 0)
 			return count > 0 ? count : some;
@@ -264,9 +265,9 @@ PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows,
 	return count;
 }
 
-/* Finds an object that was promised, whether it is there by now or not. */
+/* Finds a promised object, fulfilled or not. */
 static int32_t locate_promised(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found) {
-	int32_t r = pm_locate_keepable(client, slot, id, found);
+	int32_t r = pm_locate_retainable(client, slot, id, found);
 	if (r == 0 && !pm_entry_at(client, *found)->promised)
 		r = pm_fail(PLASMID_E_INVALID, "the object was not promised");
 	return r;
@@ -282,7 +283,7 @@ PLASMID_API int32_t plasmid_redirect(plasmid_store *store, uint32_t slot, uint32
 		return r;
 	r = locate_promised(client, slot, id, &found);
 	if (r == 0 && pm_state_of(pm_entry_at(client, found)) != PLASMID_PROMISED)
-		r = pm_fail(PLASMID_E_ALREADY_SEALED, "a process of this store has made the object, or does so now");
+		r = pm_fail(PLASMID_E_ALREADY_SEALED, "a local process has already created the object, or is creating it");
 	if (r == 0) {
 		pm_promise_redirect(client, found, home);
 		if (home->node == 0)
@@ -297,14 +298,14 @@ PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a
 	pm_client *client = store->client;
 	const uint32_t id[4] = {a, b, c, d};
 	if (code >= 0 || plasmid_error_name(code)[0] == 0)
-		return pm_fail(PLASMID_E_INVALID, "%d is not the code of an error", code);
+		return pm_fail(PLASMID_E_INVALID, "%d is not an error code", code);
 	uint32_t found;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = locate_promised(client, slot, id, &found);
 	bool sealed = r == 0 && pm_state_sealed(pm_state_of(pm_entry_at(client, found)));
-	/* A container only has the id, so the entry stays to tell the home, which may come back. */
+	/* A container stores only the id, so keep the entry to remember the home, which may become reachable again. */
 	bool stays = r == 0 && !sealed && pm_promise_is_copy(client, found) && pm_entry_at(client, found)->contained != 0;
 	if (r == 0 && code == PLASMID_E_FREED) {
 		pm_tombstone_add(client, id);
@@ -360,7 +361,7 @@ PLASMID_API int32_t plasmid_remotes(plasmid_store *store, uint32_t cursor, plasm
 			return r;
 		count += (uint32_t)r;
 		if (*next != 0)
-			pm_lock_give_turn(store->client);
+			pm_lock_await_handoff(store->client);
 	} while (*next != 0 && count < limit);
 	return (int32_t)count;
 }

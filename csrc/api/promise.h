@@ -5,8 +5,8 @@
 #include "object/lookup.h"
 #include "segment/client.h"
 
-/* Asks the server for a promised object, because somebody waits for it. Returns 1 if the caller should wait, 0 if it should
- * look at the object again, LOCK_TIMEOUT, or the reason why the object does not arrive. */
+/* Requests a promised object from the server on behalf of a waiter. Returns 1 if the caller should wait, 0 if it
+ * should look the object up again, LOCK_TIMEOUT, or the error that prevents delivery. */
 int32_t pm_promise_await(pm_client *client, const pm_snapshot *snapshot, const uint32_t id[4], uint64_t timeout_ns);
 
 #endif

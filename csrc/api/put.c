@@ -1,4 +1,4 @@
-/* put.c - objects made and sealed in one call. */
+/* put.c - creates and seals objects in one call. */
 #include <string.h>
 
 #include "segment/entry.h"
@@ -24,16 +24,16 @@
 #include "process/notifier.h"
 #include "segment/map_for_write.h"
 
-#define COPY_LOCKED_BYTES 4096u    /* up to here copying is shorter than letting the lock go and taking it again */
-#define MAP_AHEAD_BYTES (4u << 20) /* from here on, a second thread saves more than its wake-up costs */
+#define COPY_LOCKED_BYTES 4096u    /* up to this size, copying is faster than releasing and retaking the lock */
+#define MAP_AHEAD_BYTES (4u << 20) /* size at which prefaulting on a second thread saves more than its wake-up costs */
 
-/* Gives the caller the handle that a token stands for already. */
-static void hand_over(pm_client *client, uint32_t slot, plasmid_ref *ref) {
+/* Adds the handle for an already allocated token, and returns the object's ref. */
+static void add_handle(pm_client *client, uint32_t slot, plasmid_ref *ref) {
 	pm_handle_add(client, slot);
 	pm_ref_of(client, slot, ref);
 }
 
-/* The short way: the object is sealed at once. */
+/* Creates and seals a small object in one critical section, without a draft. */
 static int32_t put_locked(plasmid_store *store, const plasmid_item *item, const pm_object_layout *layout,
                           bool *locked) {
 	pm_client *client = store->client;
@@ -47,15 +47,15 @@ static int32_t put_locked(plasmid_store *store, const plasmid_item *item, const 
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 	}
 	pm_entry_fill(client, slot, node, item, layout);
-	hand_over(client, slot, &store->exchange->ref);
+	add_handle(client, slot, &store->exchange->ref);
 	pm_entry_publish(client, slot, store->exchange->data);
 	return (int32_t)token;
 }
 
-/* Puts the object into a reserved entry. 0: there is none. With or without the lock. */
+/* Puts the object into a reserved entry. Returns 0 if there is none. Does not need the lock. */
 static uint32_t put_reserved(plasmid_store *store, uint32_t granules, uint32_t bytes) {
-	return pm_sums_exist(store->client) ? pm_preallocation_put_summed(store, granules, bytes)
-	                                    : pm_preallocation_put(store, granules, bytes);
+	return pm_sums_enabled(store->client) ? pm_preallocation_put_summed(store, granules, bytes)
+	                                      : pm_preallocation_put(store, granules, bytes);
 }
 
 /* Kept out of line so that a put from a reservation needs no unwind point. */
@@ -71,7 +71,8 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	preallocated = preallocated && !pm_subscribed(store->client);
 	if (preallocated)
 		r = pm_preallocation_fill(store, layout.granules, &locked);
-	/* Use the reserved slot before releasing the lock: afterwards another process may reclaim it. It may already have, if filling had to wait. */
+	/* Use the reserved slot before releasing the lock: afterwards another process may reclaim it. It may already have,
+	 * if filling had to wait. */
 	if (preallocated && r == 0)
 		r = (int32_t)put_reserved(store, layout.granules, bytes);
 	if (r == 0)
@@ -81,8 +82,8 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	return r;
 }
 
-/* Kept out of line, because only a store with checksums finds a reserved entry here. It then needs no lock. */
-static __attribute__((noinline)) int32_t put_small_slowly(plasmid_store *store, uint32_t bytes, bool preallocated) {
+/* Kept out of line, because only a store with checksums finds a reserved entry here. That path is lock-free too. */
+static __attribute__((noinline)) int32_t put_small_slow(plasmid_store *store, uint32_t bytes, bool preallocated) {
 	uint32_t token = preallocated ? put_reserved(store, pm_inband_granules(bytes), bytes) : 0;
 	return token != 0 ? (int32_t)token : put_small_locked(store, bytes, preallocated);
 }
@@ -108,28 +109,28 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes) {
 	uint32_t granules = pm_inband_granules(bytes);
 	bool preallocated = pm_preallocation_wanted(store, granules);
 	uint32_t token = preallocated ? pm_preallocation_put(store, granules, bytes) : 0;
-	return token != 0 ? (int32_t)token : put_small_slowly(store, bytes, preallocated);
+	return token != 0 ? (int32_t)token : put_small_slow(store, bytes, preallocated);
 }
 
-/* Removes the objects 0 .. made-1, which are CREATED. Without the lock, it releases their tokens, and the next call with the lock removes
- * them. */
-static void take_back(pm_client *client, const plasmid_item *items, uint32_t made, bool locked) {
+/* Aborts the first `made` objects, which are CREATED. If the lock is not held, releases their tokens so that the
+ * next locked call aborts them. */
+static void abort_drafts(pm_client *client, const plasmid_item *items, uint32_t made, bool locked) {
 	for (uint32_t i = 0; i < made; i++)
 		pm_token_drop(client, items[i].token, locked);
 }
 
-/* Returns NAME_TAKEN, with the reason if an earlier object of the call has the name. */
+/* Returns NAME_TAKEN, with a specific detail if an earlier item in this call has the same name. */
 static int32_t name_taken(const plasmid_item *items, uint32_t last) {
 	const void *name = (const void *)(uintptr_t)items[last].name;
 	uint32_t bytes = items[last].name_bytes;
 	for (uint32_t i = 0; i < last; i++)
 		if (items[i].name_bytes == bytes && memcmp((const void *)(uintptr_t)items[i].name, name, bytes) == 0)
-			return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is that of two objects in one call", (int)bytes,
+			return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is used by two objects in one call", (int)bytes,
 			               (const char *)name);
 	return PLASMID_E_NAME_TAKEN;
 }
 
-/* Each has a draft's token until it is sealed: afterwards nothing can fail. */
+/* Creates a draft for each item. Its token later becomes the handle, so nothing can fail after the seal. */
 static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t count, uint64_t *bytes, bool *locked) {
 	pm_client *client = store->client;
 	for (uint32_t i = 0; i < count; i++) {
@@ -151,7 +152,7 @@ static int32_t begin_all(plasmid_store *store, plasmid_item *items, uint32_t cou
 			r = name_taken(items, i);
 		items[i].status = r;
 		if (r != 0) {
-			take_back(client, items, i, *locked);
+			abort_drafts(client, items, i, *locked);
 			return r;
 		}
 		*bytes += layout.bytes + items[i].reference_count * sizeof(pm_reference);
@@ -168,7 +169,8 @@ static void write_payload(pm_client *client, uint32_t slot, const plasmid_item *
 	}
 	pm_destination destination = pm_destination_of(client, slot);
 	uint64_t at = (uint64_t)(destination.to - client->heap_writable), warm = destination.cold;
-	/* Mapping takes as long as copying, so the notifier thread maps most pages meanwhile. It needs some time to begin. */
+	/* Faulting pages in takes as long as copying, so the notifier thread prefaults in parallel. It skips the first
+	 * quarter because it needs time to start. */
 	destination.is_unmapped = warm >= MAP_AHEAD_BYTES && !pm_is_mapped_for_write(client, at + warm / 2);
 	if (destination.is_unmapped)
 		pm_prefault(client, PM_AHEAD_WRITE, at + warm / 4, warm - warm / 4);
@@ -176,7 +178,7 @@ static void write_payload(pm_client *client, uint32_t slot, const plasmid_item *
 		pm_destination_map(client, &destination);
 	pm_object_write(item, &destination, false);
 	if (destination.is_unmapped)
-		pm_destination_map(client, &destination); /* only to remember the pages */
+		pm_destination_map(client, &destination); /* only to mark the pages as mapped */
 }
 
 static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count) {
@@ -196,8 +198,8 @@ static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count)
 	return 0;
 }
 
-/* Counts the contained refs in several critical sections. The last one also checks everything that could refuse the
- * objects, and `claim` is that of the last object. */
+/* Retains the contained refs, possibly over several critical sections. The last one also runs every check that could
+ * reject the objects, and leaves the last object's name claim in `claim`. */
 static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim, bool *locked) {
 	for (uint32_t i = 0; i < count; i++) {
 		int32_t r = pm_retain_children(client, items[i].ref.slot, locked);
@@ -224,7 +226,7 @@ static void commit_all(pm_client *client, plasmid_item *items, uint32_t count, p
 		if (count > 1)
 			pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
 		pm_token_at(client, items[i].token)->kind = PM_TOKEN_HANDLE;
-		hand_over(client, items[i].ref.slot, &items[i].ref);
+		add_handle(client, items[i].ref.slot, &items[i].ref);
 		if (pm_oversize(client, pm_entry_at(client, items[i].ref.slot)))
 			pm_oversize_finish(client, items[i].ref.slot);
 		pm_create_commit(client, items[i].ref.slot, claim);
@@ -240,11 +242,10 @@ static int32_t check_word(const plasmid_store *store) {
 		return r;
 	const pm_entry *entry = pm_entry_at(store->client, structure);
 	if (entry->bytes / sizeof(uint64_t) <= condition->word)
-		return pm_fail(PLASMID_E_INVALID, "word %u of a structure with %llu bytes", condition->word,
+		return pm_fail(PLASMID_E_INVALID, "word %u is out of range for a structure of %llu bytes", condition->word,
 		               (unsigned long long)entry->bytes);
 	const uint64_t *words = (const uint64_t *)pm_payload_writable(store->client, entry);
-	return pm_load(&words[condition->word]) <= condition->most ? 0
-	                                                           : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+	return pm_load(&words[condition->word]) <= condition->max ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
 }
 
 int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes) {
@@ -277,7 +278,7 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 	if (r == 0)
 		commit_all(store->client, items, count, &claim);
 	else
-		take_back(store->client, items, count, locked);
+		abort_drafts(store->client, items, count, locked);
 	if (locked)
 		pm_exit_call(store);
 	return r;
@@ -290,7 +291,7 @@ static __attribute__((noinline)) int32_t write_unlocked(plasmid_store *store, pl
 	int32_t r = pm_lock(client);
 	if (r == 0)
 		return finish(store, items, count, written);
-	take_back(client, items, count, false);
+	abort_drafts(client, items, count, false);
 	return r;
 }
 
@@ -308,7 +309,7 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	return r != 0 ? r : write_unlocked(store, items, count);
 }
 
-/* Returns 0 if the condition holds and the object has its handle. */
+/* Checks the put condition and allocates the handle's token. */
 static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	int32_t r = check_condition(store, item);
 	if (r != 0)
@@ -317,8 +318,8 @@ static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	return item->token != 0 ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 }
 
-/* Puts one small object without buffers and refs, such as a value with a name. It needs no draft, which shortens the critical
- * section. */
+/* Puts one small object without buffers and refs, such as a value with a name. It needs no draft, which shortens the
+ * critical section. */
 static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 	pm_client *client = store->client;
 	pm_object_layout layout;
@@ -336,7 +337,7 @@ static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 		pm_space_return(client, slot, node);
 	if (r == 0) {
 		pm_create_write_small(client, slot, node, item);
-		hand_over(client, slot, &item->ref);
+		add_handle(client, slot, &item->ref);
 		pm_create_commit(client, slot, &claim);
 	}
 	if (locked)
@@ -355,7 +356,7 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
 		store->condition = (pm_put_condition){.given = true,
 		                                      .structure = structure,
 		                                      .word = word,
-		                                      .most = most,
+		                                      .max = most,
 		                                      .bound = bound != 0,
 		                                      .owner = {.slot = slot, .id = {a, b, c, d}}};
 	return r;
@@ -363,7 +364,7 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
 
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count) {
 	int32_t r = count == 1 && is_small(items) ? put_one(store, items) : put_many(store, items, count);
-	/* An oversize object: removes disk copies of objects that are also in memory. */
+	/* For an oversize object, free disk space by dropping the disk copies of objects that are also in memory. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = put_many(store, items, count);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)

@@ -16,25 +16,25 @@ static bool needs_lease(const pm_snapshot *snapshot) {
 	       (snapshot->buffers != 0 && snapshot->bytes >= PM_LARGE_BYTES);
 }
 
-/* Returns whether values that were read without the lock are possible. If not, they are from two objects, or the store is corrupt. */
+/* Sanity-checks a lock-free snapshot. Failure means that it mixes two objects or that the store is corrupt. */
 static bool inside(const pm_client *client, const pm_snapshot *snapshot) {
 	return (uint64_t)snapshot->start * PM_GRANULE + snapshot->bytes <= client->heap_mapped &&
 	       snapshot->inband + (uint64_t)snapshot->buffers * sizeof(pm_buffer) <= snapshot->bytes;
 }
 
-#define CHANGED INT32_MAX        /* the object has changed since the lookup, which must be repeated */
-#define NO_SPACE (INT32_MAX - 1) /* the object is longer than the rest of the caller's memory */
+#define CHANGED INT32_MAX        /* the object changed since the lookup; retry */
+#define NO_SPACE (INT32_MAX - 1) /* the object does not fit in the rest of the caller's buffer */
 
 static __attribute__((noinline, cold)) int32_t outside(const pm_client *client, const pm_snapshot *snapshot) {
 	if (!pm_snapshot_valid(client, snapshot))
 		return CHANGED;
 	pm_store(&client->super->damaged, 1); /* the next call that takes the lock quarantines it */
-	return pm_fail(PLASMID_E_CORRUPT,
-	               "the object in slot %u lies outside of the heap, or its parts outside of it: it is lost",
+	return pm_fail(PLASMID_E_CORRUPT, "the object in slot %u has a corrupt location or size, and is lost",
 	               snapshot->slot);
 }
 
-/* Copies an object under the lock, through the core's own mapping, because the read-only one may show holes (recovery/truncation.h). */
+/* Copies an object under the lock, through the core's own mapping, because the read-only one may show holes
+ * (recovery/truncation.h). */
 static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, const pm_snapshot *snapshot,
                                                            uint8_t *to) {
 	int32_t r = pm_lock(client);
@@ -50,8 +50,8 @@ static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, co
 	return r != 0 ? r : (int32_t)snapshot->bytes;
 }
 
-/* Copies the object of a snapshot. Returns its length, LARGE, CORRUPT or CHANGED. Inlined into each caller, like `peek`, because a call would
- * add a tenth to the copy of a small object. */
+/* Copies the object of a snapshot. Returns its length, LARGE, CORRUPT or CHANGED. Inlined into each caller, like
+ * `peek`, because a call would add a tenth to the copy of a small object. */
 static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client, const pm_snapshot *snapshot,
                                                               uint8_t *to) {
 	if (needs_lease(snapshot))
@@ -112,7 +112,7 @@ PLASMID_API int32_t plasmid_peek_name(plasmid_store *store, uint32_t name_bytes)
 	pm_snapshot snapshot;
 	int32_t r = pm_usable(store);
 	if (r == 0 && name_bytes > PLASMID_NAME_BYTES)
-		r = pm_fail(PLASMID_E_BAD_NAME, "a name has at most %u bytes", PLASMID_NAME_BYTES);
+		r = pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	if (r != 0)
 		return r;
 	/* If the name is bound to another object before the copy, the lookup is repeated. */
@@ -187,7 +187,7 @@ PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes) {
 	pm_snapshot snapshot;
 	int32_t r = pm_usable(store);
 	if (r == 0 && name_bytes > PLASMID_NAME_BYTES)
-		r = pm_fail(PLASMID_E_BAD_NAME, "a name has at most %u bytes", PLASMID_NAME_BYTES);
+		r = pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	if (r != 0)
 		return r;
 	do {
@@ -206,7 +206,7 @@ PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32
 	int32_t r = pm_usable(store);
 	if (r != 0 || slot == 0 || slot > client->plan.max_objects)
 		return r;
-	/* Only a name's object has these bytes: a successor sets them to 0. */
+	/* name_bytes is set to 0 when another object takes the name. */
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
 	bool bound = pm_state_sealed(pm_word_state(word)) && pm_id_equal(entry->id, id) && pm_load(&entry->name_bytes) != 0;
@@ -227,7 +227,7 @@ PLASMID_API int32_t plasmid_is_reserved(plasmid_store *store, uint32_t name_byte
 	const uint8_t *name = store->exchange->name;
 	uint32_t slot = pm_index_find_name(client, name, name_bytes, pm_name_hash(client, name, name_bytes));
 	bool reserved = false;
-	/* An object that a put is copying has no buffer. */
+	/* A put in progress also has a draft token, but without a buffer. */
 	for (uint32_t i = 1; slot != 0 && i < client->token_high && !reserved; i++) {
 		const pm_token *at = pm_token_at(client, i);
 		reserved = at->kind == PM_TOKEN_DRAFT && at->slot == slot && pm_load(&at->buffered) != 0;

@@ -41,9 +41,9 @@ PLASMID_API int32_t plasmid_watch_room(plasmid_store *store) {
 	return plasmid_watch_space(store);
 }
 
-/* The view of a draft keeps the draft's bytes by itself, so there is nothing to announce before the view goes. */
+/* A draft's view now holds its own lease, so callers no longer need to announce that it is going away. */
 PLASMID_API int32_t plasmid_unview(plasmid_store *store, uint32_t draft, uint32_t leaving) {
 	if (leaving != 0)
-		return pm_fail(PLASMID_E_INVALID, "plasmid_unview was retired: end the view of a draft without it");
+		return pm_fail(PLASMID_E_INVALID, "plasmid_unview is retired: release the draft's view without calling it");
 	return plasmid_attach_buffer(store, draft);
 }

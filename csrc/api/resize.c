@@ -1,11 +1,11 @@
-/* resize.c - raises the capacity of a store that is in use: see segment/capacity.h.
+/* resize.c - grows a store while it is in use; see segment/capacity.h.
  *
- *   1. the file becomes longer. After a death, the next resize uses that part
- *   2. one store publishes the capacity. Each process notices it when it next takes the lock
- *   3. the heap may grow up to it. After a death, the rebuild does this
+ *   1. Extend the file. After a crash here, the next resize reuses the extension.
+ *   2. Publish the capacity with a single store. Each process notices when it next takes the lock.
+ *   3. Raise the heap's maximum. After a crash, the rebuild does this.
  *
- * All steps are under the lock, so two processes cannot undo each other's. None of them takes long, because the new part of
- * the heap has no memory yet. */
+ * All steps run under the lock, so concurrent resizes cannot undo each other. They are fast, because the new part of
+ * the heap is not backed by memory yet. */
 #include "base/failpoint.h"
 #include "platform/file.h"
 #include "api/store.h"
@@ -16,7 +16,7 @@
 
 #define MIB(bytes) ((unsigned long long)(bytes) >> 20)
 
-/* Returns the record of a client that has no addresses for a heap of that size, or NULL. */
+/* Returns the record of a live client whose mapping is too small for `capacity`, or NULL. */
 static const pm_client_record *limited_client(const pm_client *client, uint64_t capacity) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
@@ -29,39 +29,39 @@ static const pm_client_record *limited_client(const pm_client *client, uint64_t 
 
 static int32_t allowed(const pm_client *client, uint64_t capacity) {
 	if (capacity < pm_capacity(client))
-		return pm_fail(PLASMID_E_CAPACITY, "the store cannot shrink: it has a capacity of %llu bytes, and %llu were asked",
+		return pm_fail(PLASMID_E_CAPACITY, "the store cannot shrink: its capacity is %llu bytes, but %llu were requested",
 		               (unsigned long long)pm_capacity(client), (unsigned long long)capacity);
 	if (capacity > client->plan.capacity_limit)
 		return pm_fail(PLASMID_E_CAPACITY,
-		               "the store was made with %llu MiB, and can grow to %llu MiB, not to %llu MiB. `plasmid save` and "
+		               "the store was created with %llu MiB and can grow to %llu MiB, not to %llu MiB. `plasmid save` and "
 		               "`plasmid load` move its objects to a larger store",
 		               MIB(client->plan.capacity), MIB(client->plan.capacity_limit), MIB(capacity));
 	const pm_client_record *limited = limited_client(client, capacity);
 	if (limited != NULL)
-		return pm_fail(
-				PLASMID_E_CAPACITY,
-				"process %u has the store open, and its address space is limited (ulimit -v): the store can only grow "
-				"without it",
-				pm_load_relaxed(&limited->pid));
+		return pm_fail(PLASMID_E_CAPACITY,
+		               "process %u has the store open, and its address space is limited (ulimit -v): the store cannot grow "
+		               "until that process closes it",
+		               pm_load_relaxed(&limited->pid));
 	return 0;
 }
 
-/* Makes the file longer, but never shorter. */
+/* Extends the file if needed; never shrinks it. */
 static int32_t extend_file(const pm_client *client, uint64_t capacity) {
 	uint64_t bytes = client->plan.heap_at + capacity, total, available;
 	pm_file_info info;
-	/* Other code may close the store's descriptor by mistake, and ftruncate would then cut another file. */
+	/* Use a private descriptor: other code may close the store's by mistake, and ftruncate would then truncate another
+	 * file. */
 	int file = pm_file_reopen(pm_store_fd(client));
 	if (file < 0)
 		return pm_fail_errno("opening the store's file again");
-	int32_t r = pm_file_stat(file, &info) == 0 ? 0 : pm_fail_errno("reading the state of the store's file");
+	int32_t r = pm_file_stat(file, &info) == 0 ? 0 : pm_fail_errno("reading the status of the store's file");
 	if (r == 0 && (info.id.device != client->device || info.id.inode != client->inode))
 		r = pm_descriptor_lost(client);
 	if (r == 0 && pm_file_space(file, &total, &available) == 0 && total != 0 && capacity > total)
 		r = pm_fail(PLASMID_E_NO_SPACE, "the file system of %s holds %llu MiB in all, a store of %llu MiB cannot fit",
 		            client->path, MIB(total), MIB(capacity));
 	if (r == 0 && pm_heap_is_last(&client->plan) && info.bytes < bytes && pm_file_resize(file, bytes) != 0)
-		r = pm_fail_errno("making the store's file longer");
+		r = pm_fail_errno("extending the store's file");
 	pm_fd_close(file);
 	return r;
 }
@@ -78,13 +78,13 @@ static int32_t grow(pm_client *client, uint64_t capacity) {
 	PM_FAILPOINT("resize:published");
 	pm_capacity_set(client, capacity);
 	client->super->heap.maximum = pm_heap_granules(client);
-	pm_notify_all(client); /* some may wait for space */
+	pm_notify_all(client); /* clients may be waiting for space */
 	return 0;
 }
 
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity) {
 	if (capacity < PM_MIN_CAPACITY || capacity > PM_MAX_CAPACITY)
-		return pm_fail(PLASMID_E_INVALID, "a capacity is between 1 MiB and 128 GiB, not %llu bytes",
+		return pm_fail(PLASMID_E_INVALID, "capacity must be between 1 MiB and 128 GiB, not %llu bytes",
 		               (unsigned long long)capacity);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)

@@ -1,4 +1,4 @@
-/* retain.c - the public functions for handles, pins, recency, free, and the end of tokens. */
+/* retain.c - the public functions for handles, pins, recency, freeing objects and releasing tokens. */
 #include "base/error.h"
 #include "object/lifecycle.h"
 #include "object/holder_bits.h"
@@ -51,7 +51,7 @@ PLASMID_API int32_t plasmid_pin(plasmid_store *store, uint32_t slot, uint32_t a,
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = pm_locate_keepable(store->client, slot, id, &found);
+	r = pm_locate_retainable(store->client, slot, id, &found);
 	if (r == 0) {
 		pm_store(&pm_entry_at(store->client, found)->pins, pm_entry_at(store->client, found)->pins + 1);
 		pm_update_retention(store->client, found);
@@ -98,7 +98,7 @@ PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	r = pm_locate_keepable(client, slot, id, &found);
+	r = pm_locate_retainable(client, slot, id, &found);
 	if (r == 0) {
 		pm_tombstone_add(client, id);
 		client->super->freed_total++;
@@ -146,7 +146,7 @@ PLASMID_API void plasmid_release(void *bytes, void *context) {
 }
 
 #ifdef __wasm__
-/* For the host, because a pointer is too short there for a context. */
+/* WebAssembly hosts pass the context as a double, because a 32-bit pointer cannot hold it. */
 PLASMID_API void host_share(double context);
 PLASMID_API void host_share(double context) {
 	share((uint64_t)context);
@@ -172,8 +172,8 @@ static int32_t end_token(plasmid_store *store, uint32_t token, bool recycle) {
 	return 0;
 }
 
-/* Ends a token. An open store keeps its client attached. Without one, the client may detach as soon as the token has ended, so this takes the
- * registry's mutex. `closed` cannot change meanwhile, because only the thread that uses a store closes it. */
+/* Ends a token. If the store is closed, the client may detach as soon as the token ends, so this takes the
+ * registry's mutex. `closed` cannot change meanwhile, because only the store's own thread closes it. */
 static int32_t end_safely(plasmid_store *store, uint32_t token, bool recycle) {
 	if (pm_load(&store->closed) == 0)
 		return end_token(store, token, recycle);
@@ -185,7 +185,7 @@ static int32_t end_safely(plasmid_store *store, uint32_t token, bool recycle) {
 
 PLASMID_API int32_t plasmid_end(plasmid_store *store, uint64_t context) {
 	if (context >> 32 != store->client->index)
-		return pm_fail(PLASMID_E_INVALID, "the context is not of this store");
+		return pm_fail(PLASMID_E_INVALID, "the context does not belong to this store");
 	return end_safely(store, (uint32_t)context, false);
 }
 
@@ -205,7 +205,7 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store) {
 		done += some;
 		pm_exit_call(store);
 		if (some >= CHILDREN_PER_SECTION)
-			pm_lock_give_turn(client);
+			pm_lock_await_handoff(client);
 	} while (some > 0);
 	return done;
 }

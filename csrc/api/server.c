@@ -11,7 +11,8 @@
 #include "process/notifier.h"
 #include "segment/waiters.h"
 
-/* A living server counts as alive for so long, because the check takes two system calls. Waiters learn of its death from the reaper. */
+/* A successful liveness check is cached for this long, because it takes two system calls. Waiters learn of the
+ * server's death when it is reaped. */
 #define SEEN_NS 200000u
 
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text) {
@@ -24,7 +25,7 @@ PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text
 	return pm_datagram_send(socket, text) == 0 ? 0 : pm_fail_errno("sending to the supervisor's socket");
 }
 
-/* Returns the record of the living server, or NULL. */
+/* Returns the record of the live server, or NULL. */
 static const pm_client_record *find_server(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
@@ -47,7 +48,8 @@ bool pm_server_fetches(pm_client *client) {
 	return true;
 }
 
-/* Waiters request their objects again, or learn that there is no server. */
+/* Changes this client's server role. If fetching starts or stops, wakes the waiters so that they request their
+ * objects again or fail. */
 static void set_server(pm_client *client, uint32_t serves) {
 	pm_client_record *own = &client->records[client->slot];
 	if (own->serves == serves)
@@ -57,7 +59,7 @@ static void set_server(pm_client *client, uint32_t serves) {
 		pm_notify_all(client);
 	}
 	pm_store_relaxed(&own->serves, serves);
-	pm_notifier_wake(client); /* it reaps for a server */
+	pm_notifier_wake(client); /* a server's notifier thread polls for dead clients */
 }
 
 void pm_server_end(pm_client *client) {

@@ -1,13 +1,13 @@
-/* server.h - the server of a store, as other calls see it. */
+/* server.h - the store's server, as seen by other calls. */
 #ifndef PM_API_SERVER_H
 #define PM_API_SERVER_H
 
 #include "segment/client.h"
 
-/* Does a living server fetch objects from other nodes? Under the lock. */
+/* Returns true if a live server fetches objects from other nodes. Requires the lock. */
 bool pm_server_fetches(pm_client *client);
 
-/* Called when this process closes its last store: it is not the server any more. */
+/* Resigns as the server. Called when this process closes its last store. */
 void pm_server_end(pm_client *client);
 
 #endif

@@ -11,12 +11,12 @@
 #include "object/eviction/policy.h"
 #include "object/token.h"
 
-#define RELEASE_SOME 64u   /* refs of removed containers that a call releases */
-#define CHECKED_A_CALL 16u /* debug builds: slots that a call may add to the checker's work */
+#define REFS_PER_CALL 64u  /* refs of removed containers released per call */
+#define SLOTS_PER_CALL 16u /* debug builds: the full check runs about once per (slots in use / n) calls */
 
 #define TOUCH_WAIT_NS 5000000u
 
-/* Applies the uses that were recorded while the lock was taken, in order. Objects that have changed since are skipped. */
+/* Applies the deferred touches in order, skipping objects that have changed since. */
 static void apply_touches(plasmid_store *store) {
 	pm_client *client = store->client;
 	for (uint32_t i = 0; i < store->deferred_touch_count; i++) {
@@ -35,7 +35,7 @@ int32_t pm_store_lock_within(plasmid_store *store) {
 	return r;
 }
 
-/* Makes space in a full list of deferred uses. If the lock stays taken for a few milliseconds, the uses are forgotten. */
+/* Flushes a full list of deferred touches, or discards them if the lock stays busy for TOUCH_WAIT_NS. */
 static __attribute__((noinline, cold)) void apply_touches_late(plasmid_store *store) {
 	if (pm_lock_within(store->client, TOUCH_WAIT_NS) == 0) {
 		apply_touches(store);
@@ -82,23 +82,24 @@ int32_t pm_enter_call_within(plasmid_store *store) {
 	if (client->draining != 0 || pm_load_relaxed(&client->released) != 0)
 		pm_drain_released(client, PM_DRAIN_BATCH);
 	if (client->super->drop_head != 0)
-		pm_release_children(client, RELEASE_SOME);
+		pm_release_children(client, REFS_PER_CALL);
 	if (client->super->timed_pins != 0)
 		pm_end_due_pins(client);
 	return 0;
 }
 
 #ifdef PLASMID_DEBUG_CHECK
-/* The check takes time in proportion to the table. So it follows every call in a small store, and every so many calls in a large one. */
+/* The check's cost is proportional to the table's size, so it runs after every call in a small store and less often
+ * in a large one. */
 void pm_verify_sometimes(pm_client *client) {
-	if (pm_load(&client->refused) != 0 || client->unchecked++ < client->super->entries_used / CHECKED_A_CALL)
+	if (pm_load(&client->refused) != 0 || client->unchecked++ < client->super->entries_used / SLOTS_PER_CALL)
 		return;
 	client->unchecked = 0;
 	if (pm_verify(client) == 0)
 		return;
 	char fault[256];
 	snprintf(fault, sizeof fault, "%s", plasmid_detail());
-	/* A truncated file is full of faults, and this check may be the first to find them. */
+	/* A truncated file fails the check too, and this may be the first sign of the truncation. */
 	pm_truncation_check(client);
 	if (pm_load(&client->refused) != 0)
 		return;

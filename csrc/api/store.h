@@ -1,4 +1,4 @@
-/* store.h - the first and the last step of every public call. */
+/* store.h - the common prologue and epilogue of public calls. */
 #ifndef PM_API_STORE_H
 #define PM_API_STORE_H
 
@@ -20,14 +20,14 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 	return 0;
 }
 
-/* Takes the lock, and applies the uses that this store has deferred. 0, LOCK_TIMEOUT, or an error of the recovery. */
+/* Takes the lock and applies this store's deferred touches. Returns 0, LOCK_TIMEOUT, or a recovery error. */
 #define pm_store_lock(store) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store))
 int32_t pm_store_lock_within(plasmid_store *store);
 
-/* Records the use of an evictable object that has no mark. Only a store with the exact order of uses needs the lock for
- * it. A reader does not wait for a taken lock: it records the use, and the store applies all recorded ones, in order,
- * when it has the lock next. Only with PM_DEFERRED_TOUCHES recorded uses, the reader waits for a few milliseconds. Then
- * it forgets them, because a lock that is taken for so long belongs to a stopped process. */
+/* Records the use of an unmarked evictable object. Only an LRU store needs the lock for this. If the lock is busy,
+ * the touch is deferred, and deferred touches are applied in order the next time the store holds the lock. Once
+ * PM_DEFERRED_TOUCHES have accumulated, the reader waits a few milliseconds for the lock and then discards them,
+ * because a lock held that long belongs to a stopped process. */
 void pm_touch_evictable(plasmid_store *store, uint32_t slot, uint64_t word);
 
 static inline void pm_touch(plasmid_store *store, uint32_t slot, uint64_t word) {
@@ -37,10 +37,11 @@ static inline void pm_touch(plasmid_store *store, uint32_t slot, uint64_t word) 
 		pm_touch_evictable(store, slot, word);
 }
 
-/* Returns 0 if the condition that plasmid_put_if has given holds for this name. Under the lock. */
+/* Returns 0 if the condition set by plasmid_put_if holds for this name. Requires the lock. */
 int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes);
 
-/* Checks that the store can be used, takes the lock, and drains a part of the released tokens. pm_exit_call releases the lock. */
+/* Checks that the store can be used, takes the lock, and drains a part of the released tokens. pm_exit_call releases
+ * the lock. */
 #define pm_enter_call(store) PM_UNWIND_POINT((store)->client, pm_enter_call_within(store))
 int32_t pm_enter_call_within(plasmid_store *store);
 #ifdef PLASMID_DEBUG_CHECK
@@ -50,7 +51,7 @@ static inline void pm_verify_sometimes(pm_client *client) {
 	(void)client;
 }
 #endif
-/* Requests a compaction from the notifier thread, because spill files have died. */
+/* Asks the notifier thread to compact the spill files. */
 void pm_request_compaction(pm_client *client);
 
 static inline __attribute__((always_inline)) void pm_exit_call(plasmid_store *store) {

@@ -1,4 +1,4 @@
-/* structure.c - opens shared structures, makes them contain objects, and wakes the threads that use them. */
+/* structure.c - opens shared structures, sets their references, and wakes the threads that use them. */
 #include <string.h>
 
 #include "api/store.h"
@@ -37,7 +37,7 @@ void pm_watch_owners(pm_client *client) {
 		pm_notifier_wake(client);
 }
 
-/* Makes the draft that represents this store in its claims. */
+/* Creates the store's session (object/session.h) if it has none. */
 static int32_t begin_session(plasmid_store *store) {
 	if (store->session != 0 && pm_load(&pm_entry_at(store->client, store->session)->word) == store->session_word)
 		return 0;
@@ -52,16 +52,16 @@ static int32_t begin_session(plasmid_store *store) {
 
 static int32_t check_name(const uint8_t *name, uint32_t name_bytes, const plasmid_structure *structure) {
 	if (name_bytes < 2 || name_bytes > PLASMID_NAME_BYTES || name[0] != PM_STRUCTURE_MARK)
-		return pm_fail(PLASMID_E_INVALID, "the name of a structure begins with the byte 0xff");
+		return pm_fail(PLASMID_E_INVALID, "the name of a structure must start with the byte 0xff");
 	if (structure->bytes > PLASMID_STRUCTURE_BYTES || structure->first > structure->bytes ||
 	    structure->first > PLASMID_DATA_BYTES)
-		return pm_fail(PLASMID_E_INVALID, "a structure has at most %u bytes", PLASMID_STRUCTURE_BYTES);
+		return pm_fail(PLASMID_E_INVALID, "a structure can be at most %u bytes long", PLASMID_STRUCTURE_BYTES);
 	return 0;
 }
 
-/* Makes and seals the structure in one critical section, so that no process finds an unfinished one. */
-static int32_t make(plasmid_store *store, const uint8_t *name, uint32_t name_bytes, const plasmid_structure *structure,
-                    uint32_t *slot, bool *locked) {
+/* Creates and seals the structure in one critical section, so that no process sees it half initialized. */
+static int32_t create(plasmid_store *store, const uint8_t *name, uint32_t name_bytes,
+                      const plasmid_structure *structure, uint32_t *slot, bool *locked) {
 	pm_client *client = store->client;
 	const plasmid_item item = {.inband_bytes = (uint32_t)structure->bytes,
 	                           .reference_count = structure->references,
@@ -88,9 +88,9 @@ static int32_t make(plasmid_store *store, const uint8_t *name, uint32_t name_byt
 	return r;
 }
 
-/* The bytes of the structure are about to change. So its copy on disk and its checksum are out of date, and so is a copy that another process is
- * writing at the moment: that process compares the version. */
-static void forget_copies(pm_client *client, uint32_t slot) {
+/* Invalidates the disk copy and the checksum of a structure that is about to be modified. Bumping the version also
+ * invalidates a copy that another process is writing right now. */
+static void invalidate_copies(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
 	pm_sum_clear(client, slot);
@@ -100,7 +100,6 @@ static void forget_copies(pm_client *client, uint32_t slot) {
 	pm_store(&entry->word, pm_word(pm_word_version(word) + 1, pm_word_creator(word), PLASMID_SEALED));
 }
 
-/* Leases the structure. */
 static int32_t lease(plasmid_store *store, uint32_t slot, plasmid_structure *structure) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -110,7 +109,7 @@ static int32_t lease(plasmid_store *store, uint32_t slot, plasmid_structure *str
 	pm_token_at(client, token)->count = PM_MAPPING_FIXED;
 	pm_lease_add_fixed(client, slot);
 	pm_update_retention(client, slot);
-	forget_copies(client, slot);
+	invalidate_copies(client, slot);
 	structure->bytes = entry->bytes;
 	structure->references = entry->references;
 	structure->at = (uint64_t)(uintptr_t)pm_payload_writable(client, entry);
@@ -134,7 +133,7 @@ static int32_t open_locked(plasmid_store *store, const uint8_t *name, uint32_t n
 	if (structure->bytes == 0)
 		return pm_fail(PLASMID_E_NOT_FOUND, "there is no such structure");
 	structure->made = 1;
-	int32_t r = make(store, name, name_bytes, structure, &slot, locked);
+	int32_t r = create(store, name, name_bytes, structure, &slot, locked);
 	return r != 0 ? r : lease(store, slot, structure);
 }
 
@@ -145,7 +144,7 @@ PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_b
 		return r;
 	memcpy(name, store->exchange->name, name_bytes);
 	r = begin_session(store);
-	/* Another process may make it while this one waits for space. */
+	/* Retry if another process creates it while this one waits for space. */
 	for (bool retry = true; retry && r == 0;) {
 		bool locked = true;
 		r = pm_enter_call(store);
@@ -169,9 +168,10 @@ PLASMID_API int32_t plasmid_contain(plasmid_store *store, uint32_t structure, ui
 		return r;
 	uint32_t at = pm_structure_slot(store, structure, &r);
 	if (at != 0 && index >= pm_entry_at(store->client, at)->references)
-		r = pm_fail(PLASMID_E_INVALID, "reference %u of %u", index, pm_entry_at(store->client, at)->references);
+		r = pm_fail(PLASMID_E_INVALID, "reference %u is out of range: the structure has %u", index,
+		            pm_entry_at(store->client, at)->references);
 	if (r == 0 && slot != 0)
-		r = pm_locate_keepable(store->client, slot, id, &target);
+		r = pm_locate_retainable(store->client, slot, id, &target);
 	if (r == 0)
 		pm_structure_refer(store->client, at, index, target);
 	pm_exit_call(store);
@@ -194,7 +194,7 @@ PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key) {
 
 /* ---- claims ---------------------------------------------------------------------------------------- */
 
-/* Finds the rows of a structure for claims. Under the lock. */
+/* Finds the rows of a structure for claims. Requires the lock. */
 static int32_t table_of(const plasmid_store *store, uint32_t structure, pm_claim_table *table) {
 	int32_t r;
 	uint32_t slot = pm_structure_slot(store, structure, &r);
@@ -215,22 +215,22 @@ PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint
 	plasmid_claimed claimed = {0};
 	pm_claim_table table;
 	if (permits == 0 || permits > limit)
-		return pm_fail(PLASMID_E_INVALID, "%u of %u permits", permits, limit);
+		return pm_fail(PLASMID_E_INVALID, "cannot claim %u of %u permits", permits, limit);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = table_of(store, structure, &table);
 	if (r == 0 && row > table.count)
-		r = pm_fail(PLASMID_E_INVALID, "row %u of %u", row, table.count);
+		r = pm_fail(PLASMID_E_INVALID, "row %u is out of range: the structure has %u", row, table.count);
 	if (r == 0)
 		r = pm_claim_take(store, &table, &request, &claimed);
-	/* The thread that wakes this claim needs the lock first, so it finds the waiting loop. */
+	/* Register under the lock, which the waking thread also needs, so that no wake-up is missed. */
 	if (r == 0 && request.waits) {
 		pm_listen(store, pm_session_key(store->client, store->session));
 		pm_watch_owners(store->client);
 	}
 	pm_exit_call(store);
-	/* Not to exchange.data: an encoder that takes a lock may be writing a value there. */
+	/* Not to exchange.data: the application may take a lock while an encoder is writing a value there. */
 	memcpy(store->exchange, &claimed, sizeof claimed);
 	return r;
 }
@@ -248,27 +248,27 @@ PLASMID_API int32_t plasmid_claim_end(plasmid_store *store, uint32_t structure, 
 	return r;
 }
 
-typedef bool claim_question(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
+typedef bool claim_predicate(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
 
-/* Returns the answer about the claim in `row`. */
-static int32_t ask(plasmid_store *store, uint32_t structure, uint32_t row, claim_question *question) {
+/* Applies `predicate` to the claim in `row`, under the lock. */
+static int32_t query_claim(plasmid_store *store, uint32_t structure, uint32_t row, claim_predicate *predicate) {
 	pm_claim_table table;
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	r = table_of(store, structure, &table);
 	if (r == 0 && row > 0 && row <= table.count)
-		r = question(store, &table, row);
+		r = predicate(store, &table, row);
 	pm_exit_call(store);
 	return r;
 }
 
 PLASMID_API int32_t plasmid_claim_holds(plasmid_store *store, uint32_t structure, uint32_t row) {
-	return ask(store, structure, row, pm_claim_holds);
+	return query_claim(store, structure, row, pm_claim_holds);
 }
 
 PLASMID_API int32_t plasmid_claim_awaited(plasmid_store *store, uint32_t structure, uint32_t row) {
-	return ask(store, structure, row, pm_claim_awaited);
+	return query_claim(store, structure, row, pm_claim_awaited);
 }
 
 PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, plasmid_claim_row *rows, uint32_t limit) {
@@ -288,8 +288,9 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 static int32_t use_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses, uint32_t limit,
                          uint32_t window_ms, uint64_t fake_ms) {
 	plasmid_limited limited = {0};
-	if (key_bytes > PLASMID_NAME_BYTES || uses == 0 || uses > limit || window_ms == 0 || window_ms > PM_LIMIT_LONGEST_MS)
-		return pm_fail(PLASMID_E_INVALID, "%u of %u uses in %u ms", uses, limit, window_ms);
+	if (key_bytes > PLASMID_NAME_BYTES || uses == 0 || uses > limit || window_ms == 0 ||
+	    window_ms > PM_LIMIT_MAX_WINDOW_MS)
+		return pm_fail(PLASMID_E_INVALID, "invalid rate limit request: %u of %u uses in %u ms", uses, limit, window_ms);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
@@ -297,7 +298,7 @@ static int32_t use_limit(plasmid_store *store, uint32_t structure, uint32_t key_
 	if (slot != 0 && pm_entry_at(store->client, slot)->bytes < PLASMID_LIMIT_GROUP_BYTES)
 		r = pm_fail(PLASMID_E_INVALID, "the structure has no space for limits");
 	if (r == 0) {
-		const pm_use_request request = {.key = pm_text_hash(store->client, store->exchange->name, key_bytes),
+		const pm_use_request request = {.key = pm_string_hash(store->client, store->exchange->name, key_bytes),
 		                                .uses = uses,
 		                                .limit = limit,
 		                                .window_ms = window_ms,

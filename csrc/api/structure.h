@@ -1,13 +1,14 @@
-/* structure.h - how a thread waits for the change of a shared structure. */
+/* structure.h - waiting for a shared structure to change. */
 #ifndef PM_API_STRUCTURE_H
 #define PM_API_STRUCTURE_H
 
 #include "segment/client.h"
 
-/* The store's event loop is woken once after the next notification with this key. The thread then checks the structure again. */
+/* The store's event loop is woken once after the next notification with this key. The thread then checks the
+ * structure again. */
 void pm_listen(plasmid_store *store, uint32_t key);
 
-/* Makes the notifier thread look for dead processes often, from now on for a while. */
+/* Makes the notifier thread poll frequently for dead processes for the next PM_CLAIM_RECENT_NS. */
 void pm_watch_owners(pm_client *client);
 
 #endif

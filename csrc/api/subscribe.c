@@ -1,8 +1,8 @@
-/* subscribe.c - subscriptions to events, and to the objects that exist at their start.
+/* subscribe.c - subscriptions to events, optionally starting with the existing objects.
  *
- * The existing objects are reported in the order of their slots, a few per critical section. Each one first reads all new records of the ring,
- * and drops those for slots that come later, because their current state will be reported. So every object is reported exactly once, as
- * sealed or existing. */
+ * Existing objects are reported in slot order, a few per critical section. Each section first reads all new records
+ * in the ring, and drops those for slots that the walk has not reached, because their current state will be reported
+ * later. So every object is reported exactly once, as sealed or as existing. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,22 +23,23 @@
 #include "object/token.h"
 #include "segment/waiters.h"
 
-#define MOST_SUBSCRIPTIONS 1024u /* of one store */
-#define SWEEP 4096u              /* slots per critical section, for preallocated entries */
-#define WALK 512u                /* slots per critical section, for existing objects */
-#define STEPS 1024u              /* records per critical section */
-#define NAP_NS 200000u
+#define MAX_SUBSCRIPTIONS 1024u /* per store */
+#define SWEEP 4096u             /* slots per critical section, for preallocated entries */
+#define WALK 512u               /* slots per critical section, for existing objects */
+#define STEPS 1024u             /* records per critical section */
+#define RETRY_NS 200000u
 
-/* Releases a preallocated entry. True if a put has claimed it, and is about to seal it. */
+/* Revokes a preallocated entry. Returns true if that failed because a put has claimed it and is about to seal it. */
 static bool revoke(pm_client *client, uint32_t slot) {
 	return !pm_preallocation_revoke(client, slot) && pm_word_preallocated(pm_load(&pm_entry_at(client, slot)->word));
 }
 
-/* Releases all preallocated entries, and waits until the claimed ones are sealed. After that, all puts take the lock, because there is a
- * subscriber. The counts of the clients only tell when there is nothing to search for. Returns 0 with the lock, or LOCK_TIMEOUT. */
+/* Revokes all preallocated entries and waits until the claimed ones are sealed. From then on all puts take the lock,
+ * because there is a subscriber. The clients' counts serve only to end the search early. Returns 0 with the lock
+ * held, or LOCK_TIMEOUT. */
 static int32_t end_preallocations(pm_client *client) {
 	uint64_t deadline = pm_monotonic_ns() + client->lock_timeout_ns;
-	uint32_t nobody = 0;
+	uint32_t unused = 0;
 	bool claimed = false;
 	for (uint32_t from = 1;;) {
 		int32_t r = pm_relock(client);
@@ -59,20 +60,20 @@ static int32_t end_preallocations(pm_client *client) {
 			return r;
 		if (pm_monotonic_ns() > deadline)
 			return pm_fail(PLASMID_E_LOCK_TIMEOUT,
-			               "a process is in the middle of a put for more than %llu ms: is it stopped?",
+			               "a process has been in the middle of a put for more than %llu ms, and may be stopped",
 			               (unsigned long long)(client->lock_timeout_ns / 1000000u));
-		pm_futex_wait(&nobody, 0, NAP_NS);
+		pm_futex_wait(&unused, 0, RETRY_NS);
 	}
 }
 
-/* Returns the number of a free subscription, or SUBSCRIPTIONS_FULL, NO_MEMORY. Under the lock. */
+/* Returns the number of a free subscription, or SUBSCRIPTIONS_FULL, NO_MEMORY. Requires the lock. */
 static int32_t find_free_subscription(plasmid_store *store) {
 	for (uint32_t i = 0; i < store->subscription_count; i++)
 		if (!store->subscriptions[i].open)
 			return (int32_t)i + 1;
-	if (store->subscription_count == MOST_SUBSCRIPTIONS)
-		return pm_fail(PLASMID_E_SUBSCRIPTIONS_FULL, "%u subscriptions are open, the most of one Store",
-		               MOST_SUBSCRIPTIONS);
+	if (store->subscription_count == MAX_SUBSCRIPTIONS)
+		return pm_fail(PLASMID_E_SUBSCRIPTIONS_FULL, "%u subscriptions are open, which is the maximum for one Store",
+		               MAX_SUBSCRIPTIONS);
 	pm_subscription *more = realloc(store->subscriptions, (store->subscription_count + 1) * sizeof *more);
 	if (more == NULL)
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a subscription");
@@ -81,7 +82,7 @@ static int32_t find_free_subscription(plasmid_store *store) {
 	return (int32_t)++store->subscription_count;
 }
 
-/* Opens a subscription, and takes the token that ends it. Returns its number. Under the lock. */
+/* Opens a subscription and allocates its token. Returns its number. Requires the lock. */
 static int32_t begin(plasmid_store *store, uint32_t kinds, uint32_t existing) {
 	pm_client *client = store->client;
 	int32_t number = find_free_subscription(store);
@@ -104,7 +105,7 @@ static void end(plasmid_store *store, const pm_subscription *at) {
 		pm_token_recycle(store->client, token);
 }
 
-/* Reserves the space of the ring in the file. Without the lock. A repetition does no harm. */
+/* Allocates the ring's space in the file. Idempotent; needs no lock. */
 static int32_t reserve_ring(const pm_client *client) {
 	uint64_t from = client->plan.events_at, to = from + PM_EVENT_CELLS * sizeof(pm_event);
 	int file = pm_store_fd(client);
@@ -199,7 +200,8 @@ static void add_event(const pm_client *client, const pm_event *event, uint64_t c
 	pm_event_name(client, cell, row->name);
 }
 
-/* Returns whether the subscription reports the event: it asks for the kind, and the walk over existing objects has passed the slot. */
+/* Returns whether the subscription reports the event: it asks for the kind, and the walk over existing objects has
+ * passed the slot. */
 static bool is_reported(const pm_subscription *at, const pm_event *event) {
 	if (event->kind > PLASMID_KIND_DEATH || (at->kinds >> event->kind & 1) == 0)
 		return false;
@@ -224,7 +226,7 @@ static void read_ring(const pm_client *client, pm_subscription *at, row_list *li
 	}
 }
 
-/* Returns the pid of the object's creator. 0: the creator has ended. */
+/* Returns the pid of the object's creator, or 0 if it has exited. */
 static uint32_t creator_pid(const pm_client *client, const pm_entry *entry) {
 	uint32_t creator = pm_word_creator(pm_load(&entry->word));
 	if (creator == 0 || creator > client->plan.max_clients)
@@ -268,7 +270,7 @@ PLASMID_API int32_t plasmid_next_events(plasmid_store *store, uint32_t subscript
 				read_existing(client, at, &list);
 			more = at->walk != 0 || at->cell < client->super->event_head;
 		}
-		/* In the same critical section as the search, so that a writer of a new record notices it. */
+		/* Register in the same critical section as the read, so that the next writer sees this waiter. */
 		if (at != NULL && !more && list.count == 0) {
 			pm_notify_arm(store);
 			pm_wait_register_events(client);

@@ -8,19 +8,19 @@
 #include "process/notifier.h"
 #include "segment/waiters.h"
 
-/* Returns false after a truncation of the store's file: the payload has no memory then. */
+/* Returns false if the store's file was truncated, in which case the payload's memory is gone. */
 static bool notify(const plasmid_store *store, bool wake) {
 	if (wake)
 		pm_wake_own(store->client);
 	return pm_load(&store->client->refused) == 0;
 }
 
-/* Threads that receive call this. */
+/* Called by receiver threads. */
 static bool notify_of_receive(pm_receive_user *user, bool wake) {
 	return notify((const plasmid_store *)(const void *)((char *)user - offsetof(plasmid_store, receives)), wake);
 }
 
-/* Threads that send call this. */
+/* Called by sender threads. */
 static bool notify_of_send(pm_send_user *user, bool wake) {
 	return notify((const plasmid_store *)(const void *)((char *)user - offsetof(plasmid_store, sends)), wake);
 }
@@ -44,7 +44,7 @@ PLASMID_API int32_t plasmid_receive_poll(plasmid_store *store, uint32_t order, p
 }
 
 PLASMID_API int32_t plasmid_receive_end(plasmid_store *store, uint32_t order) {
-	/* Also in a store that was destroyed: its drafts still have their memory. */
+	/* Works on a destroyed store too, whose drafts are still mapped. */
 	pm_receiver_end_order(&store->receives, order);
 	return 0;
 }
@@ -68,7 +68,7 @@ PLASMID_API int32_t plasmid_send_poll(plasmid_store *store, uint32_t order, uint
 }
 
 PLASMID_API int32_t plasmid_send_end(plasmid_store *store, uint32_t order) {
-	/* Also in a store that was destroyed: its leases still have their memory. */
+	/* Works on a destroyed store too, whose leases are still mapped. */
 	pm_sender_end_order(&store->sends, order);
 	return 0;
 }

@@ -1,5 +1,5 @@
-/* wait_calls.c - waits for an object or a name, by blocking on the client's wake word or through the event loop. A blocked thread also
- * learns here that a garbage collection was requested, because its loop does not run. */
+/* wait_calls.c - waits for an object or a name, either by blocking on the client's wake word or through the event
+ * loop. A blocked thread also receives garbage collection requests here, because its event loop is not running. */
 #include <string.h>
 
 #include "segment/awaited_names.h"
@@ -23,11 +23,11 @@
 #include "api/store.h"
 #include "segment/waiters.h"
 
-#define PAUSE_LEAST_MS 20u /* between two requests for a collection */
-#define PAUSE_MOST_MS 10000u
-#define SPIN_LEAST_NS 20000u
-#define SPIN_MOST_NS 20000000u
-#define SPIN_ALONE_NS 50000u /* from then on, the thread yields its core to others */
+#define MIN_PAUSE_MS 20u /* between two garbage collection requests */
+#define MAX_PAUSE_MS 10000u
+#define MIN_SPIN_NS 20000u
+#define MAX_SPIN_NS 20000000u
+#define YIELD_AFTER_NS 50000u /* after this long, a spinning thread starts yielding its core */
 
 typedef struct target {
 	uint32_t slot;
@@ -43,9 +43,9 @@ static int32_t lookup_name(pm_client *client, const target *what, uint64_t timeo
 	return r == PLASMID_E_SPILLED ? 0 : r == PLASMID_E_NOT_FOUND ? 1 : r;
 }
 
-/* Keeps an object whose name was bound before this client registered as a waiter, so that no sealer has recorded it as awaited. The object must
- * stay until the caller has read it, so this function records the name itself. An eviction that has not seen the record has the lock now. So
- * the second lookup, which comes after that critical section, is right. */
+/* Protects an object whose name was bound before this client registered as a waiter, so that no sealer marked it as
+ * awaited. Marks the name, then takes and releases the lock to wait out any eviction that missed the mark. The
+ * second lookup is therefore reliable. */
 static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const target *what, uint64_t timeout_ns) {
 	pm_awaited_notify(client, client->slot, what->hash);
 	int32_t r = pm_lock_within(client, timeout_ns);
@@ -55,9 +55,9 @@ static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const t
 	return lookup_name(client, what, timeout_ns);
 }
 
-/* Returns 0 if the caller should read the object or its error, 1 if there is nothing yet, LOCK_TIMEOUT, or the reason why a promised object
- * does not arrive. It registers the waiter first, so
- * that a change after the lookup finds the bit. */
+/* Returns 0 if the caller should read the object or its error, 1 if it should keep waiting, LOCK_TIMEOUT, or the
+ * error that prevents a promised object from arriving. Registers the waiter before the lookup, so that no change is
+ * missed. */
 static int32_t check_target(pm_client *client, const target *what, uint64_t timeout_ns) {
 	pm_snapshot snapshot;
 	pm_wait_register(client, what->hash);
@@ -76,7 +76,7 @@ static bool is_open(const plasmid_store *store) {
 	return pm_load_relaxed(&store->closed) == 0 && pm_load_relaxed(&store->client->refused) == 0;
 }
 
-/* Wakes the waiters for space, because objects that eviction passed over can be evicted now. */
+/* Wakes the waiters for space, because objects that eviction skipped may now be evictable. */
 static void notify_space(pm_client *client) {
 	if (pm_exchange(&client->super->space_watchers, 0) != 0)
 		pm_wake_all(client);
@@ -106,14 +106,14 @@ static int32_t watch(plasmid_store *store, const target *what) {
 	return check_target(store->client, what, store->client->lock_timeout_ns);
 }
 
-/* Spins before a sleep, because a wake-up takes 20 to 60 us. The time adapts: after a wait of up to 10 ms, the next one spins for twice as
- * long as that took. After longer waits, it spins less each time. True if the word changed. */
+/* Spins before sleeping, because a wake-up takes 20 to 60 us. The duration adapts: after a wait of up to 10 ms, the
+ * next spin lasts twice as long as that wait; after longer waits it is halved. Returns true if the word changed. */
 static bool spin(const pm_client *client, const uint32_t *wake, uint32_t seen, uint64_t from, uint64_t left) {
 	uint64_t budget = pm_load_relaxed(&client->spin_ns), end = from + (budget < left ? budget : left);
 	for (uint64_t now = from; now < end; now = pm_monotonic_ns()) {
 		if (pm_load_relaxed(wake) != seen)
 			return true;
-		if (now - from > SPIN_ALONE_NS)
+		if (now - from > YIELD_AFTER_NS)
 			pm_thread_yield();
 		else
 			pm_relax();
@@ -122,17 +122,17 @@ static bool spin(const pm_client *client, const uint32_t *wake, uint32_t seen, u
 }
 
 static void adapt_spin(pm_client *client, uint64_t waited_ns) {
-	uint64_t budget = waited_ns <= SPIN_MOST_NS / 2 ? 2 * waited_ns : pm_load_relaxed(&client->spin_ns) / 2;
-	pm_store_relaxed(&client->spin_ns, budget < SPIN_LEAST_NS ? SPIN_LEAST_NS : (uint32_t)budget);
+	uint64_t budget = waited_ns <= MAX_SPIN_NS / 2 ? 2 * waited_ns : pm_load_relaxed(&client->spin_ns) / 2;
+	pm_store_relaxed(&client->spin_ns, budget < MIN_SPIN_NS ? MIN_SPIN_NS : (uint32_t)budget);
 }
 
-/* Returns whether a collection was requested that this store's thread has not answered. Each thread has its own JavaScript heap. */
+/* Returns true if this store's thread has an unhandled collection request. Each thread has its own JavaScript heap. */
 static bool collection_asked(const plasmid_store *store) {
 	return pm_load(&store->client->super->collect) != store->collected;
 }
 
-/* Returns 1 if no object arrived, but a collection is requested. The request is checked after the wake word was read, because a later request
- * changes that word. */
+/* Returns 1 if no object arrived but a collection was requested. The request is checked after reading the wake word,
+ * so that a later request interrupts the sleep. */
 static int32_t block_counted(plasmid_store *store, const target *what, uint32_t timeout_ms) {
 	pm_client *client = store->client;
 	uint32_t *wake = &client->records[client->slot].wake;
@@ -152,7 +152,7 @@ static int32_t block_counted(plasmid_store *store, const target *what, uint32_t 
 			return pm_fail(PLASMID_E_TIMED_OUT, "no object arrived within %u ms", timeout_ms);
 		if (collection_asked(store))
 			return 1;
-		/* This comes before the sleep, because a reap changes the wake word. */
+		/* Reap before sleeping: reaping changes the wake word, which cuts the sleep short. */
 		uint64_t left = deadline - now, due = pm_reap_when_due(client);
 		if (!spin(client, wake, seen, now, left))
 			pm_futex_wait(wake, seen, left < due ? left : due);
@@ -176,10 +176,10 @@ static target by_ref(uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t
 	return (target){.slot = slot, .id = {a, b, c, d}, .hash = a};
 }
 
-/* Copies the name, because the exchange may be used again before the end of the wait. */
+/* Copies the name, because the exchange may be reused during the wait. */
 static int32_t by_name(plasmid_store *store, uint32_t bytes, uint8_t *copy, target *what) {
 	if (bytes > PLASMID_NAME_BYTES)
-		return pm_fail(PLASMID_E_BAD_NAME, "a name has at most %u bytes", PLASMID_NAME_BYTES);
+		return pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	memcpy(copy, store->exchange->name, bytes);
 	*what = (target){.name = copy, .name_bytes = bytes, .hash = pm_name_hash(store->client, copy, bytes)};
 	return 0;
@@ -227,7 +227,7 @@ PLASMID_API int32_t plasmid_watch_rebound(plasmid_store *store, uint32_t name_by
 		return r;
 	pm_awaited_wait_begin(store);
 	pm_notify_arm(store);
-	pm_wait_register(store->client, what.hash); /* first, so that a change after the lookup finds the bit */
+	pm_wait_register(store->client, what.hash); /* before the lookup, so that no change is missed */
 	r = plasmid_find(store, name_bytes);
 	if (r != 0)
 		return r == PLASMID_E_NOT_FOUND ? 2 : r;
@@ -261,7 +261,7 @@ static int32_t wake_socket_of(plasmid_store *store) {
 	if (pm_random(&name, sizeof name) == 0)
 		store->wake_socket = pm_wake_socket_open(name, client->wake_key);
 	if (store->wake_socket < 0)
-		return pm_fail_errno("making the socket that wakes the event loop");
+		return pm_fail_errno("creating the socket that wakes the event loop");
 	pm_store(&store->wake_socket_name, name);
 	return store->wake_socket;
 }
@@ -275,8 +275,8 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 	r = wake_socket_of(store);
 	if (is_new)
 		pm_notify_sockets_changed(store->client);
-	/* An event before the creation of the wake socket sent no datagram, and later events would rely on it. Or its datagram went
-	 * to the socket of another store. */
+	/* Resend a pending wake-up. An event before this socket existed sent no datagram, or sent it to another store's
+	 * socket, and later events would assume that it had arrived. */
 	if (r >= 0 && (pm_load(&store->wake_sent) != 0 || (is_new && pm_load(&store->armed) != 0)))
 		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->wake_key);
 	pm_mutex_unlock(&pm_registry_mutex);
@@ -313,10 +313,10 @@ PLASMID_API int32_t plasmid_events(plasmid_store *store) {
 
 PLASMID_API int32_t plasmid_woken(plasmid_store *store) {
 	pm_client *client = store->client;
-	/* Each store of a client would need its own groups. */
+	/* Woken groups are tracked per client, so they are usable only if it has a single store. */
 	if (!is_open(store) || pm_load_relaxed(&client->store_count) != 1)
 		return -1;
-	/* The waiters of other groups do not look, so they cannot arm the loop again. A notification after this wakes it. */
+	/* Waiters in other groups will not recheck and so will not rearm the loop. Rearm it here. */
 	if (pm_load(&store->waits) != 0)
 		pm_notify_arm(store);
 	uint32_t groups = pm_exchange(&client->records[client->slot].woken_groups, 0);
@@ -329,7 +329,8 @@ PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes) 
 	return (int32_t)pm_name_group(pm_name_hash(store->client, store->exchange->name, name_bytes));
 }
 
-/* From here on, freed space is noticed by plasmid_wait_space. All clients are notified, whether they block or not: see pm_space_released. */
+/* Starts the interval in which plasmid_wait_space notices freed space. All clients are notified, whether or not they
+ * are blocked; see pm_space_released. */
 static void watch_space(plasmid_store *store) {
 	pm_client *client = store->client;
 	store->space_seen = pm_load(&client->records[client->slot].wake);
@@ -340,7 +341,7 @@ PLASMID_API int32_t plasmid_request_collection(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	watch_space(store); /* first: an answer may come before the wait */
+	watch_space(store); /* first, because space may be freed before the caller waits */
 	pm_add(&store->client->super->collect, 1);
 	pm_wake_all(store->client);
 	return 0;
@@ -350,24 +351,24 @@ PLASMID_API int32_t plasmid_collection_due(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	watch_space(store); /* always, because space that is freed from here on counts */
+	watch_space(store); /* even if no request is due, so that space freed from now on is noticed */
 	pm_superblock *super = store->client->super;
 	uint32_t now = (uint32_t)(pm_monotonic_ns() / 1000000u), last = pm_load(&super->collect_ms);
 	uint32_t pause = pm_load(&super->collect_pause_ms);
 	if (pause != 0 && now - last < pause)
 		return 0;
 	if (!pm_cas(&super->collect_ms, &last, now))
-		return 0; /* another process asks */
-	/* After a quiet time it begins with short pauses again. */
-	pause = now - last > 4 * pause ? PAUSE_LEAST_MS : 2 * pause;
-	pm_store(&super->collect_pause_ms, pause < PAUSE_MOST_MS ? pause : PAUSE_MOST_MS);
+		return 0; /* another process is making the request */
+	/* Reset the backoff after a quiet period. */
+	pause = now - last > 4 * pause ? MIN_PAUSE_MS : 2 * pause;
+	pm_store(&super->collect_pause_ms, pause < MAX_PAUSE_MS ? pause : MAX_PAUSE_MS);
 	return 1;
 }
 
 PLASMID_API int32_t plasmid_collection_helped(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r == 0)
-		pm_store(&store->client->super->collect_pause_ms, PAUSE_LEAST_MS);
+		pm_store(&store->client->super->collect_pause_ms, MIN_PAUSE_MS);
 	return r;
 }
 
@@ -409,9 +410,9 @@ PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms
 	if (r != 0)
 		return r;
 	uint32_t *wake = &client->records[client->slot].wake;
-	bool given = pm_futex_wait(wake, store->space_seen, (uint64_t)timeout_ms * 1000000u) == 0;
-	watch_space(store); /* before the caller tries, because space that is freed during the attempt counts */
-	if (given)
+	bool woken = pm_futex_wait(wake, store->space_seen, (uint64_t)timeout_ms * 1000000u) == 0;
+	watch_space(store); /* before the caller retries, so that space freed during the retry is noticed */
+	if (woken)
 		return 0;
 	pm_reap_dead(client);
 	return pm_fail(PLASMID_E_TIMED_OUT, "no space became free within %u ms", timeout_ms);
@@ -437,7 +438,7 @@ PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store) {
 		return r;
 	pm_queue_leave(store->client);
 	pm_exit_call(store);
-	notify_space(store->client); /* the next one is first now */
+	notify_space(store->client); /* the next waiter is now the head */
 	return 0;
 }
 

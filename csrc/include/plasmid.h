@@ -1,36 +1,39 @@
 /* plasmid.h - the public interface of the core: shared-memory objects in one mapped file per store.
  *
- * Bindings include this header alone. It uses fixed-width types only.
+ * Bindings need only this header. It uses fixed-width types only.
  *
- * THE CONTRACT OF EVERY CALL
- *   - A call returns 0 on success, or the count, token or length that its comment names.
- *   - On failure it returns a negative code of PLASMID_ERRORS. Comments list these codes without their prefix.
- *   - After a failure, plasmid_detail() describes the cause, until the next failing call of the same thread.
- *   - A call blocks for at most `lock_timeout_ms`, unless it has a `timeout_ms` or uses the disk.
- *   - Any thread may call, but a plasmid_store belongs to the thread that opened it, and is closed when that thread ends.
- *   - The arguments `slot, a, b, c, d` are a plasmid_ref: the slot and the four words of the id.
+ * RULES FOR ALL CALLS
+ *   - On success a call returns 0, or the count, token or length given in its comment.
+ *   - On failure it returns a negative code from PLASMID_ERRORS. Comments list these codes without their prefix.
+ *   - plasmid_detail() describes the calling thread's most recent failure.
+ *   - A call blocks for at most `lock_timeout_ms`, unless it has a `timeout_ms` or does disk I/O.
+ *   - Any thread may call, but a plasmid_store belongs to the thread that opened it and is closed when that thread
+ *     exits.
+ *   - The arguments `slot, a, b, c, d` are an unpacked plasmid_ref: the slot and the four words of the id.
  *
- * CONVENTIONS THAT ALL LANGUAGES SHARE, so that they find and read each other's objects
- *   - Stores are in the directory $PLASMID_DIRECTORY, or else /dev/shm/plasmid-<effective user id>. If other users can
- *     write to that directory, and it is sticky or a mount point, they are in its subdirectory plasmid-<user id>.
- *   - docs/format.md describes the in-band part. An array of at least PLASMID_BUFFER_BYTES is a buffer behind it, which
- *     readers use in place.
- *   - A get calls plasmid_peek first, which copies small objects, and plasmid_lease if that returns LARGE.
+ * CONVENTIONS FOR BINDINGS, so that all languages can find and read each other's objects
+ *   - Stores live in $PLASMID_DIRECTORY, by default /dev/shm/plasmid-<effective user id>. If that directory is
+ *     writable by other users and is sticky or a mount point, they live in its subdirectory plasmid-<user id>.
+ *   - docs/format.md describes the in-band encoding. Arrays of at least PLASMID_BUFFER_BYTES are stored after it as
+ *     out-of-band buffers, which readers use in place.
+ *   - A get first calls plasmid_peek, which copies small objects, and then plasmid_lease if that returns LARGE.
  *
  * GLOSSARY
- *   segment    the file in shared memory that holds one store
- *   client     a process attached to a segment, however many stores it opened on it
- *   slot       the index of an object in the segment's table: 1 .. max_objects; 0 means "not known"
- *   id         128 random bits that name one object for ever
- *   ref        {slot, id}: the slot is a hint, the id is the truth
- *   lease      keeps the bytes of an object in place while this process has views of them
+ *   segment    the shared-memory file that holds one store
+ *   client     a process attached to a segment; all its plasmid_stores on that segment share one client
+ *   slot       an object's index in the segment's table: 1 .. max_objects; 0 means unknown
+ *   id         128 random bits that identify an object; never reused
+ *   ref        {slot, id}: the id is authoritative, the slot is only a hint
+ *   lease      keeps an object's bytes in place while this process has views of them
  *   handle     keeps an object in the store while this process has a ref to it
- *   token      a number for one lease, handle or draft of this process; it ends exactly once
- *   draft      an object in the state CREATED, which only its creator sees
+ *   retained   protected from eviction by a lease, a handle, a pin or a containing object
+ *   token      a number that identifies one lease, handle or draft of this process; released exactly once
+ *   draft      an object in the CREATED state, visible only to its creator
  *   in-band    the encoded value; the object's buffers follow it, each aligned to 64 bytes
- *   payload    the in-band part and the buffers of an object; its contained refs and its name follow it
- *   promised   of an object: known by its id before its bytes are in the store
- *   node       a store that takes part in a cluster; the home of an object is the node that made it
+ *   payload    an object's in-band part and buffers; its contained refs and its name follow the payload
+ *   promised   an object whose id is known before its bytes are in the store
+ *   order      an asynchronous restore, send or receive, identified by a number
+ *   node       a store that is part of a cluster; an object's home is the node that created it
  */
 #ifndef PLASMID_H
 #define PLASMID_H
@@ -43,30 +46,30 @@ extern "C" {
 
 #define PLASMID_API __attribute__((visibility("default")))
 
-/* X(NAME, code, message): the error codes, with a name and a message for each. */
+/* X(NAME, code, message) for each error. */
 #define PLASMID_ERRORS(X)                                                                        \
 	X(INVALID, -1, "an argument is invalid")                                                       \
 	X(NOT_FOUND, -2, "no object is bound to this name")                                            \
-	X(TIMED_OUT, -3, "the call took longer than its timeout")                                      \
+	X(TIMED_OUT, -3, "the call timed out")                                                         \
 	X(ABORTED, -4, "the call was aborted by its signal")                                           \
 	X(NAME_TAKEN, -5, "the name is bound to another object")                                       \
 	X(NOT_SEALED, -6, "the object is not sealed yet")                                              \
-	X(ALREADY_SEALED, -7, "the object is sealed already")                                          \
+	X(ALREADY_SEALED, -7, "the object is already sealed")                                          \
 	X(DRAFT_BUSY, -8, "the draft's view is in use")                                                \
 	X(FREED, -9, "the object was freed")                                                           \
 	X(LOST, -10, "the object is not in the store: it was evicted or aborted, or it never existed") \
 	X(STORE_FULL, -11, "the store is full")                                                        \
-	X(TABLE_FULL, -12, "the store has its maximum number of objects")                              \
-	X(CLIENTS_FULL, -13, "the store has its maximum number of clients")                            \
+	X(TABLE_FULL, -12, "the store has reached its maximum number of objects")                      \
+	X(CLIENTS_FULL, -13, "the store has reached its maximum number of clients")                    \
 	X(LOCK_TIMEOUT, -14, "a live process held the lock of the store for too long")                 \
 	X(BAD_SEGMENT, -15, "the file is not a valid store")                                           \
-	X(VERSION, -16, "an incompatible version made the store")                                      \
+	X(VERSION, -16, "the store was created by an incompatible version")                            \
 	X(DESTROYED, -17, "the store was destroyed")                                                   \
 	X(CLOSED, -18, "the store is closed")                                                          \
 	X(PLATFORM, -19, "this platform is not supported")                                             \
 	X(NO_SPACE, -20, "the file system of the store is full")                                       \
 	X(SYSTEM, -21, "a system call failed")                                                         \
-	X(CAPACITY, -22, "the store exists with another capacity")                                     \
+	X(CAPACITY, -22, "the store already exists with a different capacity")                         \
 	X(NO_STORE, -23, "the store does not exist")                                                   \
 	X(BAD_NAME, -24, "the name is not allowed")                                                    \
 	X(FORKED, -25, "a forked child cannot use the store of its parent")                            \
@@ -78,12 +81,12 @@ extern "C" {
 	X(SPILLED, -31, "the object is on disk and must be restored")                                  \
 	X(SPILL_LIMIT, -32, "the store has reached its limit on disk use")                             \
 	X(SPILL, -33, "an object could not be written to disk or read back")                           \
-	X(SPILL_OPTIONS, -34, "the store exists with other spill settings")                            \
-	X(SUBSCRIPTIONS_FULL, -35, "the store has its maximum number of subscriptions")                \
+	X(SPILL_OPTIONS, -34, "the store already exists with different spill settings")                \
+	X(SUBSCRIPTIONS_FULL, -35, "the store has reached its maximum number of subscriptions")        \
 	X(NO_VIEW, -36, "this process cannot map another view")                                        \
-	X(NODE_UNAVAILABLE, -37, "the object's node cannot be reached: the server's log says why")     \
-	X(DIRECTORY_UNAVAILABLE, -38, "the directory of the cluster cannot be reached")                \
-	X(TRANSFER, -39, "the answer of another node is an error, or is damaged")
+	X(NODE_UNAVAILABLE, -37, "the object's node cannot be reached: see the server's log")          \
+	X(DIRECTORY_UNAVAILABLE, -38, "the cluster directory cannot be reached")                       \
+	X(TRANSFER, -39, "another node sent an error or a corrupt response")
 
 enum plasmid_error {
 #define X(name, code, message) PLASMID_E_##name = code,
@@ -98,131 +101,131 @@ typedef struct plasmid_ref {
 	uint32_t id[4];
 } plasmid_ref;
 
-/* Options of plasmid_open. Sizes are in bytes. 0 selects the default, which each comment gives. */
+/* Options for plasmid_open. Sizes are in bytes. 0 selects the default. */
 typedef struct plasmid_options {
-	uint64_t capacity;         /* of the heap; 0: that of the existing store */
-	uint32_t max_objects;      /* capacity / 256, at least 4,096 */
-	uint32_t max_clients;      /* 64; at most 1,024 */
-	uint32_t lock_timeout_ms;  /* 5,000 */
+	uint64_t capacity;         /* heap size; default: that of the existing store */
+	uint32_t max_objects;      /* default: capacity / 256, at least 4,096 */
+	uint32_t max_clients;      /* default: 64; at most 1,024 */
+	uint32_t lock_timeout_ms;  /* default: 5,000 */
 	uint32_t flags;            /* enum plasmid_open_flag */
-	uint64_t quota;            /* heap bytes for objects of this process; 0: unlimited. Its first store decides */
-	uint64_t spill_folders;    /* address of absolute paths, each followed by a 0 byte */
-	uint64_t spill_limit;      /* greatest total of the spill files; 0: no limit */
-	uint64_t spill_file_bytes; /* size of a spill file that holds several objects; 64 MiB */
-	uint32_t spill_count;      /* spill folders; 0: those of an existing store, none in a new one */
+	uint64_t quota;            /* heap bytes this process may use; 0: unlimited. Set by its first open */
+	uint64_t spill_folders;    /* address of consecutive NUL-terminated absolute paths */
+	uint64_t spill_limit;      /* maximum total size of the spill files; 0: unlimited */
+	uint64_t spill_file_bytes; /* size of a multi-object spill file; default: 64 MiB */
+	uint32_t spill_count;      /* number of spill directories; 0: as in the existing store, or none */
 	uint32_t reserved;
 } plasmid_options;
 
 enum plasmid_open_flag {
-	PLASMID_OPEN_EXISTING = 1,   /* never create a store: NO_STORE if it is missing */
+	PLASMID_OPEN_EXISTING = 1,   /* fail with NO_STORE instead of creating the store */
 	PLASMID_OPEN_LAST_CLOSE = 2, /* a new store is destroyed when its last client closes it */
-	PLASMID_OPEN_TRAP = 4,       /* a write through a view ends the process, for all its stores on the segment */
-	PLASMID_OPEN_AS_IS = 8,      /* do not convert a store of an older layout: VERSION */
-	PLASMID_OPEN_LRU = 16,       /* a new store evicts exactly the least recently used object; each use takes the lock */
-	PLASMID_OPEN_CHECKSUM = 32,  /* from now on, every process computes a checksum of each payload: NO_SPACE */
+	PLASMID_OPEN_TRAP = 4,       /* a write through a view kills the process; applies to the whole client */
+	PLASMID_OPEN_AS_IS = 8,      /* fail with VERSION instead of migrating an older layout */
+	PLASMID_OPEN_LRU = 16,       /* a new store uses exact LRU eviction; every access takes the lock */
+	PLASMID_OPEN_CHECKSUM = 32,  /* enable payload checksums for all processes; may fail with NO_SPACE */
 	PLASMID_OPEN_WARN = 64       /* plasmid_open may return PLASMID_COPIED_IN_USE instead of 0 */
 };
 
-/* The result for the first store on a copy of a file that was in use. The store is open, but objects can have wrong bytes. */
+/* Returned by the first open of a file that was copied while in use. The store is open, but objects may be corrupt. */
 #define PLASMID_COPIED_IN_USE 1
 
-/* ---- opening ---------------------------------------------------------------------------------- */
+/* ---- opening ------------------------------------------------------------------------------------ */
 
-/* Opens the store `name` in `directory`, and creates either if it is missing (the directory with mode 0700). Without a
- * capacity, or with PLASMID_OPEN_EXISTING, it creates nothing. Errors: BAD_NAME, BAD_SEGMENT, VERSION, CAPACITY,
+/* Opens the store `name` in `directory`, creating the store and the directory (mode 0700) if needed. Creates nothing
+ * if the capacity is 0 or PLASMID_OPEN_EXISTING is set. Errors: BAD_NAME, BAD_SEGMENT, VERSION, CAPACITY,
  * SPILL_OPTIONS, CLIENTS_FULL, NO_SPACE, NO_STORE, SYSTEM, LOCK_TIMEOUT, INVALID. */
 PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const plasmid_options *options,
                                  plasmid_store **store);
 
-/* Raises the capacity of the store to that many bytes, while all processes go on using it. Returns 0 also if it has that
- * capacity. CAPACITY: the store cannot shrink, or cannot grow so far, or a process with a limited address space has it
- * open. INVALID, NO_SPACE, SYSTEM, LOCK_TIMEOUT. */
+/* Grows the store to `capacity` bytes while it is in use. No-op if it already has that capacity. Errors: CAPACITY:
+ * the size is below the current one or above the growth limit, or a process with a limited address space has the
+ * store open; INVALID, NO_SPACE, SYSTEM, LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity);
 
-/* Closes the store: further calls fail, its drafts are aborted and its handles end. Its leases end with their views.
- * After LOCK_TIMEOUT the store is closed as well, and the rest is released as soon as the lock is free. */
+/* Closes the store, aborting its drafts and releasing its handles; later calls fail. Leases last until their views
+ * are released. On LOCK_TIMEOUT the store is still closed, and cleanup finishes once the lock is free. */
 PLASMID_API int32_t plasmid_close(plasmid_store *store);
 
-/* Deallocator for a buffer that represents the store (`context`); the collector calls it once the program has no
- * reference to the store. An open store is then closed within seconds, after the last view of an object that was
- * read through it has ended, and its memory is freed. Takes no lock. */
+/* Deallocator for a buffer that represents the store (`context`), called by the garbage collector once the store is
+ * unreachable. If the store is still open, it is closed and freed within seconds after the last view read through it
+ * is released. Lock-free. */
 PLASMID_API void plasmid_drop(void *bytes, void *context);
 
 /* Marks the store as destroyed, wakes all its waiters and removes the file. Errors: NO_STORE; LOCK_TIMEOUT: the
- * store is destroyed, and the next process that opens the name removes the file. */
+ * store is destroyed, but the file is left for the next process that opens this name to remove. */
 PLASMID_API int32_t plasmid_destroy(const char *directory, const char *name);
 
-/* Removes a LAST_CLOSE store if all its clients are dead. If the store lives, removes abandoned spill folders from
- * the folders to which it spills. Returns 1 if the store was removed, plus 2 for each removed spill folder. Every
- * plasmid_open does part of this work. */
+/* Removes a LAST_CLOSE store whose clients are all dead. For a live store, removes orphaned directories from its
+ * spill locations. Returns 1 if the store was removed, plus 2 per removed spill directory. plasmid_open also does
+ * part of this work. */
 PLASMID_API int32_t plasmid_sweep(const char *directory, const char *name);
 
-/* Removes the spill folders in `folder` that belong to no store any longer. Returns their number. */
+/* Removes the spill directories in `folder` that no longer belong to a store. Returns the number removed. */
 PLASMID_API int32_t plasmid_sweep_spill(const char *folder);
 
-/* Returns the name of an error code, such as "STORE_FULL"; "" if there is no such code. */
+/* Returns the name of an error code, such as "STORE_FULL", or "" for an unknown code. */
 PLASMID_API const char *plasmid_error_name(int32_t code);
-/* Returns the message of an error code; "" if there is no such code. */
+/* Returns the message of an error code, or "" for an unknown code. */
 PLASMID_API const char *plasmid_error_message(int32_t code);
 /* Returns the cause of the last failure in this thread. */
 PLASMID_API const char *plasmid_detail(void);
 
-/* ---- the exchange: memory for arguments and results that do not fit in registers --------------- */
+/* ---- the exchange: memory for arguments and results that do not fit in registers ---------------- */
 
 #define PLASMID_DATA_BYTES 65536u   /* plasmid_peek copies objects of up to this size */
-#define PLASMID_NAME_BYTES 512u     /* greatest length of a name in UTF-8 */
-#define PLASMID_BUFFER_BYTES 32768u /* arrays of at least this size are buffers behind the value */
+#define PLASMID_NAME_BYTES 512u     /* maximum length of a name in UTF-8 */
+#define PLASMID_BUFFER_BYTES 32768u /* arrays of at least this size are stored out of band */
 
 /* Each comment gives the offset, the direction, and the calls that use the field. */
 typedef struct plasmid_exchange {
-	plasmid_ref ref;       /*   0: out: the object that the last call made or found */
-	uint32_t inband;       /*  20: out: peek, lease: bytes of the in-band part */
-	uint32_t buffers;      /*  24: out: peek, lease: number of buffers */
-	uint32_t references;   /*  28: out: peek, lease: number of contained refs */
-	uint32_t inband_token; /*  32: out: lease: token of the lease that keeps `inband_at` readable; 0: none */
-	uint32_t turned;       /*  36: out: lease: *plasmid_write_fault_count; views show the sealed bytes until it changes */
-	uint64_t inband_at;    /*  40: out: lease: address of in-band bytes that do not fit into `data`; else 0 */
-	uint64_t rows;         /*  48: out: lease: address of plasmid_buffer_row[buffers], until the next call */
-	uint64_t reference_rows;          /*  56: out: lease: address of plasmid_reference_row[references], likewise */
+	plasmid_ref ref;         /* 0: out: the object that the last call created or found */
+	uint32_t inband;         /*  20: out: peek, lease: bytes of the in-band part */
+	uint32_t buffers;        /*  24: out: peek, lease: number of buffers */
+	uint32_t references;     /*  28: out: peek, lease: number of contained refs */
+	uint32_t inband_token;   /* 32: out: lease: token of the lease on `inband_at`; 0: none */
+	uint32_t turned;         /* 36: out: lease: *plasmid_write_fault_count; views are unmodified until it changes */
+	uint64_t inband_at;      /* 40: out: lease: address of the in-band bytes if too large for `data`; else 0 */
+	uint64_t rows;           /* 48: out: lease: address of plasmid_buffer_row[buffers]; valid until the next call */
+	uint64_t reference_rows; /*  56: out: lease: address of plasmid_reference_row[references], likewise */
 	uint8_t name[PLASMID_NAME_BYTES]; /*  64: in: the name of an object */
 	uint8_t data[PLASMID_DATA_BYTES]; /* 576: in: put_small: the object; out: peek: the object */
 } plasmid_exchange;
 
 typedef struct plasmid_buffer_row {
-	uint64_t address; /* read-only: a write changes a copy that only this process sees */
+	uint64_t address; /* read-only: a write goes to a copy that is private to this process */
 	uint64_t bytes;   /* may be 0 */
 	uint64_t context; /* argument of plasmid_release for the view; 0 if `bytes` is 0 */
 } plasmid_buffer_row;
 
 typedef struct plasmid_reference_row {
 	plasmid_ref ref;
-	uint32_t group;   /* rows with the same number share one handle; the first of them has its context */
-	uint64_t context; /* argument of plasmid_release; 0: the group's first row has it, or the object is gone */
+	uint32_t group;   /* rows in a group share one handle, whose context is in the group's first row */
+	uint64_t context; /* argument of plasmid_release; 0 if not the group's first row, or the object is gone */
 } plasmid_reference_row;
 
-/* Returns the exchange of a store; it stays at the same address until the store is closed. */
+/* Returns the store's exchange. Its address is stable until the store is closed. */
 PLASMID_API plasmid_exchange *plasmid_exchange_of(plasmid_store *store);
 
-/* Gives the exchange to the caller for good. Otherwise another store reuses it after the close. */
+/* Transfers ownership of the exchange to the caller. Otherwise another store reuses it after this one is closed. */
 PLASMID_API int32_t plasmid_keep_exchange(plasmid_store *store);
 
-/* ---- making objects --------------------------------------------------------------------------- */
+/* ---- creating objects --------------------------------------------------------------------------- */
 
 typedef struct plasmid_span {
-	uint64_t address; /* 0: reserve the bytes without copying any, for the view of a draft */
+	uint64_t address; /* 0: only reserve the bytes, to be filled through the draft's view */
 	uint64_t bytes;
 } plasmid_span;
 
 enum plasmid_item_flag {
-	PLASMID_ITEM_REPLACE = 1,  /* rebind the name in one step when the object is sealed */
+	PLASMID_ITEM_REPLACE = 1,  /* atomically rebind the name when the object is sealed */
 	PLASMID_ITEM_PIN = 2,      /* seal the object with one pin */
-	PLASMID_ITEM_ZERO = 4,     /* fill buffers without an address with zeros */
-	PLASMID_ITEM_PIN_NAME = 8, /* keep the object while its name is bound to it */
+	PLASMID_ITEM_ZERO = 4,     /* zero the buffers that have no address */
+	PLASMID_ITEM_PIN_NAME = 8, /* pin the object for as long as its name is bound to it */
 	PLASMID_ITEM_REMOTE = 16,  /* create: the draft is for the promised object `ref`, which has no name */
 	PLASMID_ITEM_RAW = 32      /* create: the caller writes the payload, see plasmid_create */
 };
 
-/* One object to make. Addresses are those of this process. */
+/* Describes an object to create. Addresses are in this process. */
 typedef struct plasmid_item {
 	uint64_t inband;          /*  0: address of the encoded value */
 	uint64_t buffers;         /*  8: address of plasmid_span[buffer_count] */
@@ -240,47 +243,47 @@ typedef struct plasmid_item {
 	uint64_t context;         /* 88: out: create: argument of plasmid_release for its view */
 } plasmid_item;
 
-/* An object that is larger than the whole heap fails with STORE_FULL. A store that spills writes it to a file of its
- * own instead, which readers map. Errors then: SPILL_LIMIT, SPILL. */
+/* Creating an object larger than the heap fails with STORE_FULL, unless the store spills. It then writes the object
+ * to a dedicated file, which readers map. Additional errors in that case: SPILL_LIMIT, SPILL. */
 
-/* Makes an object of the first `bytes` bytes of exchange.data, without a name, buffers or refs. Returns the token of
- * a handle; exchange.ref is the object. Errors: STORE_FULL, TABLE_FULL; a garbage collection may then free space
- * (plasmid_request_collection). */
+/* Creates an object with no name, buffers or refs from the first `bytes` bytes of exchange.data. Returns a handle's
+ * token and sets exchange.ref. Errors: STORE_FULL, TABLE_FULL; a garbage collection may free space (see
+ * plasmid_request_collection). */
 PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
 
-/* Makes and seals `count` objects, all or none. Small ones share one critical section. */
+/* Creates and seals `count` objects, all or none. Small objects share one critical section. */
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count);
 
-/* Gives the next plasmid_put_many or plasmid_seal of this store a condition. That call must be for one object with a
- * name. It fails with NAME_TAKEN in these cases:
+/* Makes this store's next plasmid_put_many or plasmid_seal conditional. That call must be for a single named object,
+ * and fails with NAME_TAKEN if:
  *
- * - The name is bound to another object than this one. With `bound`, it may not be unbound either.
- * - The 64-bit word with index `word` in a shared structure is greater than `most`, unless `structure` is 0.
+ * - the name is bound to an object other than the given ref, or `bound` is set and the name is unbound; or
+ * - `structure` is not 0, and the 64-bit word at index `word` of that shared structure is greater than `most`.
  *
- * The critical section that binds the name checks both, so a value that was computed from older ones never replaces a
- * newer one. */
+ * Both are checked in the critical section that binds the name, so a value computed from stale inputs never replaces
+ * a newer one. */
 PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uint32_t word, uint64_t most,
                                    uint32_t bound, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Makes a draft, and copies its in-band bytes and all buffers with an address. Returns the draft's token. An object
- * that is larger than the heap can also fail with NO_VIEW (see plasmid_lease). Errors for a promised object:
- * ALREADY_SEALED; NOT_SEALED: another draft is for it, or an earlier one still has its view; FREED, LOST.
+/* Creates a draft, copying its in-band bytes and every buffer that has an address. Returns the draft's token. An
+ * object larger than the heap can also fail with NO_VIEW (see plasmid_lease). Errors for a promised object:
+ * ALREADY_SEALED; NOT_SEALED: it already has a draft, or an earlier draft's view still exists; FREED, LOST.
  *
- * With PLASMID_ITEM_RAW it copies only the refs, and writes the table of the buffers. item.room is then the address of
- * the object's first byte. The caller writes the in-band bytes there, and each buffer at its offset in the table. */
+ * With PLASMID_ITEM_RAW only the refs and the buffer table are written, and item.room is the address of the object's
+ * first byte. The caller writes the in-band bytes there, and each buffer at the offset given in the table. */
 PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item);
 
-/* Ties a draft without a writable buffer (plasmid_item.room is 0) to a buffer that the caller is about to make: the
- * draft ends with that buffer. Takes no lock. Errors: NOT_DRAFT. */
+/* Ties the lifetime of a draft that has no writable buffer (plasmid_item.room is 0) to a buffer that the caller is
+ * about to create: releasing that buffer aborts the draft. Lock-free. Errors: NOT_DRAFT. */
 PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft);
 
-/* Seals a draft. Returns the token of a handle; exchange.ref is the object. Errors: NOT_DRAFT, ALREADY_SEALED,
- * NAME_TAKEN; FREED, LOST: the promised object has ended, and the caller aborts the draft. */
+/* Seals a draft. Returns a handle's token and sets exchange.ref. Errors: NOT_DRAFT, ALREADY_SEALED, NAME_TAKEN;
+ * FREED, LOST: the promised object no longer exists, and the caller should abort the draft. */
 PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft);
-/* Ends a draft without sealing it. A promised object is then PROMISED again. Errors: NOT_DRAFT, ALREADY_SEALED. */
+/* Discards a draft. A promised object returns to PROMISED. Errors: NOT_DRAFT, ALREADY_SEALED. */
 PLASMID_API int32_t plasmid_abort(plasmid_store *store, uint32_t draft);
 
-/* ---- reading objects -------------------------------------------------------------------------- */
+/* ---- reading objects ---------------------------------------------------------------------------- */
 
 /* A buffer of an object that plasmid_peek has copied. */
 typedef struct plasmid_copied_buffer {
@@ -288,112 +291,111 @@ typedef struct plasmid_copied_buffer {
 	uint64_t bytes;
 } plasmid_copied_buffer;
 
-/* Copies an object to exchange.data. Returns its length, and sets exchange.inband and .buffers. The data are the in-band
- * bytes, then at the next multiple of 8 one plasmid_copied_buffer per buffer, then the buffers. Usually takes no lock.
- * Errors: NOT_SEALED, FREED, LOST; SPILLED: call plasmid_restore next; LARGE: call plasmid_lease next, with
- * exchange.ref, because the object contains refs, has more than PLASMID_DATA_BYTES, or has buffers and at least
+/* Copies an object to exchange.data, sets exchange.inband and .buffers, and returns the length. The data consists of
+ * the in-band bytes, one plasmid_copied_buffer per buffer (8-byte aligned), and the buffers. Usually lock-free.
+ * Errors: NOT_SEALED, FREED, LOST; SPILLED: call plasmid_restore; LARGE: call plasmid_lease with exchange.ref. An
+ * object is LARGE if it contains refs, exceeds PLASMID_DATA_BYTES, or has buffers and a size of at least
  * PLASMID_BUFFER_BYTES. */
 PLASMID_API int32_t plasmid_peek(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Like plasmid_peek, for the object that is bound to exchange.name. Sets exchange.ref. Errors also: NOT_FOUND. */
+/* Like plasmid_peek, for the object bound to exchange.name. Sets exchange.ref. Additional error: NOT_FOUND. */
 PLASMID_API int32_t plasmid_peek_name(plasmid_store *store, uint32_t name_bytes);
 
-/* Copies several objects to exchange.data, each aligned to 8 bytes. lengths[i] is the result that plasmid_peek would
- * return. shapes[2i] is the number of in-band bytes, shapes[2i + 1] that of buffers. Returns how many refs were
- * processed: at least one, and fewer than `count` if the data is full. */
+/* Copies several objects to exchange.data, each aligned to 8 bytes. lengths[i] is what plasmid_peek would return,
+ * shapes[2i] is the in-band size and shapes[2i + 1] the buffer count. Returns the number of refs processed: at least
+ * one, and fewer than `count` if exchange.data fills up. */
 PLASMID_API int32_t plasmid_peek_many(plasmid_store *store, const plasmid_ref *refs, uint32_t count, int32_t *lengths,
                                       uint32_t *shapes);
 
-/* Takes one lease per buffer and one handle per contained ref, for an object of any size, in one critical section.
- * In-band bytes go to exchange.data. If they do not fit, they stay in place at exchange.inband_at, until the caller
- * ends exchange.inband_token with plasmid_forget. Errors: NOT_SEALED, FREED, LOST, SPILLED, NO_VIEW. LOST can also mean
- * that the file of an object larger than the heap is missing or changed; the first view of a process checks it.
- * NO_VIEW: the process has too many private windows. A garbage collection and plasmid_drain may end some; otherwise
- * call plasmid_lease_private. */
+/* Acquires one lease per buffer and one handle per contained ref in a single critical section, for an object of any
+ * size. The in-band bytes are copied to exchange.data. If they do not fit, they are readable at exchange.inband_at
+ * until the caller passes exchange.inband_token to plasmid_forget. Errors: NOT_SEALED, FREED, LOST, SPILLED,
+ * NO_VIEW. LOST can also mean that the file of an object larger than the heap is missing or modified, which each
+ * process checks on its first view. NO_VIEW: the process has too many private mappings. A garbage collection
+ * followed by plasmid_drain may release some; otherwise call plasmid_lease_private. */
 PLASMID_API int32_t plasmid_lease(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Like plasmid_lease, but does not read a whole file to check it: it fails with SPILLED instead. Call
- * plasmid_restore_begin then. */
+/* Like plasmid_lease, but fails with SPILLED instead of reading a whole file to verify it. The caller should then
+ * use plasmid_restore_begin. */
 PLASMID_API int32_t plasmid_lease_nonblocking(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                               uint32_t d);
 
-/* Like plasmid_lease, but copies a spilled object, or one with NO_VIEW, to private memory that lives as long as its
- * views. It serves objects that plasmid_restore has no space for. Writes to such a copy are not detected, so a
- * caller must not share its views between reads. Errors also: SPILL, NO_MEMORY. */
+/* Like plasmid_lease, but where that would fail with SPILLED or NO_VIEW, copies the object to private memory that
+ * lives as long as its views. Use it when plasmid_restore has no space. Writes to the copy are not detected, so its
+ * views must not be shared between reads. Additional errors: SPILL, NO_MEMORY. */
 PLASMID_API int32_t plasmid_lease_private(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
-/* Frees space for the last object that did not fit: moves objects that only views of this process keep to private
- * memory, while the views stay at their addresses. Returns how many objects were moved; 0: moving objects does not
- * help. Errors: NO_MEMORY: the copies would exceed `limit` bytes, or the system has no memory for them. */
+/* Frees space for the last allocation that failed, by moving objects retained only by this process's views to
+ * private memory. The views keep their addresses. Returns the number of objects moved; 0 if moving would not help.
+ * Errors: NO_MEMORY: the copies would exceed `limit` bytes or cannot be allocated. */
 PLASMID_API int32_t plasmid_privatize(plasmid_store *store, uint64_t limit);
 
-/* Returns the address of a counter, which grows when a write through a view gives this process a private copy of an
- * object's pages. A new lease shows the sealed bytes again. Any thread may read the counter at any time. */
+/* Returns the address of a counter that is incremented when a write through a view makes an object copy-on-write in
+ * this process. A new lease shows the sealed bytes again. Any thread may read the counter at any time. */
 PLASMID_API const uint32_t *plasmid_write_fault_count(plasmid_store *store);
 
 typedef struct plasmid_write_fault {
 	uint32_t id[4];
-	uint32_t more; /* 16: 0, or the row has no object but a number of further objects */
+	uint32_t more; /* 16: if not 0, the row is only a count of further, unrecorded objects */
 	uint32_t name_bytes;
 	uint8_t name[PLASMID_NAME_BYTES]; /* 24 */
 } plasmid_write_fault;
 
-/* Returns 1 and the next object that was written to through a view, each object once; 0: there are no more. The core
- * remembers a limited number of them, and then only counts. */
+/* Reports the next object that was written to through a view, once per object. Returns 1, or 0 if there are no more.
+ * The core records a limited number of objects and only counts the rest. */
 PLASMID_API int32_t plasmid_next_write_fault(plasmid_store *store, plasmid_write_fault *row);
 
-/* Returns 0 if the object is sealed, in memory or on disk. Takes no lock. Errors: NOT_SEALED, FREED, LOST. */
+/* Returns 0 if the object is sealed, in memory or on disk. Lock-free. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_state(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Writes the results of plasmid_state for `count` refs to `states`. Returns how many of them are not NOT_SEALED. */
+/* Writes the plasmid_state results of `count` refs to `states`. Returns the number that are not NOT_SEALED. */
 PLASMID_API int32_t plasmid_states(plasmid_store *store, const plasmid_ref *refs, uint32_t count, int32_t *states);
 
 /* Finds the object that is bound to exchange.name, and sets exchange.ref. Errors: NOT_FOUND. */
 PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes);
 
-/* Returns 1 if a draft of this process has reserved exchange.name until its seal, otherwise 0. A put that is under way is
- * no draft. */
+/* Returns 1 if an unsealed draft of this process has reserved exchange.name, else 0. Puts in progress do not count
+ * as drafts. */
 PLASMID_API int32_t plasmid_is_reserved(plasmid_store *store, uint32_t name_bytes);
 
-/* ---- handles, leases and pins ------------------------------------------------------------------ */
+/* ---- handles, leases and pins ------------------------------------------------------------------- */
 
-/* Takes a handle on a CREATED, PROMISED or SEALED object. Returns its token; exchange.ref is the ref with its slot. Errors:
- * FREED, LOST. */
+/* Acquires a handle on a CREATED, PROMISED or SEALED object. Returns its token and sets exchange.ref, including the
+ * slot. Errors: FREED, LOST. */
 PLASMID_API int32_t plasmid_retain(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Deallocator of the buffer that represents a view or a handle. It may run on any thread at any time, and takes no
- * lock. */
+/* Deallocator for a buffer that represents a view or a handle. Lock-free; may run on any thread at any time. */
 PLASMID_API void plasmid_release(void *bytes, void *context);
 
-/* Lets a second buffer represent the same token, which then ends when both buffers have been released. The caller
- * has the first buffer, and calls this at most once per token. Takes no lock. */
+/* Lets a second buffer represent the same token, which then lasts until both buffers are released. The caller must
+ * hold the first buffer, and may call this at most once per token. Lock-free. */
 PLASMID_API void plasmid_share(void *context);
 
-/* Returns the argument of plasmid_release for a token: a number from 1 to 2^53 - 1. */
+/* Returns the `context` to pass to plasmid_release for a token: a number from 1 to 2^53 - 1. */
 PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token);
 
-/* Ends a lease or handle before its buffer is collected. Further calls have no effect. The buffer's plasmid_release
- * must still follow. `context` is that of the row. */
+/* Releases a lease or handle before its buffer is collected, given the `context` from its row. Idempotent.
+ * plasmid_release must still be called for the buffer. */
 PLASMID_API int32_t plasmid_end(plasmid_store *store, uint64_t context);
 
-/* Ends a token that no buffer represents, so that its number can be reused. */
+/* Releases a token that no buffer represents, so that its number can be reused. */
 PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token);
 
-/* Adds a pin, which keeps the object until plasmid_unpin or plasmid_free, beyond the end of this process. Errors:
+/* Adds a pin, which retains the object until plasmid_unpin or plasmid_free, even after this process exits. Errors:
  * NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_pin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 /* Removes one pin. Errors: NOT_PINNED, NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
 enum plasmid_export_flag {
-	PLASMID_EXPORT_OWNED = 1, /* the pin ends when this process ends, or closes its last store on the segment */
-	PLASMID_EXPORT_SHARED = 2 /* all such exports of an object by one process share a pin, which then becomes weak */
+	PLASMID_EXPORT_OWNED = 1, /* the pin is released when this process exits or closes its last store on the segment */
+	PLASMID_EXPORT_SHARED = 2 /* a process's repeated exports of an object share one pin, which then becomes weak */
 };
 
-/* Pins the object for a ref that leaves the process as text. The pin ends after `ttl_ms` milliseconds; 0: no time
- * limit, and the pin must have an owner. exchange.ref names the pin, which takes a slot of the table. Errors:
- * TABLE_FULL, NOT_SEALED, FREED, LOST. */
+/* Pins the object for a ref that is serialized and sent out of the process. The pin expires after `ttl_ms`; 0 means
+ * never, and requires an owned pin. Sets exchange.ref to the pin, which occupies a table slot. Errors: TABLE_FULL,
+ * NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_export(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t flags, uint32_t ttl_ms);
 
@@ -403,220 +405,227 @@ enum plasmid_shortage {
 	PLASMID_SHORT_OF_SLOTS = 2
 };
 
-/* Ends the oldest weak pins whose end helps with the shortage: about a sixteenth of the heap or the table. A caller does
- * this when nothing else can be evicted or spilled, and then tries again. Returns the number of pins. */
+/* Releases the oldest weak pins that relieve `shortage`, up to about a sixteenth of the heap or the table. Call it
+ * as a last resort when nothing can be evicted or spilled, then retry. Returns the number of pins released. */
 PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage);
 
-/* Replaces a pin by a handle of this process, in one step. Returns the handle's token. `pin` is the pin's slot,
- * `first` and `second` are the first two words of its id; slot 0 selects a pin of plasmid_pin, or a shared one.
- * Errors: NOT_PINNED: the pin has ended; NOT_SEALED, FREED, LOST. */
+/* Atomically replaces a pin with a handle of this process, and returns the handle's token. `pin` is the pin's slot,
+ * and `first` and `second` are the first two words of its id. Slot 0 selects a plasmid_pin pin or a shared pin.
+ * Errors: NOT_PINNED: the pin no longer exists; NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   uint32_t pin, uint32_t first, uint32_t second);
 
-/* Makes the object the most recently used one, as a read does, without reading or keeping it. An object that is kept
- * becomes that when nothing keeps it any longer. Errors: NOT_SEALED, FREED, LOST. */
+/* Marks the object as most recently used without reading or retaining it. A retained object becomes most recently
+ * used when its last holder releases it. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_touch(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-/* Makes an object useless in `ttl_ms` milliseconds: it then goes before all others when space is needed, unless it is kept. Errors:
+/* Sets the object to expire in `ttl_ms`. Expired objects are evicted first, unless they are retained. Errors:
  * NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_expire(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t ttl_ms);
-/* Returns 1 if the object is sealed and its name is still bound to it, else 0. Counts as a use. Takes no lock. */
+/* Returns 1 if the object is sealed and its name is still bound to it, else 0. Counts as a use. Lock-free. */
 PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d);
-/* Returns the milliseconds of a clock that all processes of the machine share, and that nobody can set. */
+/* Returns the time in milliseconds on a monotonic clock shared by all processes on the machine. */
 PLASMID_API double plasmid_clock_ms(void);
 
-/* Ends an object for all processes. Its bytes stay until the last lease ends. Errors: NOT_SEALED, FREED, LOST. */
+/* Deletes an object for all processes. Its bytes remain until the last lease is released. Errors: NOT_SEALED, FREED,
+ * LOST. */
 PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Ends all tokens whose buffers were released. Returns the number of steps; 0: there was nothing to do. Every other
- * call does a limited part of this work. */
+/* Processes all tokens whose buffers were released. Returns the number of steps done; 0 if nothing was pending.
+ * Other calls do a bounded amount of this work. */
 PLASMID_API int32_t plasmid_drain(plasmid_store *store);
 
-/* ---- spilling --------------------------------------------------------------------------------- */
+/* ---- spilling ----------------------------------------------------------------------------------- */
 
-/* Moves one object out of memory. If somebody keeps it, it goes to disk, or stays there, or becomes PROMISED again;
- * otherwise it leaves the store.
- * Errors: NOT_SEALED, FREED, LOST; INVALID: it must stay in memory; NO_MEMORY, SPILL, SPILL_LIMIT. */
+/* Moves one object out of memory. A retained object is spilled to disk (or stays there), or returns to PROMISED; any
+ * other object is removed from the store. Errors: NOT_SEALED, FREED, LOST; INVALID: the object must stay in memory;
+ * NO_MEMORY, SPILL, SPILL_LIMIT. */
 PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Moves kept objects without leases to disk, the least recently used first, until about `bytes` bytes of the heap
- * are free. Blocks while it writes. Returns how many objects it moved; 0: there are none, or the store does not
- * spill. Errors: SPILL_LIMIT, SPILL; no object is lost. */
+/* Spills retained objects that have no leases, least recently used first, until about `bytes` of the heap are free.
+ * Blocks while writing. Returns the number of objects spilled; 0 if there are no candidates or the store does not
+ * spill. Errors: SPILL_LIMIT, SPILL; neither loses an object. */
 PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes);
 
-/* Reads a spilled object back into memory; one that is larger than the heap stays in its file, ready to be leased.
- * If another thread is reading it, the call waits for at most `timeout_ms`: TIMED_OUT. STORE_FULL: all other objects
- * are leased, so none can be spilled to free space. SPILL_LIMIT: the disk or its limit is full; call
- * plasmid_lease_private. LOST: the file is missing or damaged, and the object is lost. SPILL: the disk failed; the
- * call may be repeated. Errors also: FREED, NOT_SEALED. */
+/* Reads a spilled object back into memory. An object larger than the heap stays in its file, ready to be leased.
+ * Errors: TIMED_OUT: another thread was still restoring it after `timeout_ms`. STORE_FULL: all other objects are
+ * leased, so none can be spilled to make room. SPILL_LIMIT: the disk is full or at its limit; call
+ * plasmid_lease_private. LOST: the file is missing or corrupt. SPILL: I/O error; the call may be retried. FREED,
+ * NOT_SEALED. */
 PLASMID_API int32_t plasmid_restore(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                     uint32_t timeout_ms);
 
-/* Starts a restore on the I/O thread, for a caller that must not block. Returns the number of the order, from 1 on;
- * 0: too many orders are open. In both cases the store's loop is woken once, when an order may have ended. Errors:
- * NO_MEMORY, SYSTEM. */
+/* Starts a non-blocking restore on the I/O thread. Returns an order number (1 or more), or 0 if too many orders are
+ * open. Either way, the store's event loop is woken once when an order may have completed. Errors: NO_MEMORY,
+ * SYSTEM. */
 PLASMID_API int32_t plasmid_restore_begin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
-/* Returns the state of an order. 1: it has not ended; the store's loop is woken once when that may have changed. 0:
- * the object can be read. A lease keeps it in place until plasmid_restore_end. Errors: those of plasmid_restore. */
+/* Polls a restore. Returns 1 if it is pending; the event loop is woken once when that may have changed. Returns 0 if
+ * the object is readable; a lease holds it in place until plasmid_restore_end. Errors: as for plasmid_restore. */
 PLASMID_API int32_t plasmid_restore_poll(plasmid_store *store, uint32_t order);
 
-/* Closes an order, whether it has ended or not. Each order must be closed once. */
+/* Closes an order, whether or not it has completed. Each order must be closed exactly once. */
 PLASMID_API int32_t plasmid_restore_end(plasmid_store *store, uint32_t order);
 
-/* Where the payload of a spilled object is. The file may be gone by the time that the caller opens it. */
+/* The location of a spilled object's payload. The file may be gone by the time the caller opens it. */
 typedef struct plasmid_disk_place {
-	uint64_t offset;       /*   0: of the payload in the file */
+	uint64_t offset;       /* 0: offset of the payload in the file */
 	uint64_t bytes;        /*   8 */
 	uint64_t sum;          /*  16 */
 	uint32_t inband;       /*  24 */
 	uint32_t buffers;      /*  28 */
 	uint32_t references;   /*  32 */
 	uint32_t reserved;     /*  36 */
-	uint64_t progress[17]; /*  40: of plasmid_disk_verify */
+	uint64_t progress[17]; /* 40: state of plasmid_disk_verify */
 	char path[576];        /* 176 */
 } plasmid_disk_place;
 
-/* Sets *place and the refs that the object contains, and returns 1. Returns 0 if the object is not on disk only, or
- * contains more than `limit` refs. */
+/* Fills *place, writes the object's contained refs to `refs`, and returns 1. Returns 0 if the object is not stored
+ * exclusively on disk, or contains more than `limit` refs. */
 PLASMID_API int32_t plasmid_disk_place_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d, plasmid_disk_place *place, plasmid_ref *refs, uint32_t limit);
 
-/* Takes the next piece of the payload, a multiple of 32 bytes unless it is the last one. Returns 1 if the pieces so far
- * are the whole payload as it was written, otherwise 0. */
+/* Feeds the next piece of the payload to the checksum. All pieces but the last must be a multiple of 32 bytes.
+ * Returns 1 if the pieces so far form the complete, intact payload, else 0. */
 PLASMID_API int32_t plasmid_disk_verify(plasmid_disk_place *place, const void *bytes, uint64_t count);
 
-/* Removes unused spill files, and compacts files of which less than half is in use. Returns how many files were
- * removed. The core also does this by itself. */
+/* Removes unused spill files and compacts those that are less than half live. Returns the number of files removed.
+ * The core also does this automatically. */
 PLASMID_API int32_t plasmid_compact(plasmid_store *store);
 
-/* ---- receiving from other nodes ---------------------------------------------------------------- */
+/* ---- receiving from other nodes ----------------------------------------------------------------- */
 
-#define PLASMID_CHUNK_BYTES 1048576u /* of a payload; each chunk has a checksum */
-#define PLASMID_LENT_BYTES 16777216u /* a transfer of so many is sent without a copy, and ends its connection */
-#define PLASMID_BODY_BYTES 512u      /* of an error's body that plasmid_receive_poll returns */
+#define PLASMID_CHUNK_BYTES 1048576u /* payloads are sent in chunks of this size, each with a checksum */
+#define PLASMID_LENT_BYTES 16777216u /* transfers of this size or more are zero-copy and close their connection */
+#define PLASMID_BODY_BYTES 512u      /* maximum size of the error body that plasmid_receive_poll returns */
 
 enum plasmid_receive_flag {
-	PLASMID_RECEIVE_PROGRESS = 1 /* wake the store's loop after each chunk, and not only at the end */
+	PLASMID_RECEIVE_PROGRESS = 1 /* wake the event loop after each chunk, not only on completion */
 };
 
-/* One payload to receive. Addresses are those of this process. */
+/* Describes a payload to receive. Addresses are in this process. */
 typedef struct plasmid_receive {
-	uint64_t host;              /*  0: address of an IPv4 or IPv6 address, or of a host's name, with a 0 byte behind it */
-	uint64_t request;           /*  8: address of the HTTP/1.1 request: its first line, its headers and a blank line */
-	uint64_t destinations;      /* 16: address of plasmid_span[destination_count], which the payload fills in turn */
-	uint64_t offset;            /* 24: where in the payload the response begins: a multiple of PLASMID_CHUNK_BYTES */
+	uint64_t host;              /* 0: address of a NUL-terminated IPv4 address, IPv6 address or host name */
+	uint64_t request;           /* 8: address of the HTTP/1.1 request: request line, headers and blank line */
+	uint64_t destinations;      /* 16: address of plasmid_span[destination_count], filled in order */
+	uint64_t offset;            /* 24: payload offset at which the response starts: a multiple of PLASMID_CHUNK_BYTES */
 	uint32_t request_bytes;     /* 32 */
 	uint32_t destination_count; /* 36 */
 	uint32_t port;              /* 40 */
-	uint32_t connect_ms;        /* 44: greatest time for a connection; 0: 3,000 */
-	uint32_t idle_ms;           /* 48: greatest time without a byte; 0: 5,000 */
+	uint32_t connect_ms;        /* 44: connect timeout; 0: 3,000 */
+	uint32_t idle_ms;           /* 48: idle timeout; 0: 5,000 */
 	uint32_t flags;             /* 52: enum plasmid_receive_flag */
 } plasmid_receive;
 
 typedef struct plasmid_received {
-	uint64_t bytes;                   /*  0: the payload is right up to here; another order can begin at this offset */
-	uint32_t status;                  /*  8: of the HTTP response; 0: there is none yet */
+	uint64_t bytes;                   /* 0: the payload is verified up to this offset, where another order can resume */
+	uint32_t status;                  /* 8: HTTP status; 0: no response yet */
 	uint32_t body_bytes;              /* 12: bytes of `body` */
-	uint8_t body[PLASMID_BODY_BYTES]; /* 16: the first bytes of a response with an error */
+	uint8_t body[PLASMID_BODY_BYTES]; /* 16: the start of an error response's body */
 } plasmid_received;
 
-/* Starts to receive a payload on a thread of the core. The response has the status 200 or 206. Its body is the payload in
- * chunks of PLASMID_CHUNK_BYTES, the last one shorter, each followed by the 8 bytes of its plasmid_checksum, the lowest
- * first. The core copies the order, and keeps connections open for the next one. Returns the number of the order, from 1
- * on; 0: this process has too many orders. In both cases the store's loop is woken when an order may have ended. Errors:
- * INVALID, NO_MEMORY, SYSTEM. */
+/* Starts receiving a payload on a background thread. The response must have status 200 or 206. Its body is the
+ * payload in chunks of PLASMID_CHUNK_BYTES (the last may be shorter), each followed by its 8-byte little-endian
+ * plasmid_checksum. The core copies *order, and keeps connections alive for reuse. Returns an order number (1 or
+ * more), or 0 if this process has too many orders. Either way, the store's event loop is woken when an order may
+ * have completed. Errors: INVALID, NO_MEMORY, SYSTEM. */
 PLASMID_API int32_t plasmid_receive_begin(plasmid_store *store, const plasmid_receive *order);
 
-/* Sets *state. Returns 1 if the order has not ended; the store's loop is woken when that may have changed. 0: the whole
- * payload has arrived. Errors: NODE_UNAVAILABLE: no connection, or it ended early; TIMED_OUT: nothing arrived for
- * `idle_ms`; TRANSFER: the status is another one, the response is malformed, or a checksum is wrong; SYSTEM. After each
- * error, another order can continue at state->bytes. */
+/* Polls a receive and fills *state. Returns 1 if it is pending; the event loop is woken when that may have changed.
+ * Returns 0 if the whole payload has arrived. Errors: NODE_UNAVAILABLE: the connection failed or closed early;
+ * TIMED_OUT: nothing arrived for `idle_ms`; TRANSFER: unexpected status, malformed response or checksum mismatch;
+ * SYSTEM. After any error, another order can resume at state->bytes. */
 PLASMID_API int32_t plasmid_receive_poll(plasmid_store *store, uint32_t order, plasmid_received *state);
 
-/* Closes an order, whether it has ended or not. Each order must be closed once, before its destinations are freed: only then
- * no thread writes to them any more. plasmid_close does so for all orders of the store. */
+/* Closes an order, whether or not it has completed. Each order must be closed exactly once, before its destinations
+ * are freed, because a thread may write to them until then. plasmid_close closes all of the store's orders. */
 PLASMID_API int32_t plasmid_receive_end(plasmid_store *store, uint32_t order);
 
-/* ---- sending to other nodes -------------------------------------------------------------------- */
+/* ---- sending to other nodes --------------------------------------------------------------------- */
 
-/* One payload to send on a connection that belongs to the caller. Addresses are those of this process. */
+/* Describes a payload to send on a connection that the caller owns. Addresses are in this process. */
 typedef struct plasmid_send {
-	uint64_t host;       /*  0: address of the other side's IPv4 or IPv6 address, with a 0 byte behind it */
+	uint64_t host;       /* 0: address of the peer's NUL-terminated IPv4 or IPv6 address */
 	uint64_t parts;      /*  8: address of plasmid_span[part_count]: the payload */
-	uint64_t sums;       /* 16: address of one uint64_t for each chunk of the payload: its checksum, or 0 */
-	uint64_t offset;     /* 24: where in the payload to begin: a multiple of PLASMID_CHUNK_BYTES */
+	uint64_t sums;       /* 16: address of one uint64_t per chunk: its checksum, or 0 */
+	uint64_t offset;     /* 24: payload offset to start at: a multiple of PLASMID_CHUNK_BYTES */
 	uint32_t part_count; /* 32 */
-	uint32_t port;       /* 36: that of the other side */
-	uint32_t own_port;   /* 40: that of this side */
-	uint32_t idle_ms;    /* 44: greatest time in which the other side takes nothing; 0: 10,000 */
+	uint32_t port;       /* 36: the peer's port */
+	uint32_t own_port;   /* 40: the local port */
+	uint32_t idle_ms;    /* 44: timeout while the peer accepts no data; 0: 10,000 */
 } plasmid_send;
 
-/* Starts to send a payload on a thread of the core, in the form that plasmid_receive_begin describes, but without the checksum
- * of the last chunk. The caller has sent the head of the response. It sends nothing else until the order has ended, and then
- * that checksum. So the other side never has a whole response while the caller still waits for the thread. The core sets
- * `sums`, which must stay valid like the payload until plasmid_send_end. The store's loop is woken when the order has ended.
- * From PLASMID_LENT_BYTES on, the system reads the payload as late as the other side does, so it must stay until the connection has ended.
- * Returns the number of the order, from 1 on; 0: the caller must send the payload, because there are too many orders, or the
- * connection is not known. Errors: INVALID, NO_MEMORY, SYSTEM. */
+/* Starts sending a payload on a background thread, in the format described at plasmid_receive_begin but without the
+ * last chunk's checksum. The caller must already have sent the response head. It sends nothing else until the order
+ * completes, and then sends that checksum, so the peer never has a complete response while the caller is still
+ * waiting for the thread. The store's event loop is woken on completion.
+ *
+ * The core fills in `sums`. Both `sums` and the payload must stay valid until plasmid_send_end. At
+ * PLASMID_LENT_BYTES and above, the kernel reads the payload only as the peer does, so it must stay valid until the
+ * connection closes.
+ *
+ * Returns an order number (1 or more), or 0 if the caller must send the payload itself because there are too many
+ * orders or the connection was not found. Errors: INVALID, NO_MEMORY, SYSTEM. */
 PLASMID_API int32_t plasmid_send_begin(plasmid_store *store, const plasmid_send *order);
 
-/* Sets *sent to the end of the sent bytes. Returns 1 if the order has not ended, and 0 when everything was sent. Errors:
- * NODE_UNAVAILABLE: the connection has ended; TIMED_OUT: the other side took nothing for `idle_ms`; ABORTED: the payload's
- * memory is gone; SYSTEM. */
+/* Polls a send and sets *sent to the offset reached. Returns 1 if it is pending, or 0 if everything was sent.
+ * Errors: NODE_UNAVAILABLE: the connection closed; TIMED_OUT: the peer accepted no data for `idle_ms`; ABORTED: the
+ * payload's memory is gone; SYSTEM. */
 PLASMID_API int32_t plasmid_send_poll(plasmid_store *store, uint32_t order, uint64_t *sent);
 
-/* Closes an order, whether it has ended or not. If not, this ends the connection. Each order must be closed once, before its
- * payload ends: only then no thread reads it any more. plasmid_close does so for all orders of the store. */
+/* Closes an order; if it is still pending, this also shuts down the connection. Each order must be closed exactly
+ * once, before its payload is released, because a thread may read it until then. plasmid_close closes all of the
+ * store's orders. */
 PLASMID_API int32_t plasmid_send_end(plasmid_store *store, uint32_t order);
 
 /* Computes the checksum of one chunk for a response. */
 PLASMID_API int32_t plasmid_checksum(const void *bytes, uint64_t count, uint64_t *sum);
 
-/* ---- waiting ---------------------------------------------------------------------------------- */
+/* ---- waiting ------------------------------------------------------------------------------------ */
 
-/* Returns 0 if a waiter should look at the object: it is sealed, freed or lost. Returns 1 if not; the store's loop
- * is then woken once, when that may have changed. Watch again after each wake-up. */
+/* Returns 0 if the object is sealed, freed or lost. Otherwise returns 1, and the store's event loop is woken once
+ * when that may have changed. Call it again after each wake-up. */
 PLASMID_API int32_t plasmid_watch(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-/* Writes the results of plasmid_watch for `count` refs to `codes`. Returns how many of them are not 1. */
+/* Writes the plasmid_watch results of `count` refs to `codes`. Returns the number that are not 1. */
 PLASMID_API int32_t plasmid_watch_many(plasmid_store *store, const plasmid_ref *refs, uint32_t count, int32_t *codes);
-/* Like plasmid_watch, until exchange.name is bound to a sealed object. */
+/* Like plasmid_watch, but waits for exchange.name to be bound to a sealed object. */
 PLASMID_API int32_t plasmid_watch_name(plasmid_store *store, uint32_t name_bytes);
 
-/* Like plasmid_watch_name, until exchange.name is bound to another sealed object than the one with this id. Returns 0, and
- * exchange.ref is that object; 1: the name is bound to the object with the id; 2: it is bound to none. */
+/* Like plasmid_watch_name, but waits for a sealed object other than the one with this id. Returns 0 and sets
+ * exchange.ref if there is one, 1 if the name is still bound to the given object, or 2 if it is unbound. */
 PLASMID_API int32_t plasmid_watch_rebound(plasmid_store *store, uint32_t name_bytes, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
-/* Ends all watches of this store. While there are any, the notifier thread looks for dead clients 10 times a second. */
+/* Cancels all of this store's watches. While any exist, the notifier thread polls for dead clients 10 times a
+ * second. */
 PLASMID_API int32_t plasmid_unwatch(plasmid_store *store);
 
-/* Reports that this thread has read all awaited objects that plasmid_events or plasmid_block announced. Until then,
- * objects with an awaited name are protected from eviction, within the limits that segment/awaited_names.h describes. */
+/* Reports that this thread has read all awaited objects announced by plasmid_events or plasmid_block. Until then,
+ * objects with an awaited name are protected from eviction, within the limits described in segment/awaited_names.h. */
 PLASMID_API int32_t plasmid_lookup_done(plasmid_store *store);
 
-/* Blocks this thread until plasmid_watch would return 0, for at most `timeout_ms`: TIMED_OUT. Returns 1 if
- * plasmid_collection_asked would return 1: collect garbage, then block again. */
+/* Blocks until plasmid_watch would return 0, or fails with TIMED_OUT after `timeout_ms`. Returns 1 if a garbage
+ * collection was requested (see plasmid_collection_asked); the caller should collect and then block again. */
 PLASMID_API int32_t plasmid_block(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   uint32_t timeout_ms);
-/* Like plasmid_block, until exchange.name is bound to a sealed object. */
+/* Like plasmid_block, but waits for exchange.name to be bound to a sealed object. */
 PLASMID_API int32_t plasmid_block_name(plasmid_store *store, uint32_t name_bytes, uint32_t timeout_ms);
 
-/* Ends this process at once when the thread that started it ends, or now if `parent` is not its parent any more. For workers:
- * one that computes does not notice the end of its program in another way. */
+/* Kills this process when the thread that spawned it exits, or immediately if `parent` is no longer its parent.
+ * Meant for workers, which cannot otherwise notice the parent's exit while they are busy computing. */
 PLASMID_API int32_t plasmid_end_with(uint32_t parent);
 
-/* Returns the descriptor that wakes the event loop of this thread. After a datagram, call plasmid_events for each
- * store with this descriptor. All stores that a thread has open on one segment share it. The thread owns it, and
- * must call plasmid_wake_fd_close before it closes it. */
+/* Returns the descriptor that wakes this thread's event loop. When a datagram arrives, call plasmid_events for each
+ * store that uses the descriptor; a thread's stores on one segment share it. The thread owns the descriptor, and
+ * must call plasmid_wake_fd_close before closing it. */
 PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store);
-/* Tells the core that the thread is about to close its descriptor. */
+/* Notifies the core that the thread is about to close its wake descriptor. */
 PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd);
 
 enum plasmid_event {
-	PLASMID_EVENT_WAKE = 1,    /* an awaited object or event may be there */
+	PLASMID_EVENT_WAKE = 1,    /* an awaited object or event may be available */
 	PLASMID_EVENT_COLLECT = 2, /* another process needs space: call plasmid_collection_asked */
 	PLASMID_EVENT_DESTROYED = 4,
 	PLASMID_EVENT_STRAY = 8 /* a view was written to: plasmid_next_write_fault returns the object */
@@ -625,58 +634,59 @@ enum plasmid_event {
 /* Returns the events since the last call, as bits of enum plasmid_event. */
 PLASMID_API int32_t plasmid_events(plasmid_store *store);
 
-/* Returns the groups of names and ids whose waiters may find something new since the last call, as bits. All bits are set if that is not
- * known. Call it after plasmid_events. */
+/* Returns a bit mask of the name and id groups that may have changed since the last call; all bits are set if that
+ * is unknown. Call it after plasmid_events. */
 PLASMID_API int32_t plasmid_woken(plasmid_store *store);
 
-/* Returns the bit of the group of exchange.name. That of an id is 1 << id[0] % 32. */
+/* Returns the group bit of exchange.name. The group bit of an id is 1 << id[0] % 32. */
 PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);
 
 /* Asks all processes, and all threads of this one, for a garbage collection, which may free space. */
 PLASMID_API int32_t plasmid_request_collection(plasmid_store *store);
 
-/* Returns 1 if the caller should call plasmid_request_collection; 0: the last request is too recent. The pause
- * between two requests is common to all processes; it doubles from 20 ms to 10 s while requests free nothing. */
+/* Returns 1 if the caller should call plasmid_request_collection, or 0 if the last request is too recent. The
+ * interval between requests is shared by all processes, and doubles from 20 ms up to 10 s while requests free
+ * nothing. */
 PLASMID_API int32_t plasmid_collection_due(plasmid_store *store);
 
-/* Reports that a requested collection ended some tokens, which shortens the pause before the next request. */
+/* Reports that a requested collection released tokens, which shortens the interval before the next request. */
 PLASMID_API int32_t plasmid_collection_helped(plasmid_store *store);
 
-/* Returns how many leases, handles, drafts and subscriptions this process has. If it has none, a collection frees
- * nothing. */
+/* Returns the number of leases, handles, drafts and subscriptions that this process holds. If it is 0, a garbage
+ * collection cannot free any space. */
 PLASMID_API int32_t plasmid_tokens(plasmid_store *store);
 
-/* Returns how many other processes, and other threads of this one, have the store open or compact its files. If there
- * are none, nobody can free space while this thread blocks. */
+/* Returns the number of other processes and threads that have the store open or are compacting its files. If it is
+ * 0, no space can be freed while this thread blocks. */
 PLASMID_API int32_t plasmid_others(plasmid_store *store);
 
-/* Returns 1, once per request, if this thread should collect garbage and then call plasmid_drain; else 0. It is for
- * threads that do not return to their event loop. Takes no lock. */
+/* Returns 1, once per request, if this thread should collect garbage and then call plasmid_drain; else 0. For
+ * threads that do not return to their event loop. Lock-free. */
 PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store);
 
-/* Blocks until space may have become free since the last call of this function or of plasmid_request_collection, for
- * at most `timeout_ms`: TIMED_OUT. By then, dead clients have been reaped. */
+/* Blocks until space may have been freed since the last call to this function or to plasmid_request_collection.
+ * Fails with TIMED_OUT after `timeout_ms`, by which time dead clients have been reaped. */
 PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms);
 
-/* Adds a waiter to the queue for space, which serves all processes in order. While a waiter is first, others get
- * only space that cannot delay it. Returns the waiter's ticket, from 1 on. */
+/* Adds a waiter to the FIFO queue for space, which all processes share. Other allocations get only space that cannot
+ * delay the waiter at the head. Returns the waiter's ticket (1 or more). */
 PLASMID_API int32_t plasmid_queue(plasmid_store *store);
 
-/* Assigns this thread's next puts to its first waiter, whose ticket is given; 0 assigns them to no waiter. A waiting
- * thread must call this at least once a second, because the next waiter becomes the first otherwise. Errors:
+/* Attributes this thread's next puts to its oldest waiter, identified by `ticket`; 0 means no waiter. A waiting
+ * thread must call this at least once a second, or it loses the head of the queue to the next waiter. Errors:
  * LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
 
 /* Removes all waiters of this thread from the queue. Errors: LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store);
 
-/* Requests one PLASMID_EVENT_WAKE for the time when space becomes free. */
+/* Requests one PLASMID_EVENT_WAKE when space is freed. */
 PLASMID_API int32_t plasmid_watch_space(plasmid_store *store);
 
-/* ---- subscriptions ----------------------------------------------------------------------------- */
+/* ---- subscriptions ------------------------------------------------------------------------------ */
 
 enum plasmid_event_kind {
-	PLASMID_KIND_GAP = 0,      /* the reader was too slow and missed events; every subscription reports gaps */
+	PLASMID_KIND_GAP = 0,      /* the reader fell behind and missed events; reported to every subscription */
 	PLASMID_KIND_EXISTING = 1, /* the object was sealed before the subscription began */
 	PLASMID_KIND_SEAL = 2,
 	PLASMID_KIND_EVICT = 3,
@@ -688,82 +698,81 @@ enum plasmid_event_kind {
 };
 
 typedef struct plasmid_event_row {
-	uint64_t number; /* grows by 1 with each event of the store; 0 for existing objects and gaps */
-	uint64_t at_ms;  /*  8: Unix time in ms; of an existing object: its creation */
-	uint64_t bytes;  /* 16: of payload; of a gap: the number of missed events of any kind */
+	uint64_t number; /* sequence number within the store; 0 for existing objects and gaps */
+	uint64_t at_ms;  /* 8: Unix time in ms; for an existing object, its creation time */
+	uint64_t bytes;  /* 16: payload size; for a gap, the number of missed events of any kind */
 	plasmid_ref ref; /* 24 */
-	uint32_t pid;    /* 44: the process that caused the event, made the existing object (0: it has ended), or died */
+	uint32_t pid;    /* 44: the process that caused the event, created the existing object (0 if exited), or died */
 	uint32_t kind;   /* 48 */
 	uint32_t name_bytes;
 	uint8_t name[PLASMID_NAME_BYTES]; /* 56 */
 } plasmid_event_row;
 
-/* Subscribes to the events whose bits (1 << kind) are set in `kinds`. If `existing` is not 0, the subscription
- * begins with all sealed objects. Returns the subscription's number. While a store has subscribers, small puts take
- * the lock. Errors: LOCK_TIMEOUT: also if a process was in the middle of a put for that long; NO_SPACE: for the ring
- * of events; SUBSCRIPTIONS_FULL. */
+/* Subscribes to the events whose bits (1 << kind) are set in `kinds`. If `existing` is not 0, all sealed objects are
+ * reported first. Returns the subscription's number. While a store has subscribers, small puts take the lock.
+ * Errors: LOCK_TIMEOUT, also if a process stalled in a put for that long; NO_SPACE: the event ring cannot be
+ * allocated; SUBSCRIPTIONS_FULL. */
 PLASMID_API int32_t plasmid_subscribe(plasmid_store *store, uint32_t kinds, uint32_t existing);
 
-/* Reads up to `limit` events. Returns their number; 0: there are none yet, and PLASMID_EVENT_WAKE announces the
- * next. */
+/* Reads up to `limit` events and returns the count. After a return of 0, PLASMID_EVENT_WAKE signals the next event. */
 PLASMID_API int32_t plasmid_next_events(plasmid_store *store, uint32_t subscription, plasmid_event_row *rows,
                                         uint32_t limit);
 
-/* Returns a token that represents the subscription: the release of its buffer ends the subscription, unless
- * plasmid_unsubscribe did. Call this once per subscription and make the buffer, because only its release recycles
- * the token. */
+/* Returns a token for the subscription. Releasing the token's buffer cancels the subscription, unless
+ * plasmid_unsubscribe already has. Call this once per subscription and always create the buffer, because only its
+ * release recycles the token. */
 PLASMID_API int32_t plasmid_subscription_token(plasmid_store *store, uint32_t subscription);
 
-/* Ends a subscription. plasmid_close ends all subscriptions of the store. */
+/* Cancels a subscription. plasmid_close cancels all of the store's subscriptions. */
 PLASMID_API int32_t plasmid_unsubscribe(plasmid_store *store, uint32_t subscription);
 
-/* ---- inspection -------------------------------------------------------------------------------- */
+/* ---- inspection --------------------------------------------------------------------------------- */
 
 typedef struct plasmid_stats {
 	uint64_t capacity;     /* bytes of the heap */
 	uint64_t committed;    /* bytes of the heap that are reserved in the file */
-	uint64_t used;         /* heap bytes in use, with padding and the preallocated space of other processes */
+	uint64_t used;         /* heap bytes in use, including padding and other processes' preallocations */
 	uint64_t largest;      /* size of the largest object that fits without eviction */
 	uint64_t metadata;     /* bytes reserved for tables */
 	uint64_t file;         /* length of the file */
-	uint64_t sealed_total; /* totals since the store was made: */
+	uint64_t sealed_total; /* the *_total fields count from the store's creation */
 	uint64_t evicted_total;
 	uint64_t freed_total;
-	uint64_t recovered_total; /* rebuilds after a death under the lock */
+	uint64_t recovered_total; /* rebuilds after a process died holding the lock */
 	uint64_t reaped_total;    /* clients that died without closing */
 	uint64_t quarantined_total;
-	uint64_t quota;          /* of this process; 0: no quota */
-	uint64_t charged;        /* with a quota: bytes that the objects made by this process use */
-	uint64_t spilled_total;  /* objects moved to disk; the file of an unchanged object is reused */
+	uint64_t quota;          /* this process's quota; 0: none */
+	uint64_t charged;        /* bytes charged against that quota */
+	uint64_t spilled_total;  /* objects moved to disk; an unchanged object reuses its file */
 	uint64_t restored_total; /* objects read back */
-	uint64_t spilled_bytes;  /* payload of the objects that are on disk only */
+	uint64_t spilled_bytes;  /* payload bytes of the objects that are only on disk */
 	uint64_t disk_bytes;     /* total size of the spill files */
-	uint32_t objects;        /* slots in use, with those of freed objects that are still kept */
+	uint32_t objects;        /* slots in use, including freed objects that are still retained */
 	uint32_t evictable;
 	uint32_t max_objects;
 	uint32_t max_clients;
 	uint32_t clients;
 	uint32_t leases;  /* objects that this process leases */
 	uint32_t handles; /* objects that this process has handles on */
-	uint32_t tokens;  /* leases, handles, drafts and subscriptions of this process that have not ended */
+	uint32_t tokens;  /* live leases, handles, drafts and subscriptions of this process */
 	uint32_t subscribers;
 	uint32_t spilled; /* objects that are on disk only */
 	uint32_t spill_files;
 	uint32_t spill_folders; /* 0: the store does not spill */
-	uint32_t checksums;     /* 1: payloads in memory get a checksum: PLASMID_OPEN_CHECKSUM */
+	uint32_t checksums;     /* 1 if in-memory payloads are checksummed: PLASMID_OPEN_CHECKSUM */
 } plasmid_stats;
 
-/* Writes the figures of a store to `stats`. */
+/* Writes the store's statistics to `stats`. */
 PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats);
 
 enum plasmid_object_state {
 	PLASMID_ABSENT = 0,
 	PLASMID_CREATED = 1,
 	PLASMID_SEALED = 2,
-	PLASMID_FREED = 3,   /* the bytes stay until the last lease ends, the slot until the last handle does */
+	PLASMID_FREED = 3,   /* the bytes remain until the last lease is released, the slot until the last handle is */
 	PLASMID_GONE = 4,    /* aborted or quarantined while a process had a handle */
 	PLASMID_SPILLED = 5, /* sealed, and on disk; plasmid_restore reads it back, unless it is larger than the heap */
-	PLASMID_PROMISED = 6 /* its bytes are not here yet, or not any more: plasmid_watch asks the server to fetch them */
+	PLASMID_PROMISED = 6 /* the bytes are not in this store; plasmid_watch asks the server to fetch them */
 };
 
 typedef struct plasmid_object_row {
@@ -783,54 +792,55 @@ typedef struct plasmid_object_row {
 	uint8_t name[PLASMID_NAME_BYTES]; /* 80 */
 } plasmid_object_row;
 
-/* The relations of this process to an object, and the kind of its pins. */
+/* How this process relates to an object, and how the object is pinned. */
 enum plasmid_mine {
 	PLASMID_MINE_LEASED = 1,
 	PLASMID_MINE_HANDLED = 2,
 	PLASMID_MINE_MADE = 4,
-	PLASMID_PINNED = 8,         /* for any process: a pin lasts until an unpin or free */
+	PLASMID_PINNED = 8,         /* by any process, until it is unpinned or freed */
 	PLASMID_PINNED_BY_NAME = 16 /* one of the pins lasts as long as the name: PLASMID_ITEM_PIN_NAME */
 };
 
-/* Writes the rows of up to `limit` objects, starting at slot `cursor` (1 for the first call). Returns their number,
- * and sets *next to the next cursor; 0: there are no more objects. */
+/* Writes rows for up to `limit` objects, starting at slot `cursor` (1 for the first call). Returns the row count and
+ * sets *next to the next cursor, or to 0 at the end. */
 PLASMID_API int32_t plasmid_list(plasmid_store *store, uint32_t cursor, plasmid_object_row *rows, uint32_t limit,
                                  uint32_t *next);
 
-/* One of the equal parts of the heap, in the order of addresses. */
+/* One of several equal-sized parts of the heap, in address order. */
 typedef struct plasmid_heap_part {
-	uint64_t kept;  /* bytes of the objects that somebody keeps */
-	uint64_t cache; /* bytes of the objects that can be evicted */
+	uint64_t kept;  /* bytes of retained objects */
+	uint64_t cache; /* bytes of evictable objects */
 } plasmid_heap_part;
 
-/* Divides the heap into `count` parts, and adds some objects to them, starting at slot `cursor` (1 for the first call).
- * Sets *next to the next cursor; 0: the map is complete. The parts must be 0 at first. Objects that change between the
- * calls may be missing or counted twice. Errors: INVALID: a part would be smaller than 64 bytes. */
+/* Divides the heap into `count` parts and adds a batch of objects to them, starting at slot `cursor` (1 for the
+ * first call). Sets *next to the next cursor, or to 0 when the map is complete. Zero the parts before the first
+ * call. Objects that change between calls may be missed or counted twice. Errors: INVALID: a part would be smaller
+ * than 64 bytes. */
 PLASMID_API int32_t plasmid_heap_map(plasmid_store *store, uint32_t cursor, plasmid_heap_part *parts, uint32_t count,
                                      uint32_t *next);
 
-/* The total of some objects. */
+/* Totals for a set of objects. */
 typedef struct plasmid_hold_sum {
 	uint64_t bytes;    /* used in the heap */
 	uint32_t count;    /* objects */
-	uint32_t oldest_s; /* Unix time in seconds at which the oldest was made; 0: there are no objects */
+	uint32_t oldest_s; /* creation time of the oldest object, in Unix seconds; 0 if there are none */
 } plasmid_hold_sum;
 
 typedef struct plasmid_holder_row {
 	uint32_t pid;             /* 0: row 0, for objects without a process */
-	uint32_t epoch;           /* 4: tells apart the clients that had this row one after another */
-	plasmid_hold_sum leased;  /*  8: leased objects; in row 0: pinned ones */
-	plasmid_hold_sum handled; /* 24: objects with handles; in row 0: contained ones */
-	plasmid_hold_sum draft;   /* 40: drafts; in row 0: objects that nothing keeps, which can be evicted */
+	uint32_t epoch;           /* 4: distinguishes successive clients of this row */
+	plasmid_hold_sum leased;  /* 8: leased objects; in row 0: pinned objects */
+	plasmid_hold_sum handled; /* 24: objects with handles; in row 0: contained objects */
+	plasmid_hold_sum draft;   /* 40: drafts; in row 0: evictable objects */
 } plasmid_holder_row;
 
-/* Writes how much each process keeps: row 0 for objects that no process keeps, then a row per live client. Returns
- * the number of rows. */
+/* Reports how much each process retains: row 0 for objects that no process retains, then one row per live client.
+ * Returns the row count. */
 PLASMID_API int32_t plasmid_holders(plasmid_store *store, plasmid_holder_row *rows, uint32_t limit);
 
-/* Adds the next 512 slots, starting at `cursor` (1 for the first call), to the sums of `rows`, and sets *next to the
- * next cursor; 0: these were the last. `rows` has 1,025 rows, which the caller sets to zero before the first part. Row
- * 0 is as in plasmid_holders; of the others, those with a pid count. */
+/* Incremental form of plasmid_holders. Adds 512 slots, starting at `cursor` (1 for the first call), to the sums in
+ * `rows`, and sets *next to the next cursor, or to 0 at the end. `rows` must have 1,025 elements, zeroed before the
+ * first call. Row 0 is as in plasmid_holders; any other row is valid if it has a pid. */
 PLASMID_API int32_t plasmid_holders_part(plasmid_store *store, uint32_t cursor, plasmid_holder_row *rows,
                                          uint32_t *next);
 
@@ -845,16 +855,16 @@ enum plasmid_hold_kind {
 typedef struct plasmid_hold_row {
 	uint32_t pid;
 	uint32_t kind;  /* enum plasmid_hold_kind */
-	uint32_t count; /* leases or handles of this process, pins, or containers; 1 for another process */
+	uint32_t count; /* number of this process's leases or handles, of pins, or of containers; 1 for other processes */
 } plasmid_hold_row;
 
-/* Writes up to `limit` rows with the processes, pins and containers that keep one object, in any state. Returns the
- * number of rows. Errors: FREED, LOST. */
+/* Writes up to `limit` rows for the processes, pins and containers that retain an object in any state. Returns the
+ * row count. Errors: FREED, LOST. */
 PLASMID_API int32_t plasmid_holders_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                        uint32_t d, plasmid_hold_row *rows, uint32_t limit);
 
-/* Writes up to `limit` refs of objects that contain the object with this id. Returns their number; call it again while
- * cursor[0] is not 0. The cursor has two words, which are 0 at first. */
+/* Writes up to `limit` refs of objects that contain the object with this id, and returns the count. `cursor` is two
+ * words, initially 0; call again while cursor[0] is not 0. */
 PLASMID_API int32_t plasmid_containers_of(plasmid_store *store, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                           uint32_t *cursor, plasmid_ref *containers, uint32_t limit);
 
@@ -874,358 +884,361 @@ PLASMID_API int32_t plasmid_waits(plasmid_store *store, plasmid_wait_row *rows, 
 
 enum plasmid_server_change {
 	PLASMID_SERVER_KEEP = 0,
-	PLASMID_SERVER_CLAIM = 1, /* this process becomes the server, if there is none, until it resigns or ends */
+	PLASMID_SERVER_CLAIM = 1, /* become the server if there is none, until this process resigns or exits */
 	PLASMID_SERVER_RESIGN = 2,
-	PLASMID_SERVER_JOIN = 3, /* claims, and fetches objects from other nodes: the store is a node from now on */
-	PLASMID_SERVER_LEAVE = 4 /* resigns, and the store is not a node any more, unless another process is the server */
+	PLASMID_SERVER_JOIN = 3, /* claim, and make the store a cluster node that fetches from other nodes */
+	PLASMID_SERVER_LEAVE = 4 /* resign, and stop being a node unless another process is the server */
 };
 
-/* Returns the process that was the store's server before the change, or 0. */
+/* Applies an enum plasmid_server_change. Returns the pid of the previous server, or 0. */
 PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change);
 
-/* ---- promised objects --------------------------------------------------------------------------
- * An object is promised before its bytes are in the store. Either another node has it, its home, and the server of this
- * store can fetch it; or a process of this store is still to make it. The entry is PROMISED. Refs, pins and containers keep
- * it, a get waits for it, and plasmid_create with PLASMID_ITEM_REMOTE makes the draft with its bytes. A copy of another
- * node's object becomes PROMISED again when its space is needed. */
+/* ---- promised objects ---------------------------------------------------------------------------
+ * A PROMISED object has an id but no bytes in this store yet. Either it lives on another node (its home), from which
+ * this store's server can fetch it, or a local process has yet to create it. Refs, pins and containers can retain
+ * it, a get waits for it, and plasmid_create with PLASMID_ITEM_REMOTE creates the draft that fulfils it. A local
+ * copy of another node's object returns to PROMISED when its space is needed. */
 
 typedef struct plasmid_home {
 	uint64_t node; /* 0: this store */
-	uint32_t slot; /* of the object there */
+	uint32_t slot; /* the object's slot on that node */
 	uint32_t reserved;
 } plasmid_home;
 
 typedef struct plasmid_remote {
-	plasmid_ref ref;   /*  0: in: the id; out: with the slot here */
+	plasmid_ref ref;   /* 0: in: the id; out: the local slot too */
 	uint32_t state;    /* 20: out: enum plasmid_object_state */
 	plasmid_home home; /* 24: in: promise */
 	uint32_t token;    /* 40: out: promise: the token of a handle; 0: none */
 	int32_t status;    /* 44: out: promise: 0 or an error */
-	uint32_t priority; /* 48: out: of its request: 2: somebody waits for it, 1: nobody does yet, 0: there is none */
-	uint32_t kept;     /* 52: out: 1: a handle, lease, pin or container of this store keeps it */
+	uint32_t priority; /* 48: out: request priority: 2: awaited, 1: prefetch, 0: not requested */
+	uint32_t kept;     /* 52: out: 1 if a local handle, lease, pin or container retains it */
 } plasmid_remote;
 
-/* Returns 1 if the store is a node of a cluster, else 0. Sets *node to its number in both cases. Takes no lock. */
+/* Returns 1 if the store is a cluster node, else 0. Always sets *node to its node number. Lock-free. */
 PLASMID_API int32_t plasmid_node(plasmid_store *store, uint64_t *node);
 
-/* Takes a handle on each object, and promises those that are not in the store. Each row has its own status, and a token if
- * that is 0. An object without a home is lost if this process ends before somebody has made it; a later call by another
- * process takes that over. Returns 0, or the first error of a row: FREED, LOST, TABLE_FULL, NO_SPACE, LOCK_TIMEOUT; NODE_UNAVAILABLE:
- * another node has the object, and no server of this store can fetch it. */
+/* Acquires a handle on each object, promising those that are not in the store. Each row gets its own status, and a
+ * token on success. An object without a home is lost if this process exits before it is created; another process can
+ * take over that responsibility by promising it again. Returns 0 or the first row error: FREED, LOST, TABLE_FULL,
+ * NO_SPACE, LOCK_TIMEOUT; NODE_UNAVAILABLE: the object is on another node, and this store has no server that can
+ * fetch it. */
 PLASMID_API int32_t plasmid_promise(plasmid_store *store, plasmid_remote *rows, uint32_t count);
 
-/* Promises one new object that a process of this store will make. Returns the token of a handle, and the ref in exchange.ref.
- * Errors: as plasmid_promise. */
+/* Promises a new object that a local process will create. Returns a handle's token and sets exchange.ref. Errors: as
+ * for plasmid_promise. */
 PLASMID_API int32_t plasmid_promise_new(plasmid_store *store);
 
-/* Makes a promised object of the first `bytes` bytes of exchange.data, at most 4,096, which hold no refs. Errors: ALREADY_SEALED, FREED, LOST,
- * and those of plasmid_create. */
+/* Fulfils a promised object with the first `bytes` bytes of exchange.data (at most 4,096, containing no refs).
+ * Errors: ALREADY_SEALED, FREED, LOST, and those of plasmid_create. */
 PLASMID_API int32_t plasmid_fulfil(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    uint32_t bytes);
 
-/* Like plasmid_fulfil for several objects, whose waiters wake up once. Their bytes follow each other in `payload`; a negative length skips its
- * ref. `codes` gets the result of each, or NOT_SEALED if it was not tried. Errors: those of the lock. */
+/* Like plasmid_fulfil for several objects, waking their waiters only once. Their bytes are concatenated in
+ * `payload`; a negative length skips that ref. `codes` receives each result, or NOT_SEALED if it was not attempted.
+ * The call itself fails only if the lock cannot be acquired. */
 PLASMID_API int32_t plasmid_fulfil_many(plasmid_store *store, const plasmid_ref *refs, const int32_t *lengths,
                                         const uint8_t *payload, uint32_t count, int32_t *codes);
 
-/* Finds the home of an object in any state. For an object of this store, home.node is 0, and so is home.slot if the
- * process that was to make the object has ended. Errors: FREED, LOST. */
+/* Finds the home of an object in any state. For a local object home.node is 0, and home.slot is also 0 if the
+ * process responsible for creating it has exited. Errors: FREED, LOST. */
 PLASMID_API int32_t plasmid_home_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                     plasmid_home *home);
 
-/* Asks the server to fetch an object, with priority 1 or 2 as in plasmid_remote. Returns 0 if the object is here, else 1.
- * Errors: FREED, LOST. NODE_UNAVAILABLE: no server of this store can fetch it. Any code of plasmid_fail, for 250 ms.
- * plasmid_watch and plasmid_block do the same with priority 2, and have the same errors. */
+/* Asks the server to fetch an object, with priority 1 or 2 as in plasmid_remote. Returns 0 if the object is already
+ * local, else 1. Errors: FREED, LOST; NODE_UNAVAILABLE: this store has no server that can fetch it; any code passed
+ * to plasmid_fail in the last 250 ms. plasmid_watch and plasmid_block issue the same request with priority 2, and
+ * have the same errors. */
 PLASMID_API int32_t plasmid_request(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                     uint32_t priority);
 
-/* For the server: takes up to `limit` requests, those with priority 2 first. Returns their number. An object is returned
- * again if its priority rises, or if it was requested again after a failure, an abort, or a change of the server. */
+/* For the server: dequeues up to `limit` requests, priority 2 first, and returns the count. An object is returned
+ * again if its priority rises, or if it is requested again after a failure, an abort or a change of server. */
 PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows, uint32_t limit);
 
-/* For the server: returns 0 if there are requests, else 1. The store's loop is then woken once when there are some. */
+/* For the server: returns 0 if requests are pending. Otherwise returns 1, and the event loop is woken once when a
+ * request arrives. */
 PLASMID_API int32_t plasmid_watch_requests(plasmid_store *store);
 
-/* Reports why a promised object does not arrive. FREED and LOST end the object for good, except that one of another node stays
- * promised while containers have it. Then, and for any other code, the code goes to its waiters, for 250 ms; later calls request the
- * object again. Errors: INVALID: the object was not promised; FREED, LOST. */
+/* Reports that a promised object cannot be delivered. FREED and LOST are permanent, except that another node's
+ * object stays promised while containers refer to it. In that case, and for all other codes, waiters receive `code`
+ * for 250 ms, after which calls request the object again. Errors: INVALID: the object was not promised; FREED, LOST. */
 PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                  int32_t code);
 
-/* Gives a promised object that is not there yet another home: the store that has made it for the caller. With home->node 0,
- * the caller is to make it from now on. Errors: INVALID: the object was not promised; ALREADY_SEALED: it is here, or arrives now; FREED, LOST. */
+/* Changes the home of an unfulfilled promise to the store that created the object for the caller. If home->node is
+ * 0, the caller becomes responsible for creating it. Errors: INVALID: the object was not promised; ALREADY_SEALED:
+ * it is already local or being received; FREED, LOST. */
 PLASMID_API int32_t plasmid_redirect(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d, const plasmid_home *home);
 
-/* Writes the rows of up to `limit` objects whose home is another node, in any state, starting at slot `cursor` (1 for the
- * first call). Returns their number, and sets *next to the next cursor; 0: there are no more. */
+/* Writes rows for up to `limit` objects in any state whose home is another node, starting at slot `cursor` (1 for
+ * the first call). Returns the row count and sets *next to the next cursor, or to 0 at the end. */
 PLASMID_API int32_t plasmid_remotes(plasmid_store *store, uint32_t cursor, plasmid_remote *rows, uint32_t limit,
                                     uint32_t *next);
 
-/* Returns a counter that changes when such an object is promised, ends, is freed, or begins or ceases to be kept. Takes no
- * lock. */
+/* Returns a counter that changes when an object with a remote home is promised, removed or freed, or starts or stops
+ * being retained. Lock-free. */
 PLASMID_API int32_t plasmid_remote_changes(plasmid_store *store);
 
 /* ---- shared structures --------------------------------------------------------------------------
- * A structure is an object whose bytes all processes change in place: the state of locks, channels and caches. Its name begins
- * with the byte 0xff, which no text contains. So it is never the name of a value. */
+ * A structure is an object that all processes modify in place, such as the state of a lock, channel or cache. Its
+ * name starts with the byte 0xff, which is invalid in UTF-8, so it cannot collide with the name of a value. */
 
 typedef struct plasmid_structure {
-	uint64_t bytes;   /*  0: in: size, at most PLASMID_STRUCTURE_BYTES; 0: open an existing one; out: its size */
-	uint64_t at;      /*  8: out: address of its first byte, valid until the buffer of `context` is released */
-	uint64_t context; /* 16: out: argument of plasmid_release for the buffer that represents it */
-	uint32_t
-			references;  /* 24: in: number of objects that it can contain: see plasmid_contain; out: that of the structure */
-	uint32_t first;  /* 28: in: a new structure begins with so many bytes of exchange.data; the others are 0 */
-	uint32_t flags;  /* 32: in: PLASMID_ITEM_PIN_NAME: it stays when no process has it open */
-	uint32_t made;   /* 36: out: 1: this call made it */
-	plasmid_ref ref; /* 40: out */
+	uint64_t bytes;      /* 0: in: size, at most PLASMID_STRUCTURE_BYTES, or 0 to open only; out: actual size */
+	uint64_t at;         /*  8: out: address of its first byte, valid until the buffer of `context` is released */
+	uint64_t context;    /* 16: out: argument of plasmid_release for the buffer that represents it */
+	uint32_t references; /* 24: in: number of objects it can contain (see plasmid_contain); out: actual number */
+	uint32_t first;      /* 28: in: bytes of exchange.data that initialize a new structure; the rest is zeroed */
+	uint32_t flags;      /* 32: in: PLASMID_ITEM_PIN_NAME: persist while no process has it open */
+	uint32_t made;       /* 36: out: 1 if this call created it */
+	plasmid_ref ref;     /* 40: out */
 	uint32_t reserved;
 } plasmid_structure;
 
 #define PLASMID_STRUCTURE_BYTES (16u << 20)
 
-/* Opens the structure exchange.name, or makes it. Returns its token, which the other calls take. Errors: NOT_FOUND: `bytes` is
- * 0, and there is none; INVALID: the name does not begin with 0xff; SPILLED: restore structure->ref first; STORE_FULL,
- * TABLE_FULL, NO_MEMORY. */
+/* Opens or creates the structure named exchange.name. Returns the token that identifies it in other calls. Errors:
+ * NOT_FOUND: it does not exist and `bytes` is 0; INVALID: the name does not start with 0xff; SPILLED: restore
+ * structure->ref first; STORE_FULL, TABLE_FULL, NO_MEMORY. */
 PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_bytes, plasmid_structure *structure);
 
-/* Makes the structure contain an object as its reference `index`, from 0 on. It then no longer contains the object that it had
- * there. With slot 0 it has none. Errors: NOT_SEALED, FREED, LOST: of the object, or of the structure; INVALID. */
+/* Sets the structure's reference `index` (0-based) to an object, releasing the previous one. Slot 0 clears the
+ * reference. Errors: NOT_SEALED, FREED, LOST, for the object or the structure; INVALID. */
 PLASMID_API int32_t plasmid_contain(plasmid_store *store, uint32_t structure, uint32_t index, uint32_t slot, uint32_t a,
                                     uint32_t b, uint32_t c, uint32_t d);
 
 /* Wakes the threads that called plasmid_listen with the same key. */
 PLASMID_API int32_t plasmid_notify(plasmid_store *store, uint32_t key);
 
-/* Asks for one PLASMID_EVENT_WAKE after the next plasmid_notify with this key, or after the death of a process. Call it before each look at
- * the structure. Other changes of the store may wake the loop, too. */
+/* Requests one PLASMID_EVENT_WAKE after the next plasmid_notify with this key, or when a process dies. Call it
+ * before each check of the structure. Spurious wake-ups are possible. */
 PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key);
 
 /* ---- claims: locks, semaphores, and the right to compute a value --------------------------------
- * A structure for claims has a header of 64 bytes, which the caller may use, and then rows of PLASMID_CLAIM_BYTES. A key uses
- * one group of PLASMID_CLAIM_GROUP rows, so a structure for many keys has several groups.
+ * A claims structure has a 64-byte header, which the caller may use, followed by rows of PLASMID_CLAIM_BYTES. Each
+ * key maps to one group of PLASMID_CLAIM_GROUP rows, so a structure for many keys needs several groups.
  *
- * A claim belongs to the thread that opened the store, and ends with it. Permits go to the claims of a key in the order of arrival.
- * A thread that has just had permits may take some again for PLASMID_CLAIM_TURN_MS, because a lock that changes the process each
- * time is slow. */
+ * A claim belongs to the thread that opened the store, and is released when that thread exits. Permits are granted
+ * in FIFO order per key. As an exception, a thread that just held permits may reacquire them for
+ * PLASMID_CLAIM_TURN_MS, because handing a lock to another process on every release is slow. */
 
 #define PLASMID_CLAIM_BYTES 48u
 #define PLASMID_CLAIM_GROUP 64u
 #define PLASMID_CLAIM_TURN_MS 1u
 
 typedef struct plasmid_claimed {
-	uint64_t token; /*  0: of an owner: greater than that of every earlier owner */
-	uint32_t row;   /*  8: the claim; 0: there is none */
-	uint32_t pid;   /* 12: the process that has waited longest, or has the permits */
+	uint64_t token; /* 0: the owner's fencing token, greater than that of every earlier owner */
+	uint32_t row;   /* 8: the claim's row; 0: none */
+	uint32_t pid;   /* 12: the process that holds the permits or has waited longest */
 } plasmid_claimed;
 
 enum plasmid_claim_flag {
-	PLASMID_CLAIM_WAIT =
-			1,                 /* the claim stays if there is no permit. The store's loop is woken once when it may get one */
-	PLASMID_CLAIM_ALL = 2, /* end: wake all claims of the key, and not only the next one */
-	PLASMID_CLAIM_JOIN =
-			4 /* the permits are added to a claim with permits that this thread has for the key, if there is one */
+	PLASMID_CLAIM_WAIT = 1, /* queue if no permit is free; the event loop is woken once when one may be */
+	PLASMID_CLAIM_ALL = 2,  /* on release, wake all of the key's claims instead of only the next */
+	PLASMID_CLAIM_JOIN = 4  /* add the permits to this thread's granted claim on the key, if any */
 };
 
-/* Claims `permits` of the `limit` permits of a key. `row` is that of a waiting claim; 0: a new one. Returns 1 if the claim has them,
- * 0 if not, and writes a plasmid_claimed to the start of the exchange. Call it again after each wake-up. Errors: TABLE_FULL: the key
- * has too many claims; INVALID; FREED: the structure has ended. */
+/* Claims `permits` of a key's `limit` permits. `row` identifies a waiting claim, or is 0 for a new one. Returns 1 if
+ * granted, else 0, and writes a plasmid_claimed to the start of the exchange. Call it again after each wake-up.
+ * Errors: TABLE_FULL: the key has too many claims; INVALID; FREED: the structure was deleted. */
 PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t key_low,
                                   uint32_t key_high, uint32_t permits, uint32_t limit, uint32_t flags);
 
-/* Returns so many permits of a claim, and ends it when it has none left. With 0 permits it ends in any case, also if it still
- * waits. Returns 1, or 0 if it had ended. */
+/* Releases `permits` of a claim's permits, and removes the claim when none are left. Passing 0 removes the claim
+ * unconditionally, even if it is still waiting. Returns 1, or 0 if the claim no longer existed. */
 PLASMID_API int32_t plasmid_claim_end(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t permits,
                                       uint32_t flags);
 
-/* Returns 1 if this thread still has the permits of a claim, else 0. */
+/* Returns 1 if this thread still holds the claim's permits, else 0. */
 PLASMID_API int32_t plasmid_claim_holds(plasmid_store *store, uint32_t structure, uint32_t row);
 
-/* Returns 1 if another claim waits for the key of this one, else 0. */
+/* Returns 1 if another claim is waiting for the same key, else 0. */
 PLASMID_API int32_t plasmid_claim_awaited(plasmid_store *store, uint32_t structure, uint32_t row);
 
 typedef struct plasmid_claim_row {
-	uint64_t token;   /*  0: of an owner: its token; of a waiter: it grows with the order of arrival */
+	uint64_t token;   /* 0: an owner's fencing token, or a waiter's arrival sequence number */
 	uint64_t key;     /*  8 */
 	uint32_t pid;     /* 16 */
 	uint32_t permits; /* 20 */
-	uint32_t owns;    /* 24: 1: it has the permits; 0: it waits for them */
-	uint32_t ms;      /* 28: since then */
+	uint32_t owns;    /* 24: 1: holds the permits; 0: waiting */
+	uint32_t ms;      /* 28: time spent holding or waiting */
 } plasmid_claim_row;
 
-/* Writes up to `limit` rows with the claims of a structure. Returns their number. */
+/* Writes rows for up to `limit` of a structure's claims. Returns the row count. */
 PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, plasmid_claim_row *rows, uint32_t limit);
 
-/* ---- limits: how often each key may be used ------------------------------------------------------
- * A structure for limits is a table of fixed size, in groups of PLASMID_LIMIT_GROUP_BYTES. */
+/* ---- rate limits --------------------------------------------------------------------------------
+ * A rate limiter's structure is a fixed-size table, divided into groups of PLASMID_LIMIT_GROUP_BYTES. */
 
 #define PLASMID_LIMIT_GROUP_BYTES 4096u
 #define PLASMID_LIMIT_GROUP_KEYS 31u
 
 typedef struct plasmid_limited {
-	uint32_t remaining; /* uses that are left now */
-	uint32_t retry_ms;  /* 0, or the time after which the refused uses may fit */
+	uint32_t remaining; /* uses left in the current window */
+	uint32_t retry_ms;  /* 0, or the delay after which a retry may succeed */
 } plasmid_limited;
 
-/* Counts `uses` of the key exchange.name, unless it would have more than `limit` within the last `window_ms`. Returns 1 if they
- * are counted, else 0, and writes a plasmid_limited to the start of the exchange. Errors: INVALID; FREED: the structure has
- * ended. */
+/* Records `uses` for the key exchange.name, unless that would exceed `limit` within the last `window_ms`. Returns 1
+ * if they were recorded, else 0, and writes a plasmid_limited to the start of the exchange. Errors: INVALID; FREED:
+ * the structure was deleted. */
 PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                   uint32_t limit, uint32_t window_ms);
 
-/* As plasmid_limit, for a thread whose clock a test controls. `now_ms` takes the place of the limiter's clock, which is
- * plasmid_clock_ms plus the 32-bit lead at byte PLASMID_LIMIT_LEAD_AT of the structure. */
+/* Like plasmid_limit, for tests with a fake clock. `now_ms` replaces the limiter's clock, which is plasmid_clock_ms
+ * plus the 32-bit offset stored at byte PLASMID_LIMIT_LEAD_AT of the structure. */
 #define PLASMID_LIMIT_LEAD_AT 4u
 PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                      uint32_t limit, uint32_t window_ms, double now_ms);
 
 /* ---- channels -----------------------------------------------------------------------------------
- * A channel is a structure that begins with a plasmid_channel and has PLASMID_CHANNEL_BYTES(capacity) bytes and `capacity`
- * references. Each message is an object that the channel contains.
+ * A channel is a structure of PLASMID_CHANNEL_BYTES(capacity) bytes with `capacity` references, starting with a
+ * plasmid_channel. Each message is an object that the channel contains.
  *
- * The calls send and receive messages through exchange.data: one after the other, each at a multiple of 8 bytes, and with a
- * plasmid_message in front of its bytes. */
+ * Messages are passed consecutively in exchange.data, each 8-byte aligned and preceded by a plasmid_message. */
 
 #define PLASMID_CHANNEL_FIXED 20224u
 #define PLASMID_CHANNEL_ROW_BYTES 40u
 #define PLASMID_CHANNEL_BYTES(capacity) (PLASMID_CHANNEL_FIXED + (capacity)*PLASMID_CHANNEL_ROW_BYTES)
-#define PLASMID_CHANNEL_PARTIES 64u /* receivers; also senders that wait */
+#define PLASMID_CHANNEL_PARTIES 64u /* maximum number of receivers, and of waiting senders */
 
 enum plasmid_channel_mode {
-	PLASMID_CHANNEL_QUEUE = 0, /* each message is for one receiver */
-	PLASMID_CHANNEL_FANOUT = 1 /* each message is for all receivers that are present */
+	PLASMID_CHANNEL_QUEUE = 0, /* each message goes to one receiver */
+	PLASMID_CHANNEL_FANOUT = 1 /* each message goes to all current receivers */
 };
 
-/* The behaviour of a sender when the channel is full. */
+/* What a send does when the channel is full. */
 enum plasmid_channel_overflow {
 	PLASMID_CHANNEL_WAIT = 0,
-	PLASMID_CHANNEL_DROP = 1, /* the oldest messages end */
+	PLASMID_CHANNEL_DROP = 1, /* drop the oldest messages */
 	PLASMID_CHANNEL_ERROR = 2
 };
 
 typedef struct plasmid_channel {
-	uint32_t capacity;        /*  0: in messages; these three never change */
+	uint32_t capacity;        /* 0: in messages; the first three fields are immutable */
 	uint32_t mode;            /*  4 */
 	uint32_t overflow;        /*  8 */
-	uint32_t changing;        /* 12: 1 in a new channel, and while a call changes it */
-	uint32_t ended;           /* 16: nothing more is sent */
-	uint32_t waiting_senders; /* 20: they want to know when a message is taken: see plasmid_channel_settle */
-	uint32_t ready;           /* 24: messages that no receiver has */
-	uint32_t version;         /* 28: the format version minus 1; do not use a channel that has another value than 0 */
+	uint32_t changing;        /* 12: 1 in a new channel, and during a modification */
+	uint32_t ended;           /* 16: no more messages can be sent */
+	uint32_t waiting_senders; /* 20: senders to notify when a message is taken: see plasmid_channel_settle */
+	uint32_t ready;           /* 24: messages not yet delivered to a receiver */
+	uint32_t version;         /* 28: the format version minus 1; do not use the channel unless this is 0 */
 } plasmid_channel;
 
 typedef struct plasmid_message {
-	int32_t
-			bytes; /*  0: of the message, which follows; out: LARGE: read the object `ref` in place; SPILLED: restore it first */
-	uint32_t
-			inband; /*  4: out: its parts, as after plasmid_peek. LARGE, SPILLED: its bytes if it shares the object, else 0 */
-	uint32_t buffers;  /*  8: out. LARGE, SPILLED: its offset in a shared object */
+	int32_t bytes; /* 0: length of the message that follows; out: LARGE: read `ref` in place; SPILLED: restore it first */
+	uint32_t inband;   /* 4: out: as for plasmid_peek. LARGE, SPILLED: its length if it shares an object, else 0 */
+	uint32_t buffers;  /* 8: out: as for plasmid_peek. LARGE, SPILLED: its offset in the shared object */
 	uint32_t row;      /* 12: out: see plasmid_channel_settle */
-	uint32_t attempts; /* 16: out: how often the message was received */
-	uint32_t state_at; /* 20: out: offset of its state in the structure; 0: the receiver has taken the message already */
-	uint32_t state;    /* 24: out: the state as it is now */
+	uint32_t attempts; /* 16: out: number of deliveries */
+	uint32_t state_at; /* 20: out: offset of its state word in the structure; 0: already taken by this receiver */
+	uint32_t state;    /* 24: out: current value of the state word */
 	plasmid_ref ref;   /* 28: out */
 } plasmid_message;
 
-/* Before a receiver gives a message to the program, it changes the state from `state` to one of these by a compare-and-swap. If that
- * fails, another receiver has the message. So a message is lost only with the process that works on it. */
-#define PLASMID_MESSAGE_TAKEN(state) ((state) + 1)  /* the message ends; its space is free with the next call */
-#define PLASMID_MESSAGE_LEASED(state) ((state) + 2) /* it ends with plasmid_channel_settle, and otherwise comes again */
+/* Before handing a message to the application, a receiver compare-and-swaps its state word from `state` to one of
+ * these values. If that fails, another receiver has the message. So a crash loses only the message being processed. */
+#define PLASMID_MESSAGE_TAKEN(state) ((state) + 1)  /* consumed; its space is freed by the next call */
+#define PLASMID_MESSAGE_LEASED(state) ((state) + 2) /* redelivered unless plasmid_channel_settle acknowledges it */
 
-/* Result of some calls: the channel has ended. */
+/* Returned by some calls once the channel has been ended with plasmid_channel_end. */
 #define PLASMID_CHANNEL_ENDED INT32_MAX
 
-/* Adds this thread as a receiver, or as a sender that waits. Returns its row. Errors: TABLE_FULL: there are PLASMID_CHANNEL_PARTIES. */
+/* Registers this thread as a receiver or, with `sends`, as a waiting sender. Returns its row. Errors: TABLE_FULL:
+ * all PLASMID_CHANNEL_PARTIES rows are in use. */
 PLASMID_API int32_t plasmid_channel_join(plasmid_store *store, uint32_t structure, uint32_t sends);
 
-/* Removes a row of plasmid_channel_join. Other receivers get the messages that a receiver has not taken. */
+/* Undoes plasmid_channel_join. Messages that a receiver has not taken go to other receivers. */
 PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structure, uint32_t row, uint32_t sends);
 
-/* Sends `count` messages, the first of which is at `at` in exchange.data. Returns how many the channel took; ENDED. With the row of a waiting sender (else 0), the
- * store's loop is woken when there is place for more. Errors: those of plasmid_put_small, if it sent none. */
+/* Sends `count` messages, starting at offset `at` in exchange.data. Returns the number accepted, or ENDED. If
+ * `sender` is a waiting sender's row rather than 0, the event loop is woken when there is room for more. Errors,
+ * only if nothing was sent: as for plasmid_put_small. */
 PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
                                          uint32_t count);
 
-/* Sends an existing object. Returns 1; 0 if there is no place; 2 if nobody will receive it; ENDED. `sender` as before. Errors: NOT_SEALED, FREED, LOST. */
+/* Sends an existing object. Returns 1 if it was queued, 0 if the channel is full, 2 if no receiver will get it, or
+ * ENDED. `sender` is as for plasmid_channel_send. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t structure, uint32_t sender,
                                                 uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
-/* Receives up to `limit` messages. Returns their number; ENDED if there will be none. The receiver's former batch ends: its messages
- * that were not taken come again. With `waits`, and if there is no message, the store's loop is woken when there may be one. */
+/* Receives up to `limit` messages. Returns the count, or ENDED if no more will arrive. Untaken messages from the
+ * receiver's previous batch are redelivered. If there are no messages and `waits` is set, the event loop is woken
+ * when one may be available. */
 PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t limit,
                                             uint32_t waits);
 
-/* Ends a message that the receiver has taken or leased; with `again`, it is delivered again. Returns 1, or 0 if the receiver does not have it. Row 0
- * ends all messages of its batch that it has taken, which lets a waiting sender go on. */
+/* Acknowledges a taken or leased message or, with `again`, requeues it. Returns 1, or 0 if the receiver does not
+ * hold it. Row 0 acknowledges all taken messages in the receiver's batch, which unblocks a waiting sender. */
 PLASMID_API int32_t plasmid_channel_settle(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t again);
 
-/* Ends the channel: no further messages are sent. */
+/* Ends the channel, so that no more messages can be sent. */
 PLASMID_API int32_t plasmid_channel_end(plasmid_store *store, uint32_t structure);
 
 typedef struct plasmid_channel_state {
-	uint64_t dropped;   /*  0: messages that ended because the channel was full */
-	uint32_t length;    /*  8: messages that are not taken, or not done */
+	uint64_t dropped;   /* 0: messages dropped because the channel was full */
+	uint32_t length;    /* 8: messages not yet taken or acknowledged */
 	uint32_t receivers; /* 12 */
 } plasmid_channel_state;
 
 /* Writes a plasmid_channel_state to exchange.data. */
 PLASMID_API int32_t plasmid_channel_look(plasmid_store *store, uint32_t structure);
 
-/* Sends a state, such as "READY=1", to the socket that systemd names in NOTIFY_SOCKET. "RELOADING=1" gets the time that
- * systemd wants with it. Errors: SYSTEM. */
+/* Sends a state such as "READY=1" to systemd's NOTIFY_SOCKET. For "RELOADING=1", appends the timestamp that systemd
+ * requires. Errors: SYSTEM. */
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text);
 
-/* Checks the whole segment under the lock, and recounts everything that is derived. Errors: CORRUPT: the detail
- * names the first fault, and the next call rebuilds the derived tables. */
+/* Verifies the whole segment under the lock, recomputing all derived data. Errors: CORRUPT: the detail describes the
+ * first inconsistency, and the next call rebuilds the derived tables. */
 PLASMID_API int32_t plasmid_check(plasmid_store *store);
 
-/* Like plasmid_check, but a fault stays as it is. */
+/* Like plasmid_check, but does not trigger a rebuild. */
 PLASMID_API int32_t plasmid_verify(plasmid_store *store);
 
-/* The progress of plasmid_check_payloads. All fields are 0 at first. */
+/* Progress of plasmid_check_payloads. Zero it before the first call. */
 typedef struct plasmid_payload_check {
-	uint64_t bytes;     /*  0: of the verified payloads */
-	uint32_t verified;  /*  8: objects whose payload has its checksum */
-	uint32_t unchecked; /* 12: objects without one: sealed before the store had checksums, or shared structures */
+	uint64_t bytes;     /* 0: total size of the verified payloads */
+	uint32_t verified;  /* 8: objects whose checksum matched */
+	uint32_t unchecked; /* 12: objects with no checksum: shared structures, or sealed before checksums were enabled */
 	uint32_t cursor;    /* 16: the next slot; 0: all objects were checked */
 	uint32_t reserved;
 } plasmid_payload_check;
 
-/* Verifies the payloads of some objects in memory, without the lock, and adds them to `check`. Writes a row for each
- * damaged object, and returns their number. With `repairs`, such an object is quarantined. If its file on disk or another
- * node still has its bytes, the next read fetches them. The state in the row tells which. Errors: INVALID: the store has no
- * checksums. */
+/* Verifies a batch of in-memory payloads without holding the lock, and updates `check`. Writes a row for each
+ * corrupt object and returns the row count. With `repairs`, corrupt objects are quarantined; if a spill file or
+ * another node has a copy, the next read fetches it. The row's state shows which case applies. Errors: INVALID: the
+ * store has no checksums. */
 PLASMID_API int32_t plasmid_check_payloads(plasmid_store *store, uint32_t repairs, plasmid_payload_check *check,
                                            plasmid_object_row *rows, uint32_t limit);
 
-/* Returns free pages at the end of the heap to the system. Returns their size in MiB. */
+/* Releases free pages at the end of the heap to the operating system. Returns the amount in MiB. */
 PLASMID_API int32_t plasmid_trim(plasmid_store *store);
 
 /* Like plasmid_trim, but returns bytes. */
 PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store);
 
-/* Looks for clients that died, and ends their leases, handles and drafts. Returns how many there were. The core does
- * this by itself while a process waits for an object or for space, and plasmid_open does it for the client slot that
- * it takes. */
+/* Finds dead clients and releases their leases, handles and drafts. Returns the number of clients reaped. The core
+ * does this automatically while a process waits for an object or for space, and plasmid_open does it for the client
+ * slot that it reuses. */
 PLASMID_API int32_t plasmid_reap(plasmid_store *store);
 
-/* Returns 1 if a process with this pid has the store open in another pid namespace, such as that of a container. There,
- * the pid means another process. Otherwise 0. */
+/* Returns 1 if the client with this pid is in another pid namespace (such as a container), so that the pid does not
+ * identify it here; else 0. */
 PLASMID_API int32_t plasmid_is_elsewhere(plasmid_store *store, uint32_t pid);
 
-/* ---- for tests --------------------------------------------------------------------------------- */
+/* ---- for tests ---------------------------------------------------------------------------------- */
 
-/* Keeps the store's lock for `ms` milliseconds, as a slow or stopped owner does. */
+/* Holds the store's lock for `ms` milliseconds, to simulate a slow or stopped owner. */
 PLASMID_API int32_t plasmid_test_hold_lock(plasmid_store *store, uint32_t ms);
 
 /* Kills this process (SIGKILL) when it reaches the named failpoint for the `nth` time. The prefix "stop:" stops it
  * instead (SIGSTOP). Errors: PLATFORM in release builds. */
 PLASMID_API int32_t plasmid_test_crash_at(const char *point, uint32_t nth);
 
-/* ---- names of the first release ------------------------------------------------------------------
- * Deprecated. Each function calls the one beside it. */
+/* ---- names from the first release ---------------------------------------------------------------
+ * Deprecated aliases. Each calls the function named in its comment. */
 
 typedef plasmid_write_fault plasmid_stray_row;
 

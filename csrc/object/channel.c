@@ -13,11 +13,12 @@
 #include "segment/entry.h"
 #include "segment/waiters.h"
 
-#define WAKE_MS 200u    /* in which a woken sender has to come */
-#define STOPPED_MS 100u /* a receiver that has not given its batch to the program by then may be stopped */
-#define CHECK_MS 50u    /* how often receivers look for dead ones while they have messages */
-#define AHEAD 2u        /* messages between a prefetch and its copy */
-#define SMALL 64u       /* larger channels wake senders when few messages are left, because a wake-up takes long */
+#define WAKE_MS 200u    /* a woken sender loses its reserved row if it does not retry within this time */
+#define STOPPED_MS 100u /* a receiver that has not consumed its batch after this long is presumed stopped */
+#define CHECK_MS 50u    /* interval between checks for dead receivers while messages are flowing */
+#define AHEAD 2u        /* prefetch distance, in messages */
+/* from this capacity up, senders are woken only when few messages are left: wake-ups are slow */
+#define BATCHED_WAKE_CAPACITY 64u
 
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel) {
 	int32_t r;
@@ -57,7 +58,7 @@ static pm_channel_party *party_at(const pm_channel *channel, uint32_t index, boo
 	return sends ? &channel->memory->senders[index - 1] : &channel->memory->receivers[index - 1].party;
 }
 
-/* Is it a row of plasmid_channel_join that this store has? */
+/* Returns true if `index` is a party row that this store has joined. */
 static bool has_row(const plasmid_store *store, const pm_channel *channel, uint32_t index, bool sends) {
 	return index - 1 < PLASMID_CHANNEL_PARTIES && is_own(store, party_at(channel, index, sends));
 }
@@ -68,7 +69,7 @@ static void stop_waiting(pm_channel *channel, pm_channel_party *receiver) {
 	receiver->ticket = 0;
 }
 
-/* Wakes up to `count` receivers, those first that have waited longest. */
+/* Wakes up to `count` receivers, longest-waiting first. */
 static void wake_receivers(pm_channel *channel, uint32_t count) {
 	pm_channel_header *header = channel->header;
 	uint32_t now_ms = header->waiting_receivers == 0 ? 0 : (uint32_t)pm_monotonic_ms();
@@ -88,7 +89,7 @@ static void wake_receivers(pm_channel *channel, uint32_t count) {
 	}
 }
 
-/* Wakes the receivers that wait for a returned message, or for the end. */
+/* Wakes receivers for requeued messages, or all of them if the channel has ended and is drained. */
 static void wake_after_return(pm_channel *channel) {
 	bool ends = channel->header->shared.ended != 0 && channel->header->shared.ready == 0;
 	wake_receivers(channel, ends ? PLASMID_CHANNEL_PARTIES : channel->header->shared.ready);
@@ -99,7 +100,7 @@ static void wake_senders(pm_channel *channel) {
 	uint32_t space = channel->capacity - header->used;
 	if (header->shared.waiting_senders == 0 || space == 0)
 		return;
-	if (channel->capacity >= SMALL && header->shared.ready > channel->capacity / 4)
+	if (channel->capacity >= BATCHED_WAKE_CAPACITY && header->shared.ready > channel->capacity / 4)
 		return;
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	for (uint64_t after = 0; space > 0; space--) {
@@ -117,7 +118,7 @@ static void wake_senders(pm_channel *channel) {
 	}
 }
 
-/* Returns the rows of a queue's receiver to the others, or what only it has not taken yet ends. */
+/* Removes a receiver. A queue requeues its messages; a fan-out channel removes those that no other receiver needs. */
 static void remove_receiver(pm_channel *channel, uint32_t index) {
 	pm_channel_receiver *receiver = &channel->memory->receivers[index - 1];
 	uint64_t bit = 1ull << (index - 1);
@@ -141,9 +142,9 @@ static void remove_receiver(pm_channel *channel, uint32_t index) {
 	pm_store(&receiver->party.session, 0);
 }
 
-/* Removes the parties whose threads have ended. A receiver may be that of a dead process that nobody has reaped yet. That takes a system call, so
- * it is only asked about receivers that have messages, unless `all` is true. */
-static void remove_ended(pm_channel *channel, bool all) {
+/* Removes the parties whose threads have exited. Detecting a dead process that is not reaped yet costs a system
+ * call, so unless `all` is set, only receivers that hold messages are checked for that. */
+static void remove_exited(pm_channel *channel, bool all) {
 	const pm_client *client = channel->client;
 	for (uint32_t i = 1; i <= PLASMID_CHANNEL_PARTIES; i++) {
 		pm_channel_receiver *receiver = &channel->memory->receivers[i - 1];
@@ -160,7 +161,7 @@ static void remove_ended(pm_channel *channel, bool all) {
 	}
 }
 
-/* Makes the messages READY again that a receiver has fetched, but not given to its program. */
+/* Requeues the messages that a receiver has fetched but not yet handed to the application. */
 static void return_batch(pm_channel *channel, uint32_t receiver) {
 	const pm_channel_receiver *at = &channel->memory->receivers[receiver - 1];
 	PM_VERIFY(at->fetched <= PM_CHANNEL_BATCH);
@@ -169,12 +170,12 @@ static void return_batch(pm_channel *channel, uint32_t receiver) {
 			pm_channel_return(channel, at->batch[i], false);
 }
 
-/* Returns the batches of all other receivers that are at least so old. */
-static void return_others(pm_channel *channel, uint32_t receiver, uint32_t least_ms) {
+/* Requeues every other receiver's batch that is at least `min_age_ms` old. */
+static void return_others(pm_channel *channel, uint32_t receiver, uint32_t min_age_ms) {
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	for (uint64_t left = channel->header->present; left != 0; left &= left - 1) {
 		uint32_t other = (uint32_t)__builtin_ctzll(left) + 1;
-		if (other != receiver && now_ms - channel->memory->receivers[other - 1].fetched_ms >= least_ms)
+		if (other != receiver && now_ms - channel->memory->receivers[other - 1].fetched_ms >= min_age_ms)
 			return_batch(channel, other);
 	}
 }
@@ -182,7 +183,7 @@ static void return_others(pm_channel *channel, uint32_t receiver, uint32_t least
 int32_t pm_channel_join(const plasmid_store *store, pm_channel *channel, bool sends) {
 	uint32_t index = 0;
 	pm_channel_begin(channel);
-	remove_ended(channel, true);
+	remove_exited(channel, true);
 	for (uint32_t i = PLASMID_CHANNEL_PARTIES; i > 0; i--)
 		if (party_at(channel, i, sends)->session == 0)
 			index = i;
@@ -199,13 +200,14 @@ int32_t pm_channel_join(const plasmid_store *store, pm_channel *channel, bool se
 			channel->header->shared.waiting_senders++;
 		else
 			channel->header->present |= 1ull << (index - 1);
-		/* Otherwise the new receiver could get later messages than those. */
+		/* Otherwise the new receiver could get messages out of order, ahead of those batches. */
 		if (!sends && !channel->fans_out)
 			return_others(channel, index, 0);
 	}
 	pm_channel_finish(channel);
 	return index != 0 ? (int32_t)index
-	                  : pm_fail(PLASMID_E_TABLE_FULL, "the channel has %u receivers", PLASMID_CHANNEL_PARTIES);
+	                  : pm_fail(PLASMID_E_TABLE_FULL, "the channel has reached its limit of %u receivers",
+	                            PLASMID_CHANNEL_PARTIES);
 }
 
 void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t index, bool sends) {
@@ -225,8 +227,8 @@ void pm_channel_leave(const plasmid_store *store, pm_channel *channel, uint32_t 
 
 /* ---- sending ------------------------------------------------------------------------------------------- */
 
-/* Ends the messages that a receiver's program has taken. */
-static void end_taken(pm_channel *channel, uint32_t receiver) {
+/* Removes the messages that a receiver has handed to the application. */
+static void remove_taken(pm_channel *channel, uint32_t receiver) {
 	pm_channel_receiver *at = &channel->memory->receivers[receiver - 1];
 	PM_VERIFY(at->fetched <= PM_CHANNEL_BATCH);
 	for (uint32_t i = 0; i < at->fetched; i++) {
@@ -236,15 +238,15 @@ static void end_taken(pm_channel *channel, uint32_t receiver) {
 	}
 }
 
-static void end_all_taken(pm_channel *channel) {
+static void remove_all_taken(pm_channel *channel) {
 	for (uint64_t left = channel->header->present; left != 0; left &= left - 1) {
 		uint32_t receiver = (uint32_t)__builtin_ctzll(left) + 1;
 		if (channel->memory->receivers[receiver - 1].held != 0)
-			end_taken(channel, receiver);
+			remove_taken(channel, receiver);
 	}
 }
 
-/* Ends the oldest message that no program has. Returns false if there is none. */
+/* Drops the oldest message that the application is not processing. Returns false if there is none. */
 static bool drop_oldest(pm_channel *channel) {
 	for (uint32_t index = channel->header->first; index != 0; index = pm_channel_row_at(channel, index)->next) {
 		uint32_t state = pm_load(&pm_channel_row_at(channel, index)->state);
@@ -257,8 +259,9 @@ static bool drop_oldest(pm_channel *channel) {
 	return false;
 }
 
-/* Returns the number of places that belong to senders with a longer wait. A sender that does not come after a wake-up may be stopped. */
-static uint32_t reserved_places(const plasmid_store *store, const pm_channel *channel, uint32_t sender) {
+/* Counts the rows reserved for senders that have waited longer. Skips those that ignored a wake-up; they may be
+ * stopped. */
+static uint32_t reserved_rows(const plasmid_store *store, const pm_channel *channel, uint32_t sender) {
 	uint32_t count = 0, now_ms = (uint32_t)pm_monotonic_ms();
 	const pm_channel_party *senders = channel->memory->senders;
 	uint64_t ticket = sender == 0 ? UINT64_MAX : senders[sender - 1].ticket;
@@ -273,20 +276,20 @@ static uint32_t find_space(const plasmid_store *store, pm_channel *channel, uint
 	if (sender != 0)
 		party_at(channel, sender, true)->woken_ms = 0;
 	if (channel->fans_out && header->present == 0)
-		return PM_CHANNEL_UNHEARD;
+		return PM_CHANNEL_DISCARDED;
 	if (header->used == channel->capacity) {
-		end_all_taken(channel);
+		remove_all_taken(channel);
 		if (header->used == channel->capacity)
-			remove_ended(channel, false);
+			remove_exited(channel, false);
 		if (header->used == channel->capacity && header->shared.overflow == PLASMID_CHANNEL_DROP && !drop_oldest(channel)) {
 			header->dropped++;
-			return PM_CHANNEL_UNHEARD;
+			return PM_CHANNEL_DISCARDED;
 		}
 	}
 	uint32_t space = channel->capacity - header->used;
 	if (space == 0 || header->shared.waiting_senders == 0)
 		return space;
-	uint32_t reserved = reserved_places(store, channel, sender);
+	uint32_t reserved = reserved_rows(store, channel, sender);
 	return space > reserved ? space - reserved : 0;
 }
 
@@ -303,7 +306,7 @@ int32_t pm_channel_space(const plasmid_store *store, pm_channel *channel, uint32
 
 void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_message_part part) {
 	pm_channel_begin(channel);
-	/* Its next message comes after those of the others. */
+	/* Move the sender to the back of the line for its next message. */
 	if (sender != 0)
 		party_at(channel, sender, true)->ticket = ++channel->header->order;
 	pm_channel_append(channel, message, part, channel->fans_out ? channel->header->present : 0);
@@ -313,13 +316,14 @@ void pm_channel_send(pm_channel *channel, uint32_t sender, uint32_t message, pm_
 
 /* ---- receiving ----------------------------------------------------------------------------------------- */
 
-/* Does the receiver read the object itself, instead of getting a copy? */
+/* Returns true if the receiver reads the object in place instead of getting a copy. */
 static bool is_in_place(const pm_entry *entry) {
 	return pm_state_of(entry) != PLASMID_SEALED || entry->references != 0 || entry->bytes > PLASMID_DATA_BYTES / 2 ||
 	       (entry->buffers != 0 && entry->bytes >= PM_LARGE_BYTES);
 }
 
-/* Describes the message in `row`, and copies it if it is small. Returns the bytes that this took; 0: there is not enough space. */
+/* Writes the header of the message in row `index` to `to`, followed by a copy if it is small. Returns the bytes
+ * written, or 0 if they do not fit in `space`. */
 static uint64_t describe(const pm_channel *channel, uint32_t index, uint32_t message, uint8_t *to, uint64_t space) {
 	const pm_client *client = channel->client;
 	const pm_entry *entry = pm_entry_at(client, message);
@@ -348,7 +352,7 @@ static uint64_t describe(const pm_channel *channel, uint32_t index, uint32_t mes
 	return taken;
 }
 
-/* Is the message of a row there, and within its object? */
+/* Checks that the row's object is still sealed and that the message lies within it. */
 static bool is_readable(const pm_channel *channel, uint32_t index, uint32_t message) {
 	const pm_entry *entry = pm_entry_at(channel->client, message);
 	const pm_message_part part = pm_channel_row_at(channel, index)->part;
@@ -357,7 +361,7 @@ static bool is_readable(const pm_channel *channel, uint32_t index, uint32_t mess
 	return part.bytes == 0 ? part.offset == 0 : entry->buffers == 0 && (uint64_t)part.offset + part.bytes <= entry->bytes;
 }
 
-/* Returns the next message for a receiver. One that was lost or freed ends. */
+/* Returns the row of a receiver's next message, dropping messages that were lost or freed. */
 static uint32_t next_message(pm_channel *channel, uint32_t receiver, uint32_t *message) {
 	for (;;) {
 		uint32_t index =
@@ -372,7 +376,7 @@ static uint32_t next_message(pm_channel *channel, uint32_t receiver, uint32_t *m
 	}
 }
 
-/* A receiver has taken its copy of a message that fans out. */
+/* Records that a receiver has taken a fan-out message. */
 static void take_pending(pm_channel *channel, uint32_t index, uint32_t receiver) {
 	pm_channel_row *row = pm_channel_row_at(channel, index);
 	pm_channel_receiver *at = &channel->memory->receivers[receiver - 1];
@@ -392,7 +396,7 @@ static uint32_t fetch(pm_channel *channel, uint32_t receiver, uint32_t limit, ui
 		plasmid_message *head = (plasmid_message *)(to + used);
 		if (count + AHEAD < known)
 			pm_channel_prefetch_message(channel, ahead[count + AHEAD]);
-		/* A message that is read in place is the last of its batch, because its space should be free soon. */
+		/* A message that is read in place ends the batch, so that its space is freed promptly. */
 		uint64_t bytes = describe(channel, index, message, to + used, PLASMID_DATA_BYTES - used);
 		if (bytes == 0)
 			break;
@@ -410,8 +414,8 @@ static uint32_t fetch(pm_channel *channel, uint32_t receiver, uint32_t limit, ui
 	return count;
 }
 
-/* Can no message come any more? Another receiver may give one back. */
-static bool is_over(const pm_channel *channel, uint32_t receiver) {
+/* Returns true if no more messages can arrive. A message that another receiver holds may still be requeued. */
+static bool is_drained(const pm_channel *channel, uint32_t receiver) {
 	const pm_channel_header *header = channel->header;
 	if (header->shared.ended == 0)
 		return false;
@@ -424,37 +428,37 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 		return pm_fail(PLASMID_E_INVALID, "row %u is not a receiver of this store", index);
 	pm_channel_party *party = party_at(channel, index, false);
 	pm_channel_receiver *receiver = &channel->memory->receivers[index - 1];
-	/* With a batch each, one of several receivers could wait for messages that another one has not begun. A message that fans out is taken here, so it
-	 * would leave the channel too early. */
+	/* Batch only for a lone queue receiver. With several, one could sit idle while another holds unstarted messages.
+	 * Fan-out messages count as taken once fetched, so batching would remove them too early. */
 	if (channel->fans_out || (channel->header->present & (channel->header->present - 1)) != 0)
 		limit = 1;
 	limit = limit < PM_CHANNEL_BATCH ? limit : PM_CHANNEL_BATCH;
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	pm_channel_begin(channel);
 	stop_waiting(channel, party);
-	/* The messages of a dead receiver come again before later ones, however many there are. */
+	/* Check periodically, so that a dead receiver's messages are redelivered even while there is a backlog. */
 	if (now_ms - channel->header->checked_ms >= CHECK_MS) {
 		channel->header->checked_ms = now_ms;
-		remove_ended(channel, false);
+		remove_exited(channel, false);
 	}
-	end_taken(channel, index);
+	remove_taken(channel, index);
 	return_batch(channel, index);
 	receiver->fetched = 0;
 	uint32_t count = fetch(channel, index, limit, to);
 	if (count == 0 && channel->header->used != 0 && !channel->fans_out) {
-		end_all_taken(channel);
-		remove_ended(channel, false);
+		remove_all_taken(channel);
+		remove_exited(channel, false);
 		return_others(channel, index, STOPPED_MS);
 		count = fetch(channel, index, limit, to);
 	}
 	receiver->fetched = count;
 	receiver->fetched_ms = now_ms;
-	bool over = count == 0 && is_over(channel, index);
+	bool over = count == 0 && is_drained(channel, index);
 	if (count == 0 && !over && waits) {
 		party->ticket = ++channel->header->order;
 		channel->header->waiting_receivers++;
 	}
-	/* Some messages may have come back. */
+	/* Some messages may have been requeued above. */
 	if (!channel->fans_out)
 		wake_receivers(channel, channel->header->shared.ready);
 	wake_senders(channel);
@@ -469,7 +473,7 @@ int32_t pm_channel_settle(const plasmid_store *store, pm_channel *channel, uint3
 	int32_t r = 1;
 	pm_channel_begin(channel);
 	if (index == 0) {
-		end_taken(channel, receiver);
+		remove_taken(channel, receiver);
 	} else if (channel->fans_out) {
 		r = channel->memory->receivers[receiver - 1].fetched != 0 &&
 		    (pm_channel_row_at(channel, index)->pending >> (receiver - 1) & 1) != 0;
@@ -497,10 +501,10 @@ void pm_channel_end(pm_channel *channel) {
 	pm_channel_finish(channel);
 }
 
-void pm_channel_look(pm_channel *channel, plasmid_channel_state *state) {
+void pm_channel_inspect(pm_channel *channel, plasmid_channel_state *state) {
 	pm_channel_begin(channel);
-	end_all_taken(channel);
-	remove_ended(channel, true);
+	remove_all_taken(channel);
+	remove_exited(channel, true);
 	wake_senders(channel);
 	*state = (plasmid_channel_state){.dropped = channel->header->dropped,
 	                                 .length = channel->header->used,

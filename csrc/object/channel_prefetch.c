@@ -4,7 +4,7 @@
 #include "segment/entry.h"
 
 #define LINE 64u
-#define MOST_BYTES 1088u /* the processor finds the rest of a longer message by itself */
+#define MAX_PREFETCH_BYTES 1088u /* the hardware prefetcher handles the rest of a longer message */
 
 static void prefetch_entry(const pm_client *client, uint32_t slot) {
 	const char *entry = (const char *)pm_entry_at(client, slot);
@@ -32,7 +32,7 @@ void pm_channel_prefetch_message(const pm_channel *channel, uint32_t index) {
 	const uint8_t *from = pm_payload_writable(client, entry) + part.offset;
 	uint64_t bytes = part.bytes != 0 ? part.bytes : entry->bytes;
 	pm_prefetch_write(&client->nodes[entry->node]);
-	for (uint32_t at = 0; at < bytes && at < MOST_BYTES; at += LINE)
+	for (uint32_t at = 0; at < bytes && at < MAX_PREFETCH_BYTES; at += LINE)
 		pm_prefetch_read(from + at);
 }
 
@@ -46,9 +46,9 @@ void pm_channel_prefetch_next(const pm_channel *channel, uint32_t slot) {
 	pm_prefetch_write(pm_channel_reference(channel, index));
 	prefetch_entry(client, client->super->free_slot);
 	pm_prefetch_write(&client->nodes[client->super->heap.node_free]);
-	/* The heap cuts extents of one size from the same free one. */
+	/* Consecutive allocations of one size are usually adjacent in the heap. */
 	const pm_entry *sent = pm_entry_at(client, slot);
 	const uint8_t *next = pm_payload_writable(client, sent) + (uint64_t)sent->granules * PM_GRANULE;
-	for (uint32_t at = 0; at < sent->inband && at < MOST_BYTES; at += LINE)
+	for (uint32_t at = 0; at < sent->inband && at < MAX_PREFETCH_BYTES; at += LINE)
 		pm_prefetch_write(next + at);
 }

@@ -74,7 +74,7 @@ static void count_parties(pm_channel *channel) {
 	}
 }
 
-static void end_unheard(pm_channel *channel);
+static void remove_unneeded(pm_channel *channel);
 
 static void rebuild(pm_channel *channel) {
 	pm_channel_header *header = channel->header;
@@ -106,7 +106,7 @@ static void rebuild(pm_channel *channel) {
 		}
 	}
 	if (channel->fans_out)
-		end_unheard(channel);
+		remove_unneeded(channel);
 }
 
 void pm_channel_begin(pm_channel *channel) {
@@ -162,15 +162,15 @@ static void unlink_row(pm_channel *channel, uint32_t index) {
 		if (receiver->next != index)
 			continue;
 		receiver->next = row->next;
-		receiver->fetched = 0; /* it may be reading the message in place, and must not take the row's next one for that */
+		receiver->fetched = 0; /* it may be reading this message in place, and must not settle the row's next one instead */
 	}
 	row->next = header->free;
 	header->free = index;
 	header->used--;
 }
 
-/* Ends the row's claim on its receiver, or on being READY. */
-static void count_off(pm_channel *channel, uint32_t state) {
+/* Decrements the ready count, or the owning receiver's count, for a row that leaves `state`. */
+static void uncount(pm_channel *channel, uint32_t state) {
 	uint32_t owner = pm_message_owner(state);
 	PM_VERIFY(owner <= PLASMID_CHANNEL_PARTIES);
 	if (owner == 0)
@@ -185,17 +185,17 @@ void pm_channel_remove(pm_channel *channel, uint32_t index) {
 	uint32_t message = pm_channel_message(channel, index);
 	pm_structure_refer(client, channel->slot, index - 1, 0);
 	PM_FAILPOINT("channel:removed");
-	count_off(channel, pm_load(&row->state));
+	uncount(channel, pm_load(&row->state));
 	pm_store(&row->state, 0);
 	unlink_row(channel, index);
-	/* Nobody can find it any more, so it need not wait for its eviction. Views of it stay valid. */
+	/* The object is now unreachable, so remove it without waiting for eviction. Existing views stay valid. */
 	const pm_entry *entry = pm_entry_at(client, message);
 	if (message != 0 && entry->contained == 0 && pm_state_sealed(pm_state_of(entry)) && !pm_entry_pinned(entry))
 		pm_retire(client, message, PLASMID_GONE);
 }
 
-/* Ends the messages that fan out, but that nobody is to take any more. */
-static void end_unheard(pm_channel *channel) {
+/* Removes the fan-out messages that have no pending receivers. */
+static void remove_unneeded(pm_channel *channel) {
 	for (uint32_t index = channel->header->first, next; index != 0; index = next) {
 		next = pm_channel_row_at(channel, index)->next;
 		if (pm_channel_row_at(channel, index)->pending == 0)
@@ -221,7 +221,7 @@ bool pm_channel_return(pm_channel *channel, uint32_t index, bool leased) {
 		pm_store(&row->state, PM_MESSAGE_READY);
 	else
 		return false;
-	count_off(channel, state);
+	uncount(channel, state);
 	header->shared.ready++;
 	if (header->next_ready == 0 || row->order < pm_channel_row_at(channel, header->next_ready)->order)
 		header->next_ready = index;

@@ -1,16 +1,16 @@
-/* channel_rows.h - the rows of a channel: one per message, in the order of arrival.
+/* channel_rows.h - a channel's storage: one row per message, in order of arrival.
  *
- * A row has a message exactly if its reference refers to an object. That is primary data, like the row's order, state, part and `pending`.
- * Lists and counts are derived. An operation that changes them sets `changing` meanwhile. After a death in between, the next
- * operation finds it set, and computes them again.
+ * A row holds a message if and only if its reference points to an object. The reference and the row's order, state,
+ * part and `pending` are primary data; lists and counts are derived. `changing` is set while derived data is
+ * modified, so after a crash the next operation sees it and rebuilds.
  *
- *   READY --receive--> FETCHED --its receiver gives it to the program--> TAKEN  --any later call--> (free)
- *     ^                   |                                         \--> LEASED --settle----------> (free)
- *     \-------------------+--- the receiver ends, or fails -----------------/
+ *   READY --receive--> FETCHED --handed to the application--> TAKEN --any later call--> (free)
+ *     ^                   |                              \--> LEASED --settle---------> (free)
+ *     \-------------------+--- the receiver exits or fails -----/
  *
- * A receiver changes FETCHED by a compare-and-swap, without the lock. All other changes are made under the lock.
+ * A receiver moves a message out of FETCHED with a lock-free compare-and-swap. All other changes require the lock.
  *
- * In a channel that fans out, a message is READY until all receivers in `pending` have taken it. */
+ * In a fan-out channel, a message stays READY until every receiver in `pending` has taken it. */
 #ifndef PM_OBJECT_CHANNEL_ROWS_H
 #define PM_OBJECT_CHANNEL_ROWS_H
 
@@ -28,21 +28,21 @@ enum pm_message_state {
 /* A thread that receives, or waits to send. */
 typedef struct pm_channel_party {
 	uint64_t session; /* see object/session.h; stored last; 0: the row is free */
-	uint64_t ticket;  /* since when it waits; 0: a receiver that does not wait */
+	uint64_t ticket;  /* position in the waiting line; 0: a receiver that is not waiting */
 	uint32_t slot;    /* of the session */
 	uint32_t woken_ms;
 } pm_channel_party;
 
 typedef struct pm_channel_receiver {
 	pm_channel_party party;
-	uint32_t fetched_ms;              /* monotonic time of its batch */
-	uint32_t fetched;                 /* size of its batch */
-	uint32_t held;                    /* derived: rows that name it */
-	uint32_t next;                    /* derived: when fanning out, its first message */
-	uint32_t batch[PM_CHANNEL_BATCH]; /* rows; those that do not name it any more do not count */
+	uint32_t fetched_ms;              /* monotonic time at which the batch was fetched */
+	uint32_t fetched;                 /* size of the batch */
+	uint32_t held;                    /* derived: number of messages it holds */
+	uint32_t next;                    /* derived: in a fan-out channel, the row of its next message */
+	uint32_t batch[PM_CHANNEL_BATCH]; /* row numbers; ignore rows that this receiver no longer holds */
 } pm_channel_receiver;
 
-/* The bytes of a message in an object that small messages share. Without bytes, the message is the whole object. */
+/* A message's byte range within an object shared by several small messages. If `bytes` is 0, it is the whole object. */
 typedef struct pm_message_part {
 	uint32_t offset, bytes;
 } pm_message_part;
@@ -51,9 +51,9 @@ typedef struct pm_message_part {
 
 typedef struct pm_channel_row {
 	uint64_t order;
-	uint64_t pending;    /* a bit for each receiver that is to take it */
+	uint64_t pending;    /* one bit per receiver that has yet to take it */
 	uint32_t state;      /* enum pm_message_state, and the row of its receiver << 8 */
-	uint32_t attempts;   /* how often it was fetched */
+	uint32_t attempts;   /* number of deliveries */
 	uint32_t next, prev; /* derived */
 	pm_message_part part;
 } pm_channel_row;
@@ -65,7 +65,7 @@ typedef struct pm_channel_header {
 	/* derived */
 	uint64_t present; /* a bit for each receiver */
 	uint32_t used, free, first, last;
-	uint32_t next_ready; /* no READY row is before it */
+	uint32_t next_ready; /* no READY row precedes this one */
 	uint32_t waiting_receivers;
 	uint32_t checked_ms; /* monotonic time of the last search for dead receivers */
 	uint32_t reserved[11];
@@ -82,7 +82,7 @@ typedef struct pm_channel_memory {
 _Static_assert(sizeof(pm_channel_memory) == PLASMID_CHANNEL_FIXED, "channel");
 _Static_assert(sizeof(pm_channel_row) == PLASMID_CHANNEL_ROW_BYTES, "message");
 
-/* A channel in one critical section. */
+/* A resolved channel, valid for one critical section. */
 typedef struct pm_channel {
 	pm_client *client;
 	uint32_t slot; /* of the structure */
@@ -92,13 +92,13 @@ typedef struct pm_channel {
 	pm_channel_header *header;
 } pm_channel;
 
-/* Returns a row by its number, from 1 on. */
+/* Returns a row by its 1-based index. */
 static inline pm_channel_row *pm_channel_row_at(const pm_channel *channel, uint32_t index) {
 	PM_VERIFY(index - 1 < channel->capacity);
 	return &channel->memory->rows[index - 1];
 }
 
-/* Returns the row of the receiver that has the message; 0: none. */
+/* Returns the row of the receiver that holds the message, or 0. */
 static inline uint32_t pm_message_owner(uint32_t state) {
 	return state >> 8;
 }
@@ -106,26 +106,28 @@ static inline uint32_t pm_message_kind(uint32_t state) {
 	return state & 0xff;
 }
 
-/* Returns the ref to the message in a row. It is not checked. */
+/* Returns the unvalidated ref to the message in a row. */
 const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t index);
 
 /* Returns the slot of the message in a row, or 0. */
 uint32_t pm_channel_message(const pm_channel *channel, uint32_t index);
 
-/* Each change of the lists is between these two. The first computes the derived fields again if that is necessary. */
+/* Bracket every change to the lists. pm_channel_begin rebuilds the derived fields if an earlier change was
+ * interrupted. */
 void pm_channel_begin(pm_channel *channel);
 void pm_channel_finish(pm_channel *channel);
 
 /* Adds a sealed object as the last message. There must be a free row. */
 void pm_channel_append(pm_channel *channel, uint32_t message, pm_message_part part, uint64_t pending);
 
-/* Ends the message of a row. */
+/* Removes the message in a row. */
 void pm_channel_remove(pm_channel *channel, uint32_t index);
 
-/* Gives a READY message to a receiver. */
+/* Assigns a READY message to a receiver. */
 void pm_channel_fetch(pm_channel *channel, uint32_t index, uint32_t receiver);
 
-/* Makes a message READY again that a receiver has. Returns false if the receiver has just taken it. `leased`: also if it is LEASED. */
+/* Requeues a FETCHED message or, if `leased` is set, a LEASED one. Returns false if the receiver has already taken
+ * it. */
 bool pm_channel_return(pm_channel *channel, uint32_t index, bool leased);
 
 /* Returns the first READY row, or 0. */

@@ -7,7 +7,7 @@
 #include "platform/clock.h"
 #include "segment/waiters.h"
 
-#define WAKE_MS 100u /* in which a woken waiter has to come */
+#define WAKE_MS 100u /* a woken waiter is skipped if it does not retry within this time */
 #define TURN_NS (PLASMID_CLAIM_TURN_MS * 1000000ull)
 #define TOKEN_SHIFT 8u /* tokens are times in units of 256 ns, so they stay below 2^53 for 70 years */
 
@@ -21,12 +21,12 @@ pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot) {
 	                        .slot = slot};
 }
 
-/* Does the session of the claim exist? A dead client keeps its session until it is reaped. */
-static bool counts(const pm_client *client, const pm_claim_record *claim) {
+/* Returns true if the claim's session exists. A dead client keeps its session until it is reaped. */
+static bool is_valid(const pm_client *client, const pm_claim_record *claim) {
 	return pm_session_exists(client, claim->slot, claim->session);
 }
 
-/* Has the claim's process died? This costs a system call. */
+/* Returns true if the claim's process has died. Costs a system call. */
 static bool is_dead(const pm_client *client, const pm_claim_record *claim) {
 	return pm_session_dead(client, claim->slot, claim->session);
 }
@@ -39,9 +39,9 @@ static uint32_t group_of(const pm_claim_table *table, uint64_t key) {
 	return (uint32_t)(key % (table->count / PLASMID_CLAIM_GROUP)) * PLASMID_CLAIM_GROUP;
 }
 
-/* Was the waiter woken, and has not come since? Its process may be stopped. */
+/* Returns true if the waiter has ignored a wake-up for WAKE_MS; its process may be stopped. */
 static bool is_late(const pm_claim_record *claim, uint32_t now_ms) {
-	/* The time of a wake-up has its lowest bit set, so it may be in the future. */
+	/* woken_ms has its lowest bit set, so it can be 1 ms ahead of now_ms. */
 	return claim->woken_ms != 0 && (now_ms | 1) - claim->woken_ms >= WAKE_MS;
 }
 
@@ -50,16 +50,16 @@ static void wake(pm_client *client, pm_claim_record *claim, uint32_t now_ms) {
 	pm_notify(client, pm_session_key(client, claim->slot));
 }
 
-/* The other claims of a key. */
+/* Summary of a key's other claims. */
 typedef struct others {
 	uint32_t taken;         /* permits */
 	pm_claim_record *first; /* the waiter that comes next, or NULL */
 	pm_claim_record *owner; /* the first owner, or NULL */
-	pm_claim_record *mine;  /* the claim with permits that this thread has, or NULL */
+	pm_claim_record *mine;  /* this thread's granted claim, or NULL */
 	uint32_t free;          /* index of a free row, or UINT32_MAX */
 } others;
 
-/* Sums up the claims of the key, except `own`. `thorough`: also detects owners that have died since the last reap. */
+/* Summarizes the key's claims other than `own`. With `thorough`, also detects owners that died since the last reap. */
 static others find_others(const plasmid_store *store, const pm_claim_table *table, uint64_t key,
                           const pm_claim_record *own, uint32_t now_ms, bool thorough) {
 	const pm_client *client = store->client;
@@ -67,12 +67,12 @@ static others find_others(const plasmid_store *store, const pm_claim_table *tabl
 	uint32_t from = group_of(table, key);
 	for (uint32_t i = from; i < from + PLASMID_CLAIM_GROUP; i++) {
 		pm_claim_record *claim = &table->rows[i];
-		if (claim->session != 0 && !counts(client, claim))
+		if (claim->session != 0 && !is_valid(client, claim))
 			pm_store(&claim->session, 0);
 		if (claim->session == 0 && found.free == UINT32_MAX)
 			found.free = i;
 		if (claim->ticket == 0)
-			break; /* no row behind it was ever used */
+			break; /* no later row was ever used */
 		if (claim->session == 0 || claim->key != key || claim == own)
 			continue;
 		if (claim->owns != 0 && thorough && is_dead(client, claim)) {
@@ -102,7 +102,7 @@ static void begin_turn(plasmid_store *store, const pm_claim_table *table, uint64
 	store->turn_ns = now_ns;
 }
 
-/* Returns a number that is greater than all earlier ones of the structure, even if it was evicted and made again meanwhile. */
+/* Returns a ticket greater than all earlier ones of this structure, even if it was evicted and recreated in between. */
 static uint64_t next_ticket(const pm_claim_table *table, uint64_t now_ns) {
 	uint64_t *last = (uint64_t *)table->rows - 1; /* the end of the header */
 	uint64_t now = now_ns >> TOKEN_SHIFT;
@@ -143,7 +143,8 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	bool joins = owns && request->joins && found.mine != NULL;
 	*claimed =
 			(plasmid_claimed){.row = request->row, .pid = pid_of(client, found.owner != NULL ? found.owner : found.first)};
-	/* The owner may have died, and woken nobody. If the first waiter is stopped, it is late from now on. */
+	/* The owner may have died without waking anyone. Waking the first waiter also starts its WAKE_MS timeout, in case
+	 * it is stopped. */
 	if (!owns && fits(&found, request) && found.first->woken_ms == 0)
 		wake(client, found.first, now_ms);
 	if (!owns && !request->waits)
@@ -151,9 +152,10 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	if (owns && is_next)
 		begin_turn(store, table, request->key, now_ns);
 	if (own == NULL && !joins && found.free == UINT32_MAX)
-		return pm_fail(PLASMID_E_TABLE_FULL, "%u threads have a claim here", PLASMID_CLAIM_GROUP);
+		return pm_fail(PLASMID_E_TABLE_FULL, "the limit of %u threads holding or waiting for this claim is reached",
+		               PLASMID_CLAIM_GROUP);
 	if (joins) {
-		/* Both claims end with this thread, so a death between these steps leaves nothing. */
+		/* Both claims belong to this thread's session, so a crash between these steps leaks nothing. */
 		if (own != NULL)
 			pm_store(&own->session, 0);
 		PM_FAILPOINT("claim:joins");
@@ -170,7 +172,7 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 		claimed->token = ticket;
 		claimed->row = (uint32_t)(at - table->rows) + 1;
 	}
-	/* Some permits may be left for the next one. */
+	/* Wake the next waiter if permits remain. */
 	if (owns && found.first != NULL && found.first->woken_ms == 0 && found.taken + request->permits < request->limit)
 		wake(client, found.first, now_ms);
 	return owns;
@@ -178,11 +180,11 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 
 bool pm_claim_holds(const plasmid_store *store, const pm_claim_table *table, uint32_t row) {
 	const pm_claim_record *claim = &table->rows[row - 1];
-	return is_own(store, claim) && claim->owns != 0 && counts(store->client, claim);
+	return is_own(store, claim) && claim->owns != 0 && is_valid(store->client, claim);
 }
 
 static bool waits_for(const pm_client *client, const pm_claim_record *claim, uint64_t key) {
-	return claim->key == key && claim->owns == 0 && counts(client, claim);
+	return claim->key == key && claim->owns == 0 && is_valid(client, claim);
 }
 
 bool pm_claim_awaited(const plasmid_store *store, const pm_claim_table *table, uint32_t row) {
@@ -222,7 +224,7 @@ int32_t pm_claim_list(pm_client *client, const pm_claim_table *table, plasmid_cl
 	uint32_t count = 0, now_ms = (uint32_t)pm_monotonic_ms();
 	for (uint32_t i = 0; i < table->count && count < limit; i++) {
 		const pm_claim_record *claim = &table->rows[i];
-		if (!counts(client, claim) || is_dead(client, claim))
+		if (!is_valid(client, claim) || is_dead(client, claim))
 			continue;
 		rows[count++] = (plasmid_claim_row){.token = claim->ticket,
 		                                    .key = claim->key,

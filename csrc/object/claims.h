@@ -1,28 +1,28 @@
-/* claims.h - claims of threads in a structure: for each key, its owners and waiters.
+/* claims.h - claims: the owners and waiters of each key in a lock or semaphore structure.
  *
- * A claim names its owner by a *session*, a draft without bytes that each store makes for its first structure. A draft ends with its
- * thread or process, however that ends, and its word then changes. So a claim counts exactly as long as its session's word is the
- * recorded one, and nothing has to remove the claims of the dead.
+ * A claim identifies its thread by a *session* (object/session.h), an empty draft that each store creates along with
+ * its first structure. The draft's word changes when its thread or process exits for any reason. A claim is valid
+ * only while that word matches the recorded one, so the claims of dead processes need no cleanup.
  *
- * Each claim is one row. Its `session` is stored last, and cleared first, so a death leaves a whole claim or none.
+ * Each claim is one row. Its `session` is written last and cleared first, so a crash never leaves a partial claim.
  *
- * The first waiter is woken when permits become free, and only a thread in its turn may take them before it comes. The turn of a
- * thread begins when it gets permits that nobody else waits for, or as the first waiter, and lasts for PLASMID_CLAIM_TURN_MS.
- * Without turns, a thread that uses a lock many times in a row would wait for a wake-up each time. A waiter that does not come
- * within WAKE_MS is passed over, because its process may be stopped. */
+ * When permits are released, the first waiter is woken, and only a thread that is within its *turn* may take them
+ * ahead of it. A turn starts when a thread acquires permits uncontended or as the first waiter, and lasts
+ * PLASMID_CLAIM_TURN_MS. Without turns, a thread that takes a lock repeatedly would wait for a wake-up each time. A
+ * waiter that does not respond within WAKE_MS is skipped, because its process may be stopped. */
 #ifndef PM_OBJECT_CLAIMS_H
 #define PM_OBJECT_CLAIMS_H
 
 #include "segment/client.h"
 
 typedef struct pm_claim_record {
-	uint64_t ticket;  /* of a waiter: its time of arrival; of an owner: its token; 0: the row was never used */
+	uint64_t ticket;  /* a waiter's arrival time, or an owner's fencing token; 0: the row was never used */
 	uint64_t session; /* word of the owner's session; 0: the row is free */
 	uint64_t key;
 	uint32_t slot; /* of the session */
 	uint32_t permits;
-	uint32_t since_ms; /* monotonic time of the arrival, or from when it has the permits */
-	uint32_t woken_ms; /* of a waiter: time of a wake-up that it has not answered; 0: none */
+	uint32_t since_ms; /* monotonic time at which it started waiting or got the permits */
+	uint32_t woken_ms; /* time of a wake-up that the waiter has not responded to; 0: none */
 	uint32_t owns;
 	uint32_t reserved;
 } pm_claim_record;
@@ -31,15 +31,15 @@ _Static_assert(sizeof(pm_claim_record) == PLASMID_CLAIM_BYTES, "claim");
 
 #define PM_CLAIMS_AT 64u /* after the header, whose first word is the format version minus 1 */
 
-/* For so long after a thread has waited for a claim, its process looks for dead owners often. A waiting thread calls at least
- * twice in this time. */
+/* A process polls frequently for dead owners for this long after one of its threads waited for a claim. A waiting
+ * thread retries at least twice per interval. */
 #define PM_CLAIM_RECENT_NS 1000000000ull
 
 /* The arguments of plasmid_claim. */
 typedef struct pm_claim_request {
 	uint64_t key;
 	uint32_t permits, limit;
-	uint32_t row; /* of its claim, or 0 */
+	uint32_t row; /* the existing claim's row, or 0 */
 	bool waits, joins;
 } pm_claim_request;
 
@@ -50,24 +50,25 @@ typedef struct pm_claim_table {
 	uint32_t slot; /* of the structure */
 } pm_claim_table;
 
-/* Returns the rows of the structure in `slot`. A count of 0: it is too small. Under the lock, as all functions here. */
+/* Returns the rows of the structure in `slot`; the count is 0 if it is too small. All functions here require the
+ * lock. */
 pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot);
 
-/* As plasmid_claim. */
+/* Implements plasmid_claim. */
 int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const pm_claim_request *request,
                       plasmid_claimed *claimed);
 
-/* As plasmid_claim_awaited. */
+/* Implements plasmid_claim_awaited. */
 bool pm_claim_awaited(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
 
-/* As plasmid_claim_end. */
+/* Implements plasmid_claim_end. */
 int32_t pm_claim_release(plasmid_store *store, const pm_claim_table *table, uint32_t row, uint32_t permits,
                          bool wake_all);
 
-/* As plasmid_claim_holds. */
+/* Implements plasmid_claim_holds. */
 bool pm_claim_holds(const plasmid_store *store, const pm_claim_table *table, uint32_t row);
 
-/* As plasmid_claims. */
+/* Implements plasmid_claims. */
 int32_t pm_claim_list(pm_client *client, const pm_claim_table *table, plasmid_claim_row *rows, uint32_t limit);
 
 #endif

@@ -27,9 +27,9 @@
 #include "segment/waiters.h"
 
 #define REFS_PER_SECTION 1024u
-#define SMALL PM_PAGE_GRANULES /* granules of objects that may be written under the lock */
+#define SMALL PM_PAGE_GRANULES /* maximum granules of an object that is written under the lock */
 
-/* Does the draft reserve its name from the beginning? */
+/* Returns true if the draft reserves its name at creation rather than at the seal. */
 static bool reserves_name(const plasmid_item *item) {
 	return item->name_bytes > 0 && (item->flags & PLASMID_ITEM_REPLACE) == 0;
 }
@@ -40,11 +40,11 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
                                                        const plasmid_item *item, uint64_t bytes, uint32_t made_s,
                                                        bool promised) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	/* Readers without the lock may read these fields, and detect the change by the word. So each field needs only a
-	 * single store. */
+	/* Lock-free readers may read these fields, but detect the change through the word. So a relaxed atomic store per
+	 * field is enough. */
 	if (!promised) {
 		uint32_t id[4];
-		pm_id_make(client, id);
+		pm_id_generate(client, id);
 		for (int i = 0; i < 4; i++)
 			pm_store_relaxed(&entry->id[i], id[i]);
 		entry->pins = (item->flags & PLASMID_ITEM_PIN) != 0;
@@ -62,7 +62,7 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	entry->name_capacity = (uint16_t)item->name_bytes;
 	entry->made_s = made_s;
 	entry->node = node;
-	pm_store_relaxed(&entry->evictable, PM_KEPT);
+	pm_store_relaxed(&entry->evictable, PM_RETAINED);
 	entry->in_drop = 0;
 	entry->named = entry->marked = entry->expires = 0;
 	entry->promised = promised;
@@ -161,7 +161,7 @@ void pm_create_write_references(pm_client *client, uint32_t slot, const plasmid_
 	}
 }
 
-/* Returns the slot that has the name, or 0. A draft of a dead creator does not have its name any more. */
+/* Returns the slot that holds the name, or 0. Aborts a draft that holds it if the draft's creator is dead. */
 static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t bytes, uint32_t hash) {
 	uint32_t slot = pm_index_find_name(client, name, bytes, hash);
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -177,12 +177,12 @@ static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t byte
 static int32_t name_taken(const pm_client *client, uint32_t owner, const uint8_t *name, uint32_t bytes) {
 	uint64_t word = pm_load(&pm_entry_at(client, owner)->word);
 	if (pm_word_state(word) == PLASMID_CREATED)
-		return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is taken by a draft of process %u until its seal",
-		               (int)bytes, (const char *)name, pm_creator_of(client, word)->pid);
+		return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is reserved by an unsealed draft of process %u", (int)bytes,
+		               (const char *)name, pm_creator_of(client, word)->pid);
 	return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is taken", (int)bytes, (const char *)name);
 }
 
-/* May the new object have the name that it asks for? */
+/* Fails with NAME_TAKEN if the item needs to reserve a name that is in use. */
 static inline int32_t may_reserve(pm_client *client, const plasmid_item *item, uint32_t hash) {
 	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
 	if (!reserves_name(item))
@@ -191,7 +191,7 @@ static inline int32_t may_reserve(pm_client *client, const plasmid_item *item, u
 	return owner == 0 ? 0 : name_taken(client, owner, name, item->name_bytes);
 }
 
-/* Finds the object that loses the name with the hash in `claim`. A draft keeps a name that it has reserved. */
+/* Finds the object that currently has the name, to be replaced. A name reserved by a draft cannot be replaced. */
 static inline int32_t may_replace(pm_client *client, const uint8_t *name, uint32_t bytes, pm_name_claim *claim) {
 	claim->replaces = name_owner(client, name, bytes, claim->hash);
 	if (claim->replaces != 0 && pm_state_of(pm_entry_at(client, claim->replaces)) == PLASMID_CREATED)
@@ -219,7 +219,8 @@ int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_ob
 	*locked = true;
 	if (reserves_name(item))
 		hash = pm_name_hash(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes);
-	/* This check comes before any eviction, and again afterwards, because the lock may have been released in between. */
+	/* Check the name before evicting anything, and again afterwards, because the lock may have been released in
+	 * between. */
 	int32_t r = may_reserve(client, item, hash);
 	if (r == 0)
 		r = take_space(client, item, layout, file_offset, slot, &node, locked);
@@ -273,9 +274,9 @@ void pm_create_write_small(pm_client *client, uint32_t slot, uint32_t node, cons
 
 /* ---- the draft of a promised object ---------------------------------------------------------------- */
 
-#define RELEASING 1 /* the refs of the object's former copy are still to be released */
+#define RELEASING 1 /* the refs of the object's previous copy have yet to be released */
 
-/* Finds the promised object. Returns 0 if a draft can begin for it, RELEASING, or why not. */
+/* Finds the promised object. Returns 0 if a draft can be created for it, RELEASING, or an error. */
 static int32_t may_begin(pm_client *client, const plasmid_ref *ref, uint32_t *slot) {
 	int32_t r;
 	*slot = pm_locate(client, ref->slot, ref->id, &r);
@@ -305,8 +306,8 @@ static int32_t await_promised(pm_client *client, const plasmid_ref *ref, uint32_
 	return r;
 }
 
-/* Takes an extent for an object that has its slot. The quota and the queue for space are rules for puts, which take a slot
- * as well. */
+/* Allocates an extent for an object that already has a slot. Quotas and the space queue are enforced by
+ * pm_space_take, so when either applies this takes a spare slot and returns it. */
 static int32_t take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked) {
 	uint32_t spare;
 	if (client->quota == 0 && !pm_queued(client))
@@ -324,7 +325,7 @@ int32_t pm_create_promised(pm_client *client, const plasmid_item *item, const pm
 	uint32_t node;
 	*locked = true;
 	if (item->name_bytes > 0 || (item->flags & (PLASMID_ITEM_PIN | PLASMID_ITEM_PIN_NAME)) != 0)
-		return pm_fail(PLASMID_E_INVALID, "the draft of a promised object has neither a name nor a pin");
+		return pm_fail(PLASMID_E_INVALID, "the draft of a promised object cannot have a name or a pin");
 	int32_t r;
 	do {
 		r = await_promised(client, &item->ref, slot, locked);
@@ -364,8 +365,8 @@ static int32_t retain_some(pm_client *client, uint32_t slot, uint32_t budget) {
 	while (entry->linked < entry->references && budget-- > 0) {
 		pm_reference *reference = &references[entry->linked];
 		uint32_t target;
-		int32_t r = pm_locate_keepable(client, reference->slot, reference->id, &target);
-		if (r == 0 && target == slot) /* a promised object */
+		int32_t r = pm_locate_retainable(client, reference->slot, reference->id, &target);
+		if (r == 0 && target == slot) /* a promised object cannot contain itself */
 			r = PLASMID_E_NOT_SEALED;
 		if (r != 0)
 			return pm_fail(r, "contained ref %u of %u is not a sealed object of this store", entry->linked,
@@ -390,7 +391,7 @@ int32_t pm_retain_children(pm_client *client, uint32_t slot, bool *locked) {
 			return r;
 		/* Another process can free a promised object. */
 		if (pm_load(&pm_entry_at(client, slot)->word) != word)
-			return pm_fail(PLASMID_E_FREED, "the promised object was freed before its seal");
+			return pm_fail(PLASMID_E_FREED, "the promised object was freed before it was sealed");
 	}
 	return r < 0 ? r : 0;
 }
@@ -437,7 +438,7 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 	if (entry->name_bytes > 0 && !entry->named)
 		pm_index_add_name(client, slot, claim->hash);
 	client->super->sealed_total++;
-	if (client->handle_count[slot] == 0) /* otherwise it is kept, as before its seal */
+	if (client->handle_count[slot] == 0) /* otherwise its handle already retains it */
 		pm_update_retention(client, slot);
 	pm_notify(client, entry->id[0]);
 	if (entry->name_bytes > 0)

@@ -47,8 +47,8 @@ static void make_space(pm_client *client, uint32_t cells) {
 	pm_store(&super->event_tail, tail);
 }
 
-/* Drops the subscriptions of dead clients, once per round of the ring. Otherwise all processes would write records for
- * ever if nobody reaped them. */
+/* Drops the subscriptions of dead clients, once per lap of the ring. Otherwise events would be recorded forever if
+ * those clients were never reaped. */
 static void drop_dead_subscribers(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (client->records[i].subscriptions != 0 && !pm_client_alive(client, i, pm_load(&client->records[i].epoch)))
@@ -134,7 +134,7 @@ void pm_subscriptions_end(plasmid_store *store) {
 	store->subscription_count = 0;
 }
 
-/* Did the event of the last record happen? */
+/* Returns true if the operation described by the last record was committed. */
 static bool has_happened(const pm_client *client, const pm_event *event) {
 	if (event->kind == PLASMID_KIND_DEATH) {
 		const pm_client_record *dead = &client->records[event->slot % client->plan.max_clients];
@@ -156,17 +156,17 @@ static bool has_happened(const pm_client *client, const pm_event *event) {
 static const char *walk(const pm_client *client, uint64_t *last) {
 	const pm_superblock *super = client->super;
 	if (super->event_head < super->event_tail || super->event_head - super->event_tail > PM_EVENT_CELLS)
-		return "the ring of events holds more than it can";
+		return "the event ring's length exceeds its capacity";
 	uint64_t number = pm_event_first(client), cell = super->event_tail;
 	for (; cell < super->event_head; number++) {
 		const pm_event *event = pm_event_at(client, cell);
 		if (event->number != number || event->name_bytes > PLASMID_NAME_BYTES ||
 		    (event->kind != PLASMID_KIND_DEATH && event->slot > super->entries_reserved))
-			return "a record in the ring of events is out of order";
+			return "a record in the event ring is out of order";
 		*last = cell;
 		cell += pm_event_cells(event);
 	}
-	return cell == super->event_head ? NULL : "the last record in the ring of events is too long";
+	return cell == super->event_head ? NULL : "the last record in the event ring is too long";
 }
 
 void pm_events_recover(pm_client *client, const uint8_t *living) {
@@ -184,7 +184,7 @@ void pm_events_recover(pm_client *client, const uint8_t *living) {
 		/* At least one event was missed, but the number is unknown. */
 		super->event_next++;
 		if (super->event_head > UINT64_MAX / 2)
-			super->event_head = 0; /* no store reaches such a count; slow readers find their position again */
+			super->event_head = 0; /* the value is corrupt; slow readers resynchronize */
 		super->event_tail = super->event_head;
 	} else if (last != UINT64_MAX) {
 		const pm_event *event = pm_event_at(client, last);
@@ -201,9 +201,9 @@ const char *pm_events_check(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		subscribers += client->records[i].subscriptions;
 	if (subscribers != client->super->subscribers)
-		return "the subscribers are not the sum of the clients'";
+		return "the subscriber count does not match the client records";
 	const char *fault = walk(client, &last);
 	if (fault == NULL && last != UINT64_MAX && pm_event_at(client, last)->number + 1 != client->super->event_next)
-		return "the next event has another number";
+		return "the next event number does not follow the last record";
 	return fault;
 }

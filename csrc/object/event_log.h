@@ -23,7 +23,8 @@ static inline bool pm_subscribed(const pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->subscribers) != 0, 0);
 }
 
-/* Writes a record of an enum plasmid_event_kind. Waiting subscribers are notified when the lock is released. See pm_event_add. */
+/* Writes a record of an enum plasmid_event_kind. Waiting subscribers are notified when the lock is released. See
+ * pm_event_add. */
 void pm_event_append(pm_client *client, uint32_t kind, uint32_t slot);
 
 /* Records an event that is about to happen to the object in the slot. Called under the lock, directly before the store
@@ -33,10 +34,10 @@ static inline void pm_event_add(pm_client *client, uint32_t kind, uint32_t slot)
 		pm_event_append(client, kind, slot);
 }
 
-/* Records that an object is quarantined. It omits the name, because the entry may be wrong. */
+/* Records that an object was quarantined. Omits the name, because the entry may be corrupt. */
 void pm_event_quarantined(pm_client *client, uint32_t slot);
 
-/* Records the death of the client with that record, before the record becomes free. */
+/* Records the death of the client at index `record`. Call it before the record is freed. */
 void pm_event_death(pm_client *client, uint32_t record);
 
 /* Return the record at a cell, and the number of the oldest record. */
@@ -50,19 +51,20 @@ void pm_event_name(const pm_client *client, uint64_t cell, uint8_t *name);
 /* Adds to the number of this client's subscriptions; `count` may be negative. */
 void pm_subscribers_add(pm_client *client, int32_t count);
 
-/* Ends all subscriptions of a dead client. */
+/* Cancels all subscriptions of a dead client. */
 void pm_subscribers_drop(pm_client *client, uint32_t record);
 
-/* Ends one of a store's subscriptions, but not its token. A second call has no effect. */
+/* Cancels one of a store's subscriptions, leaving its token alive. Idempotent. */
 void pm_subscription_end(plasmid_store *store, uint32_t number);
 
-/* Ends all subscriptions of a store that is being closed. */
+/* Cancels all subscriptions of a store that is being closed. */
 void pm_subscriptions_end(plasmid_store *store);
 
-/* Restores the ring and the number of subscribers after a death under the lock, before the rebuild uses them. `living`: the live clients. */
+/* Repairs the ring and the subscriber count after a crash under the lock, before the rebuild uses them. `living`
+ * marks the live clients. */
 void pm_events_recover(pm_client *client, const uint8_t *living);
 
-/* Returns NULL, or the problem. */
+/* Checks the ring. Returns NULL, or a description of the inconsistency. */
 const char *pm_events_check(const pm_client *client);
 
 #endif

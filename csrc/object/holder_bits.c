@@ -26,7 +26,8 @@ static uint32_t bits(const uint64_t *words, uint32_t count) {
 }
 
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
-	/* A put from a reservation counts its handle without the lock, before it ends the reservation. Its block stays in use until then. */
+	/* A put into a reserved entry adds its handle without the lock, so blocks stay marked while any reservation
+	 * exists. */
 	bool all_counted = pm_load(&client->records[client->slot].preallocated) == 0;
 	uint32_t used = pm_slots_used(client), shift = client->held_shift;
 	*leased = *handled = 0;

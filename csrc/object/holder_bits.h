@@ -1,10 +1,10 @@
-/* holder_bits.h - leases and handles. The segment has one bit per object, client and kind. The number of leases and
- * handles is in the memory of each process.
+/* holder_bits.h - leases and handles. The segment has one bit per object, client and kind; the counts are kept in
+ * each process's own memory.
  *
- * bit(slot, client) == (count(slot) of that client > 0), for each kind.
+ * For each kind: bit(slot, client) == (that client's count for the slot > 0).
  *
- * Only the first and the last one change the segment, each by one store, so the primary data is always consistent.
- * Under the lock. */
+ * Only the first acquire and the last release touch the segment, each with a single store, so the primary data is
+ * always consistent. All functions require the lock. */
 #ifndef PM_OBJECT_HOLDER_BITS_H
 #define PM_OBJECT_HOLDER_BITS_H
 
@@ -21,7 +21,7 @@ void pm_handle_add(pm_client *client, uint32_t slot);
 bool pm_lease_drop(pm_client *client, uint32_t slot);
 bool pm_handle_drop(pm_client *client, uint32_t slot);
 
-/* Notes that this process gets a lease or handle on the slot, so that pm_held_objects looks there. */
+/* Marks the slot's block as in use by this process, so that pm_held_objects scans it. */
 static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
 	uint8_t *block = &client->held_blocks[slot >> client->held_shift];
 	if (pm_load_relaxed(block) == 0)
@@ -36,7 +36,8 @@ bool pm_handled(const pm_client *client, uint32_t slot);
 uint32_t pm_lease_clients(const pm_client *client, uint32_t slot);
 uint32_t pm_handle_clients(const pm_client *client, uint32_t slot);
 
-/* The words of both kinds are neighbours. It is inline because a put into a full store calls it twice. */
+/* Lease and handle words are adjacent, so one loop covers both. Inline because a put into a full store calls it
+ * twice. */
 static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) {
 	const uint64_t *words = pm_leases_at(client, slot), *end = words + 2 * client->plan.holder_words;
 	uint64_t all = 0;
@@ -45,7 +46,7 @@ static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) 
 	return all != 0;
 }
 
-/* Ends all leases and handles of the client with that record on the object. Returns true if there were any. */
+/* Clears the lease and handle bits of the client at index `record`. Returns true if any were set. */
 bool pm_holder_clear(pm_client *client, uint32_t slot, uint32_t record);
 
 #endif

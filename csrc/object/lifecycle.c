@@ -18,7 +18,8 @@
 #include "segment/view_mapping.h"
 #include "segment/waiters.h"
 
-#define CHILDREN_AT_ONCE 64u /* refs of a container that are released at once; later calls release the rest */
+/* refs of a removed container that are released immediately; later calls release the rest */
+#define CHILDREN_AT_ONCE 64u
 
 void pm_space_released(pm_client *client) {
 	if (pm_load_relaxed(&client->super->space_watchers) != 0)
@@ -43,7 +44,7 @@ void pm_release_extent(pm_client *client, uint32_t slot) {
 	release_extent(client, entry);
 }
 
-/* A promised object has no bytes, except under the view of a draft that has ended, and while its refs are released. */
+/* A PROMISED object keeps its bytes only while an aborted draft's view exists or its refs are being released. */
 static __attribute__((noinline)) void update_promised(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	bool leased = pm_leased(client, slot), oversize = pm_oversize(client, entry);
@@ -83,8 +84,8 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 		return;
 	}
 	if (state == PLASMID_SPILLED) {
-		/* An object that nothing keeps is cache, and cache is never on disk. Only oversize objects on disk have leases. An
-		 * awaited object ends when the waiter's lease ends, or in the next pass that spills. */
+		/* Unreferenced objects are never kept on disk. Of the spilled objects, only oversize ones have leases. An awaited
+		 * object is removed when the waiter's lease is released, or by the next spill pass. */
 		if (!pm_name_awaited(client, slot) && !pm_entry_pinned(entry) && entry->contained == 0 &&
 		    !pm_leased_or_handled(client, slot))
 			pm_retire(client, slot, PLASMID_GONE);
@@ -137,7 +138,7 @@ bool pm_release_children(pm_client *client, uint32_t budget) {
 	return super->drop_head != 0;
 }
 
-/* Queues the contained refs of an object that has ended, and releases the first ones. */
+/* Queues a removed object's contained refs for release, and releases the first batch. */
 static inline void drop_children(pm_client *client, uint32_t slot) {
 	pm_superblock *super = client->super;
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -146,7 +147,7 @@ static inline void drop_children(pm_client *client, uint32_t slot) {
 	bool first = super->drop_tail == 0;
 	*(first ? &super->drop_head : &pm_entry_linked(client, super->drop_tail)->list_next) = slot;
 	super->drop_tail = slot;
-	/* Behind other containers it waits in the queue, because one of them may be the reason for this removal. */
+	/* If other containers are queued, do not recurse: releasing one of them may be what triggered this removal. */
 	if (first)
 		pm_release_children(client, CHILDREN_AT_ONCE);
 }
@@ -165,7 +166,7 @@ static void remove_as(pm_client *client, uint32_t slot, uint32_t state, uint32_t
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_ASSERT(pm_state_sealed(pm_state_of(entry)) || pm_state_of(entry) == PLASMID_CREATED ||
 	          pm_state_of(entry) == PLASMID_PROMISED);
-	/* The entry tells where the name, the references and the extent are, so it must be intact. */
+	/* The entry locates the name, the references and the extent, so it must be intact. */
 	PM_VERIFY(pm_state_of(entry) != PLASMID_SEALED || pm_entry_intact(client, entry));
 	bool spilled = pm_state_of(entry) == PLASMID_SPILLED;
 	PM_VERIFY(!spilled || client->spill != NULL);
@@ -187,7 +188,7 @@ static void remove_as(pm_client *client, uint32_t slot, uint32_t state, uint32_t
 	if (entry->promised)
 		retire_promised(client, slot, state);
 	if (entry->named)
-		pm_notify(client, entry->name_hash); /* somebody may follow the name */
+		pm_notify(client, entry->name_hash); /* a client may be watching the name */
 	pm_index_remove_name(client, slot);
 	pm_eviction_remove(client, slot);
 	while (entry->pin_records != 0)
@@ -198,7 +199,7 @@ static void remove_as(pm_client *client, uint32_t slot, uint32_t state, uint32_t
 		pm_update_retention(client, slot);
 }
 
-void pm_promise_again(pm_client *client, uint32_t slot) {
+void pm_promise_reset(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
 	bool sealed = pm_word_state(word) == PLASMID_SEALED;
@@ -208,7 +209,7 @@ void pm_promise_again(pm_client *client, uint32_t slot) {
 		client->super->evicted_total++;
 	}
 	pm_uncharge(client, entry);
-	/* The new version tells a reader that the bytes may be another object's, even after the object was fetched again. */
+	/* Bump the version, so that a lock-free reader discards what it copied even if the object is fetched again. */
 	pm_store(&entry->word, pm_word(pm_word_version(word) + 1, 0, PLASMID_PROMISED));
 	pm_fence_release();
 	PM_FAILPOINT("promise:again");
@@ -218,7 +219,7 @@ void pm_promise_again(pm_client *client, uint32_t slot) {
 	pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
 	client->promises[slot].priority = 0;
 	if (!sealed)
-		pm_notify(client, entry->id[0]); /* the waiters ask for it again */
+		pm_notify(client, entry->id[0]); /* so that the waiters request it again */
 	if (entry->linked > 0)
 		drop_children(client, slot);
 	else
@@ -236,7 +237,7 @@ void pm_draft_end(pm_client *client, uint32_t slot, uint64_t promised) {
 		return;
 	}
 	if (pm_load(&pm_entry_at(client, slot)->word) == promised)
-		pm_promise_again(client, slot);
+		pm_promise_reset(client, slot);
 	pm_draft_lease_end(client, slot);
 }
 

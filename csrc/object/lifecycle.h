@@ -1,14 +1,14 @@
-/* lifecycle.h - the end of an object's retention, and its consequences.
+/* lifecycle.h - what happens to an object as its holders are added and removed.
  *
- *   kept by            while SEALED                              after FREED or GONE
- *   a lease            not evicted                               the bytes stay
- *   pin, handle,       not evicted                               handles: the slot stays, so that
- *   containment        (may be spilled)                          their refs say FREED, not LOST
- *   nothing            cache: evictable                          bytes and slot are released
+ *   retained by     while SEALED           after FREED or GONE
+ *   a lease         not evicted            the bytes stay
+ *   pin, handle,    not evicted            handles: the slot stays, so that
+ *   containment     (may be spilled)       their refs report FREED, not LOST
+ *   nothing         evictable              bytes and slot are released
  *
- * A promised object (object/promise.h) without its bytes ends when nothing keeps it.
+ * An unfulfilled promise (object/promise.h) is removed when nothing retains it.
  *
- * All functions run under the lock. */
+ * All functions require the lock. */
 #ifndef PM_OBJECT_LIFECYCLE_H
 #define PM_OBJECT_LIFECYCLE_H
 
@@ -18,32 +18,32 @@
  * state. */
 void pm_update_retention(pm_client *client, uint32_t slot);
 
-/* Ends a SEALED, SPILLED, CREATED or PROMISED object. `state` is FREED after an explicit free, else GONE. */
+/* Removes a SEALED, SPILLED, CREATED or PROMISED object. `state` is FREED for an explicit free, else GONE. */
 void pm_retire(pm_client *client, uint32_t slot, uint32_t state);
 
-/* Makes a promised object PROMISED again: its copy here or its draft ends. */
-void pm_promise_again(pm_client *client, uint32_t slot);
+/* Returns a promised object to PROMISED, discarding its local copy or draft. */
+void pm_promise_reset(pm_client *client, uint32_t slot);
 
-/* Ends a draft that is not sealed. `promised`: the word of the draft of a promised object, which another process may have
- * freed meanwhile; otherwise 0. */
+/* Aborts a draft. `promised` is the entry word of a promised object's draft, or 0; it detects whether another
+ * process has freed the object in the meantime. */
 void pm_draft_end(pm_client *client, uint32_t slot, uint64_t promised);
 
-/* Ends the lease that the draft of a promised object has. It keeps the bytes until their writer has ended, because other
- * processes can free the object. */
+/* Drops the lease held by a promised object's draft. That lease protects the bytes until the writer is done, because
+ * other processes can free the object. */
 void pm_draft_lease_end(pm_client *client, uint32_t slot);
 
 /* Quarantines a damaged object: it becomes GONE. */
 void pm_quarantine(pm_client *client, uint32_t slot);
 
-/* Removes one pin from a pinned object; the caller then calls pm_update_retention. Pins of refs in other processes'
- * JSON come first, because the receiver of such a ref removes them. The object's own count comes next, and pins that
- * end by themselves come last. */
+/* Removes one pin from a pinned object; the caller then calls pm_update_retention. Pins that other processes created
+ * by exporting a ref as JSON are removed first, because the ref's receiver is expected to remove them. Next is the
+ * object's own pin count, and last are pins that expire automatically. */
 void pm_unpin(pm_client *client, uint32_t slot);
 
 /* Removes one of the exports that a shared pin counts. */
 void pm_unpin_shared(pm_client *client, uint32_t record);
 
-/* Ends the pins whose time is over. Returns true if there were any. */
+/* Removes expired pins. Returns true if there were any. */
 bool pm_end_due_pins(pm_client *client);
 
 /* Releases an unused reserved entry. Returns false if it is not reserved, or its creator has just claimed it. */

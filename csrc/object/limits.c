@@ -6,7 +6,7 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 
-/* The present time, and the position of the present step in each row. */
+/* The current time, and the index of the current step in each row. */
 typedef struct instant {
 	uint32_t now_ms, window_ms;
 	uint32_t step_age_ms; /* since the step began */
@@ -14,7 +14,7 @@ typedef struct instant {
 } instant;
 
 static instant instant_at(uint64_t now, uint32_t window_ms) {
-	/* A position is used again after PM_LIMIT_STEPS steps. Its former uses have expired by then. */
+	/* An index is reused after PM_LIMIT_STEPS steps, by which time its old uses have expired. */
 	uint64_t step_ms = window_ms / (PM_LIMIT_STEPS - 1) + 1;
 	return (instant){.now_ms = (uint32_t)now,
 	                 .window_ms = window_ms,
@@ -22,10 +22,11 @@ static instant instant_at(uint64_t now, uint32_t window_ms) {
 	                 .step = (uint32_t)(now / step_ms % PM_LIMIT_STEPS)};
 }
 
-/* Other threads may have counted uses after a fake time that stands still. They must not look like ancient ones. */
+/* Advances a fake time to the latest use that other threads recorded after it. Otherwise the age of those uses would
+ * wrap around and they would appear expired. */
 static uint64_t catch_up(const pm_limit_group *group, uint64_t fake_ms, uint64_t real_ms) {
 	uint32_t lag = (uint32_t)(real_ms - fake_ms), latest = 0;
-	for (uint32_t row = 0; row <= PLASMID_LIMIT_GROUP_KEYS && lag < PM_LIMIT_LONGEST_MS; row++)
+	for (uint32_t row = 0; row <= PLASMID_LIMIT_GROUP_KEYS && lag < PM_LIMIT_MAX_WINDOW_MS; row++)
 		for (uint32_t i = 0; i < PM_LIMIT_STEPS; i++) {
 			uint32_t ahead = group->rows[row][i].last_ms - (uint32_t)fake_ms;
 			if (group->rows[row][i].uses != 0 && ahead <= lag && ahead > latest)
@@ -42,7 +43,7 @@ static uint32_t uses_of(const pm_limit_step *step, const instant *at) {
 	return age_of(step, at) < at->window_ms ? step->uses : 0;
 }
 
-/* Returns the step that began `back` steps before the present one. */
+/* Returns the step that began `back` steps before the current one. */
 static pm_limit_step *step_before(pm_limit_step *row, const instant *at, uint32_t back) {
 	return &row[(at->step + PM_LIMIT_STEPS - back) % PM_LIMIT_STEPS];
 }
@@ -54,30 +55,31 @@ static uint64_t sum_of(const pm_limit_step *row, const instant *at) {
 	return sum;
 }
 
-/* Both words change at once, so a death leaves a valid step. */
+/* Writes both fields in one store, so that a crash leaves a valid step. */
 static void set_step(pm_limit_step *step, uint32_t last_ms, uint32_t uses) {
 	const pm_limit_step next = {.last_ms = last_ms, .uses = uses};
 	pm_store(&step->word, next.word);
 }
 
-/* Raises `most` where `row` had more uses since any time. From the newest step on, so that it never has too few meanwhile. */
-static void raise(pm_limit_step *most, pm_limit_step *row, const instant *at) {
-	uint32_t most_uses = 0, row_uses = 0, kept = 0;
+/* Raises the counts in `max` so that, for any point in time, it has at least as many uses since then as `row`. Works
+ * from the newest step backwards, so that it never undercounts midway. */
+static void raise(pm_limit_step *max, pm_limit_step *row, const instant *at) {
+	uint32_t max_uses = 0, row_uses = 0, kept = 0;
 	for (uint32_t back = 0; back < PM_LIMIT_STEPS; back++) {
-		pm_limit_step *to = step_before(most, at, back);
+		pm_limit_step *to = step_before(max, at, back);
 		const pm_limit_step *from = step_before(row, at, back);
 		uint32_t a = uses_of(to, at), b = uses_of(from, at), last = to->last_ms;
 		if (b != 0 && (a == 0 || age_of(from, at) < age_of(to, at)))
 			last = from->last_ms;
-		most_uses += a;
+		max_uses += a;
 		row_uses += b;
-		uint32_t both = most_uses > row_uses ? most_uses : row_uses;
+		uint32_t both = max_uses > row_uses ? max_uses : row_uses;
 		set_step(to, last, both - kept);
 		kept = both;
 	}
 }
 
-/* Returns the row of the key. If it has none, it gets a free one, or that of the key with the fewest uses. */
+/* Returns the key's row. A new key gets a free row, or evicts the key with the fewest uses. */
 static pm_limit_step *row_of(pm_limit_group *group, uint64_t key, const instant *at) {
 	uint32_t best = 0;
 	uint64_t fewest = UINT64_MAX;
@@ -101,7 +103,7 @@ static pm_limit_step *row_of(pm_limit_group *group, uint64_t key, const instant 
 	return group->rows[best];
 }
 
-/* Returns the time after which so many uses have expired. */
+/* Returns the time until `uses` uses have expired. */
 static uint32_t time_until(pm_limit_step *row, uint64_t uses, const instant *at) {
 	uint32_t ms = 0;
 	uint64_t expired = 0;
@@ -122,7 +124,8 @@ bool pm_limit_use(const pm_client *client, uint32_t slot, const pm_use_request *
 	uint64_t key = request->key == 0 ? 1 : request->key;
 	pm_limit_group *group = &groups[(key >> 32) % (bytes / sizeof *groups)];
 	uint64_t now = pm_monotonic_ms() + (pm_load_relaxed(&groups->keys[0]) >> 32);
-	const instant at = instant_at(request->fake_ms == 0 ? now : catch_up(group, request->fake_ms, now), request->window_ms);
+	const instant at =
+			instant_at(request->fake_ms == 0 ? now : catch_up(group, request->fake_ms, now), request->window_ms);
 	pm_limit_step *row = row_of(group, key, &at);
 	uint64_t used = sum_of(row, &at), after = used + request->uses;
 	if (after > request->limit) {

@@ -24,8 +24,8 @@ int32_t pm_state_code(uint32_t state) {
 	}
 }
 
-/* Is the object still in the slot, in any state? */
-static bool is_there(const pm_client *client, uint32_t slot, const uint32_t id[4]) {
+/* Returns true if the object is still in the slot, in any state. */
+static bool is_in_slot(const pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	return pm_state_of(entry) != PLASMID_ABSENT && pm_id_equal(entry->id, id);
 }
@@ -52,7 +52,7 @@ static int32_t missing_code(const pm_client *client, const uint32_t id[4]) {
  * with the slot, or an error. */
 static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, const uint32_t id[4], uint32_t *slot) {
 	*slot = pm_promise_find_optimistic(client, id);
-	if (*slot != 0 && is_there(client, *slot, id))
+	if (*slot != 0 && is_in_slot(client, *slot, id))
 		return 0;
 	int32_t r = missing_code(client, id);
 	if (r == PLASMID_E_FREED || pm_load_relaxed(&client->super->promises) != PM_PROMISES)
@@ -69,10 +69,9 @@ static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, 
 
 int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot) {
 	for (;;) {
-		/* Each further attempt means that the object changed its state during the read. That happens a few times in its
-		 * life. */
+		/* Each retry means that the object changed state during the read, which happens only a few times in its life. */
 		while (slot == 0 || !pm_snapshot_take(client, slot, id, snapshot)) {
-			if (slot != 0 && is_there(client, slot, id))
+			if (slot != 0 && is_in_slot(client, slot, id))
 				continue;
 			int32_t missing = find_promised(client, id, &slot);
 			if (missing != 0)
@@ -115,8 +114,8 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
                               pm_snapshot *snapshot) {
 	uint32_t hash = pm_name_hash(client, name, bytes);
 	uint32_t slot = pm_index_guess_name(client, bytes, hash);
-	/* Only a comparison of the name between two equal words proves that it is this object's. The second attempt is for a
-	 * guess that found another name with this hash. */
+	/* A match is valid only if the name is compared between two equal loads of the word. The second attempt handles a
+	 * guess that hit another name with the same hash. */
 	for (int attempt = 0; attempt < 2 && slot != 0; attempt++) {
 		bool readable = pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
 		                (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
@@ -137,7 +136,7 @@ static __attribute__((noinline, cold)) uint32_t locate_promised(const pm_client 
 }
 
 uint32_t pm_locate(const pm_client *client, uint32_t slot, const uint32_t id[4], int32_t *code) {
-	if (slot == 0 || slot > pm_slots_used(client) || !is_there(client, slot, id))
+	if (slot == 0 || slot > pm_slots_used(client) || !is_in_slot(client, slot, id))
 		return locate_promised(client, id, code);
 	*code = 0;
 	return slot;
@@ -152,7 +151,7 @@ int32_t pm_locate_sealed(const pm_client *client, uint32_t slot, const uint32_t 
 	return pm_state_sealed(state) ? 0 : pm_state_code(state);
 }
 
-int32_t pm_locate_keepable(const pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found) {
+int32_t pm_locate_retainable(const pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found) {
 	int32_t r = pm_locate_sealed(client, slot, id, found);
-	return r == PLASMID_E_NOT_SEALED && pm_entry_keepable(pm_entry_at(client, *found)) ? 0 : r;
+	return r == PLASMID_E_NOT_SEALED && pm_entry_retainable(pm_entry_at(client, *found)) ? 0 : r;
 }

@@ -1,8 +1,8 @@
-/* lookup.h - finds an object and reads its state, without the lock if that is provably correct.
+/* lookup.h - finds an object and reads its state, lock-free where possible.
  *
- * The proof: an entry's word changes with every change of state, and its version with every new object in the slot. So
- * all reads between two equal words belong to one object in one state. At worst, a read returns another object's bytes,
- * but it never accesses unmapped memory. */
+ * An entry's word acts as a seqlock: it changes with every state change, and its version changes whenever the slot
+ * is reused. So everything read between two equal loads of the word belongs to one object in one state. A racing
+ * read may see another object's bytes, but never touches unmapped memory. */
 #ifndef PM_OBJECT_LOOKUP_H
 #define PM_OBJECT_LOOKUP_H
 
@@ -17,10 +17,10 @@ typedef struct pm_snapshot {
 	uint64_t word;
 	uint64_t bytes;
 	uint32_t start, inband, buffers, references;
-	bool good; /* the checksum of the location of its bytes is right */
+	bool good; /* the location checksum matches */
 } pm_snapshot;
 
-/* Reads the entry in the slot. Returns false if it has another object, or changed during the read. */
+/* Reads the entry in `slot`. Returns false if it holds another object or changed during the read. */
 static inline __attribute__((always_inline)) bool pm_snapshot_take(const pm_client *client, uint32_t slot,
                                                                    const uint32_t *id, pm_snapshot *snapshot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -41,14 +41,14 @@ static inline __attribute__((always_inline)) bool pm_snapshot_take(const pm_clie
 	return pm_load_relaxed(&entry->word) == word && pm_word_state(word) != PLASMID_ABSENT;
 }
 
-/* Looks up a ref without the lock; only an object that is not in the ref's slot may need it. Returns 0 with a snapshot if the object is SEALED; NOT_SEALED or SPILLED, with
- * snapshot->slot; FREED or LOST. */
+/* Looks up a ref, lock-free unless the object is not in the ref's slot. Returns 0 and a snapshot if the object is
+ * SEALED; NOT_SEALED or SPILLED with snapshot->slot set; or FREED or LOST. */
 int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
 
 /* Slow path of pm_lookup: missing, damaged, or changed during the read. `slot` is 0 if the ref has no valid one. */
 int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
 
-/* Like pm_lookup, for callers that do little else. */
+/* Inline form of pm_lookup, for hot paths. */
 static inline __attribute__((always_inline)) int32_t pm_lookup_inline(pm_client *client, uint32_t slot,
                                                                       const uint32_t id[4], pm_snapshot *snapshot) {
 	if (slot == 0 || slot > pm_load_relaxed(&client->super->entries_reserved) || slot > client->plan.max_objects)
@@ -65,20 +65,20 @@ int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, p
 int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t bytes, uint64_t timeout_ns,
                               pm_snapshot *snapshot);
 
-/* Is the snapshot still valid? Called after reading the bytes to which it refers. */
+/* Returns true if the snapshot is still valid. Call it after reading the bytes that it describes. */
 static inline bool pm_snapshot_valid(const pm_client *client, const pm_snapshot *snapshot) {
 	pm_fence_acquire();
 	return pm_load_relaxed(&pm_entry_at(client, snapshot->slot)->word) == snapshot->word;
 }
 
-/* Returns the slot of a ref's object in any state, or 0 with the reason in *code. Under the lock. */
+/* Returns the slot of a ref's object in any state, or 0 with the reason in *code. Requires the lock. */
 uint32_t pm_locate(const pm_client *client, uint32_t slot, const uint32_t id[4], int32_t *code);
 
-/* Finds the slot of a SEALED or SPILLED object. Returns 0, or NOT_SEALED, FREED or LOST. Under the lock. */
+/* Finds the slot of a SEALED or SPILLED object. Returns 0, or NOT_SEALED, FREED or LOST. Requires the lock. */
 int32_t pm_locate_sealed(const pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found);
 
-/* Like pm_locate_sealed, but finds also promised objects without their bytes, because these can be kept too. */
-int32_t pm_locate_keepable(const pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found);
+/* Like pm_locate_sealed, but also finds unfulfilled promises, which can be retained too. */
+int32_t pm_locate_retainable(const pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found);
 
 /* Returns the error code for a state, or 0 for SEALED. */
 int32_t pm_state_code(uint32_t state);

@@ -8,7 +8,7 @@
 #include "base/racy.h"
 
 #define FIRST_BUCKETS 64u
-#define MAX_STEPS 4096u /* limit for readers without the lock, because a writer may form a cycle for a moment */
+#define MAX_STEPS 4096u /* bounds lock-free searches, because a writer may briefly create a cycle */
 
 static uint32_t bucket_of(uint32_t hash, uint32_t buckets) {
 	uint32_t mask = buckets <= 1 ? 0 : 0xffffffffu >> __builtin_clz(buckets - 1);
@@ -16,7 +16,7 @@ static uint32_t bucket_of(uint32_t hash, uint32_t buckets) {
 	return bucket < buckets ? bucket : bucket & (mask >> 1);
 }
 
-/* Returns the head from which the new head `fresh` takes its share: the same bits without the highest. */
+/* Returns the bucket that the new bucket `fresh` is split from: the same index without its highest bit. */
 static uint32_t split_source(uint32_t fresh) {
 	return fresh & ~(1u << (31 - __builtin_clz(fresh)));
 }
@@ -41,8 +41,7 @@ static inline uint64_t tail_of(const uint8_t *at, uint32_t bytes) {
 	return bytes == 0 ? 0 : (uint64_t)at[0] << 16 | (uint64_t)at[bytes >> 1] << 8 | at[bytes - 1];
 }
 
-/* Hashes eight bytes per multiplication. The store's random number is the key, so nobody can prepare names that share a
- * chain. */
+/* Hashes eight bytes per multiplication. Keyed with the store's random generation, to prevent crafted collisions. */
 static inline __attribute__((always_inline)) uint64_t hash_of(const pm_client *client, const uint8_t *name,
                                                               uint32_t bytes) {
 	uint64_t key = client->plan.generation, hash = key ^ (bytes + 0x9e3779b97f4a7c15ull), word;
@@ -54,7 +53,7 @@ static inline __attribute__((always_inline)) uint64_t hash_of(const pm_client *c
 	return hash;
 }
 
-uint64_t pm_text_hash(const pm_client *client, const uint8_t *text, uint32_t bytes) {
+uint64_t pm_string_hash(const pm_client *client, const uint8_t *text, uint32_t bytes) {
 	return hash_of(client, text, bytes);
 }
 
@@ -63,7 +62,7 @@ uint32_t pm_name_hash(const pm_client *client, const uint8_t *name, uint32_t byt
 	return (uint32_t)(hash ^ hash >> 32);
 }
 
-/* Returns the number of heads in use. Under the lock. */
+/* Returns the number of heads in use. Requires the lock. */
 static uint32_t buckets(const pm_client *client) {
 	uint32_t count = client->super->name_buckets;
 	PM_VERIFY(count > 0 && count <= client->super->entries_reserved);
@@ -118,16 +117,16 @@ void pm_index_remove_name(pm_client *client, uint32_t slot) {
 	client->super->names--;
 }
 
-/* Searches at most `most` entries of the chain. Without `heap`, it compares only hashes and lengths. */
+/* Searches at most `max` entries of the chain. If `heap` is NULL, compares only hashes and lengths. */
 static inline __attribute__((always_inline)) uint32_t find_name(const pm_client *client, const uint8_t *heap,
                                                                 const uint8_t *name, uint32_t bytes, uint32_t hash,
-                                                                uint32_t most) {
+                                                                uint32_t max) {
 	const pm_superblock *super = client->super;
 	uint32_t heads = pm_load(&super->name_buckets);
 	if (heads == 0 || heads > client->plan.max_objects)
 		return 0;
 	uint32_t slot = pm_load(&client->names[bucket_of(hash, heads)]);
-	for (uint32_t steps = 0; slot != 0 && steps < most; steps++) {
+	for (uint32_t steps = 0; slot != 0 && steps < max; steps++) {
 		if (slot > client->plan.max_objects)
 			return 0;
 		const pm_entry *entry = pm_entry_at(client, slot);

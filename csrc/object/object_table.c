@@ -5,14 +5,14 @@
 #include "base/failpoint.h"
 #include "object/eviction/policy.h"
 
-/* Takes a slot that was never used. No check covers such slots, so a flipped bit there must not survive. */
+/* Takes a never-used slot. No integrity check covers such slots, so it is reinitialized in case a bit has flipped. */
 static uint32_t take_unused(pm_client *client) {
 	pm_superblock *super = client->super;
 	if (pm_slots_used(client) == super->entries_reserved)
 		return 0;
 	uint32_t slot = ++super->entries_used;
 	pm_entry *entry = pm_entry_at(client, slot);
-	/* The version stays: a rebuild may have given up a slot that readers still know. */
+	/* Keep the version: a rebuild may have dropped a slot that readers still refer to. */
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), 0, PLASMID_ABSENT));
 	memset(pm_leases_at(client, slot), 0, client->plan.holder_words * 2 * sizeof(uint64_t));
 	if (client->locations != NULL)
@@ -81,7 +81,7 @@ static uint64_t next_random(uint64_t *state) {
 	return result;
 }
 
-void pm_id_make(pm_client *client, uint32_t id[4]) {
+void pm_id_generate(pm_client *client, uint32_t id[4]) {
 	const uint64_t bits[2] = {next_random(client->random), next_random(client->random)};
 	memcpy(id, bits, sizeof bits);
 }

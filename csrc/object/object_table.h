@@ -7,7 +7,7 @@
 #include "segment/client.h"
 #include "platform/atomic.h"
 
-/* Is a slot available without growing the table? */
+/* Returns true if a slot is available without growing the table. */
 static inline bool pm_slot_available(const pm_client *client) {
 	return client->super->free_slot != 0 || client->super->entries_used < client->super->entries_reserved;
 }
@@ -19,10 +19,10 @@ uint32_t pm_slot_allocate(pm_client *client);
 /* Returns a slot that was allocated but never published. */
 void pm_slot_return(pm_client *client, uint32_t slot);
 
-/* Releases the slot of an object that has ended: it becomes ABSENT. */
+/* Releases a removed object's slot, which becomes ABSENT. */
 void pm_slot_release(pm_client *client, uint32_t slot);
 
-/* Compares ids. The owner of the lock may write to `at` at the same time. */
+/* Compares ids. The lock holder may be writing to `at` concurrently. */
 static inline bool pm_id_equal(const uint32_t at[4], const uint32_t id[4]) {
 	return pm_load_relaxed(&at[0]) == id[0] && pm_load_relaxed(&at[1]) == id[1] && pm_load_relaxed(&at[2]) == id[2] &&
 	       pm_load_relaxed(&at[3]) == id[3];
@@ -37,19 +37,19 @@ static inline void pm_ref_of(const pm_client *client, uint32_t slot, plasmid_ref
 		ref->id[i] = pm_load_relaxed(&id[i]);
 }
 
-/* Do inspections show the slot? A reserved entry is not an object yet. */
+/* Returns true if the slot holds an object, as opposed to nothing, a pin record or a reserved entry. */
 static inline bool pm_slot_is_object(uint64_t word) {
 	return pm_word_state(word) != PLASMID_ABSENT && pm_word_state(word) != PM_PIN && !pm_word_preallocated(word);
 }
 
-/* Returns the number of all reserved entries (object/reservation.h). They count as objects, but are not objects yet. */
+/* Returns the total number of reserved entries (object/reservation.h), which superblock.objects includes. */
 uint32_t pm_slots_preallocated(const pm_client *client);
 
-/* Removes `count` reserved entries of a client from the counts of objects. Under the lock. */
+/* Removes `count` reserved entries of a client from the counts of objects. Requires the lock. */
 void pm_slots_forget_preallocated(pm_client *client, uint32_t record, uint32_t count);
 
 /* Creates a new id of 128 random bits. */
-void pm_id_make(pm_client *client, uint32_t id[4]);
+void pm_id_generate(pm_client *client, uint32_t id[4]);
 
 void pm_tombstone_add(pm_client *client, const uint32_t id[4]);
 bool pm_tombstone_has(const pm_client *client, const uint32_t id[4]);

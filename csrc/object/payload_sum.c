@@ -32,7 +32,7 @@ void pm_sum_write(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t start = pm_load_relaxed(&entry->start);
 	uint64_t bytes = pm_load_relaxed(&entry->bytes), capacity = pm_capacity(client);
-	/* The entry may be damaged, and the caller may not have the lock. Then the seal finds the fault. */
+	/* The entry may be corrupt, and the caller may not hold the lock. In that case the seal detects the corruption. */
 	if ((uint64_t)start * PM_GRANULE <= capacity && bytes <= capacity - (uint64_t)start * PM_GRANULE)
 		pm_sum_set(client, slot, pm_sum_compute(client, start, bytes));
 	else
@@ -45,11 +45,11 @@ void pm_sum_clear(const pm_client *client, uint32_t slot) {
 }
 
 uint64_t pm_sum_of(const pm_client *client, uint32_t slot) {
-	uint64_t word = pm_sums_exist(client) ? pm_load_relaxed(&client->sums[slot]) : 0;
+	uint64_t word = pm_sums_enabled(client) ? pm_load_relaxed(&client->sums[slot]) : 0;
 	return word >> 32 == tag_of(pm_entry_at(client, slot)) ? word : 0;
 }
 
-/* A flipped bit in the word must not cost the object. A damaged payload has another checksum in about half of the bits. */
-bool pm_sum_fits(uint64_t word, uint64_t sum) {
+/* Tolerates one flipped bit in the stored word. A corrupt payload changes about half of the checksum's bits. */
+bool pm_sum_matches(uint64_t word, uint64_t sum) {
 	return word == 0 || __builtin_popcount((uint32_t)word ^ fold(sum)) <= 1;
 }

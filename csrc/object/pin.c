@@ -9,7 +9,7 @@
 #include "object/object_table.h"
 #include "object/promise.h"
 
-#define PINS_PER_MS 4096u /* for so many timed pins, an iteration may delay the next one by a millisecond */
+#define PINS_PER_MS 4096u /* the next scan is delayed by 1 ms per this many timed pins */
 #define WEAK_TTL_MS 1u
 
 /* Fields of an entry that have another meaning in a pin record. */
@@ -25,7 +25,7 @@ static uint32_t checksum_with(const pm_entry *record, uint64_t ttl_ms) {
 	return (uint32_t)(sum ^ sum >> 32);
 }
 
-bool pm_pin_good(const pm_entry *record) {
+bool pm_pin_intact(const pm_entry *record) {
 	return record->check == checksum_with(record, TTL_MS(record));
 }
 
@@ -34,11 +34,11 @@ bool pm_pin_holds(const pm_client *client, const pm_entry *record) {
 		return false;
 	const pm_entry *object = pm_entry_at(client, TARGET(record));
 	const uint64_t id[2] = {record->bytes, record->parts};
-	return pm_entry_keepable(object) && memcmp(object->id, id, sizeof id) == 0;
+	return pm_entry_retainable(object) && memcmp(object->id, id, sizeof id) == 0;
 }
 
-/* Returns the end of the pin. If the clock shows less than at the pin's start, the machine was restarted, and the pin
- * has ended. */
+/* Returns the pin's deadline. If the clock is earlier than the pin's start, the machine has rebooted and the pin has
+ * expired. */
 static uint64_t end_of(const pm_entry *record, uint64_t now_ms) {
 	return now_ms < SINCE_MS(record) ? 0 : SINCE_MS(record) + TTL_MS(record);
 }
@@ -88,13 +88,13 @@ static void unlink(pm_client *client, uint32_t slot) {
 		pm_entry_linked(client, record->list_next)->list_prev = record->list_prev;
 }
 
-void pm_pin_make(pm_client *client, uint32_t slot, const pm_pin_terms *terms) {
+void pm_pin_create(pm_client *client, uint32_t slot, const pm_pin_options *terms) {
 	pm_entry *record = pm_entry_at(client, slot);
 	uint32_t id[4];
 	uint64_t object[2];
-	pm_id_make(client, id);
+	pm_id_generate(client, id);
 	memcpy(object, pm_entry_at(client, terms->target)->id, sizeof object);
-	/* A reader without the lock may still read the slot's previous object, so each field needs a single store. */
+	/* Lock-free readers may still be reading the slot's previous object, so each field is stored atomically. */
 	for (int i = 0; i < 4; i++)
 		pm_store_relaxed(&record->id[i], id[i]);
 	pm_store_relaxed(&record->bytes, object[0]);
@@ -109,7 +109,7 @@ void pm_pin_make(pm_client *client, uint32_t slot, const pm_pin_terms *terms) {
 	record->pins = 1;
 	record->name_capacity = 0;
 	record->made_s = 0;
-	pm_store_relaxed(&record->evictable, PM_KEPT);
+	pm_store_relaxed(&record->evictable, PM_RETAINED);
 	record->in_drop = 0;
 	record->named = record->charged = record->marked = record->name_pins = record->promised = 0;
 	KIND(record) = (uint8_t)terms->kind;
@@ -132,7 +132,7 @@ uint32_t pm_pin_end(pm_client *client, uint32_t slot) {
 
 bool pm_pin_relink(pm_client *client, uint32_t slot) {
 	const pm_entry *record = pm_entry_at(client, slot);
-	if (!pm_pin_good(record) || !pm_pin_holds(client, record))
+	if (!pm_pin_intact(record) || !pm_pin_holds(client, record))
 		return false;
 	link(client, slot);
 	return true;
@@ -190,8 +190,9 @@ bool pm_pins_all_weak(const pm_client *client, uint32_t target) {
 }
 
 bool pm_pin_weaken(pm_entry *record) {
-	/* After a death between the next steps, the checksum may lack the time. The owner goes last, so a rebuild repeats them. */
-	if (KIND(record) != PM_PIN_SHARED || (!pm_pin_good(record) && record->check != checksum_with(record, 0)))
+	/* A crash between the next steps can leave a checksum that omits the TTL. The owner is cleared last, so a rebuild
+	 * repeats the steps. */
+	if (KIND(record) != PM_PIN_SHARED || (!pm_pin_intact(record) && record->check != checksum_with(record, 0)))
 		return false;
 	pm_store(&TTL_MS(record), WEAK_TTL_MS);
 	pm_store(&record->check, checksum_with(record, WEAK_TTL_MS));
@@ -202,7 +203,7 @@ bool pm_pin_weaken(pm_entry *record) {
 uint32_t pm_pin_disown(pm_client *client, uint32_t slot) {
 	pm_entry *record = pm_entry_linked(client, slot);
 	uint32_t target = TARGET(record);
-	/* A pin on an object of another node keeps it there, where nobody could end it for space. */
+	/* A weak pin on a copy would also retain the object on its home node, which could not release it to free space. */
 	if (KIND(record) != PM_PIN_SHARED || pm_promise_is_copy(client, target))
 		return pm_pin_end(client, slot);
 	uint32_t earlier = pm_pin_weak(client, target);
@@ -251,7 +252,7 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 			return pm_pin_end(client, slot);
 		walk->soonest_ms = end < walk->soonest_ms ? end : walk->soonest_ms;
 	}
-	/* After a long iteration, the next one waits. */
+	/* Rate-limit long scans. */
 	uint64_t again = walk->now_ms + walk->count / PINS_PER_MS;
 	set_due(super, walk->soonest_ms > again ? walk->soonest_ms : again, walk->has_weak);
 	return 0;

@@ -1,17 +1,18 @@
-/* pin.h - pins that end by themselves: with the process that owns them, or after a time.
+/* pin.h - pins that are released automatically, when their owning process exits or after a timeout.
  *
- * Each pin is a record in the object table: a slot in the state PM_PIN, without an extent. Its creator is the owner, if
- * it has one.
+ * Each pin is a record in the object table: a slot in state PM_PIN with no extent. Its creator field is the owner,
+ * if any.
  *
- *   object.pin_records -> record -> record ...   the pins of one object, through name_next and pin_records
- *   super.timed_pins   -> record -> record ...   the pins with an end time, through list_next and list_prev
+ *   object.pin_records -> record -> record ...   one object's pins, linked by name_next and pin_records
+ *   super.timed_pins   -> record -> record ...   the pins with a deadline, linked by list_next and list_prev
  *
- * When the process of a shared pin ends, the pin becomes weak: it has no owner, and stays until nothing else can be evicted
- * or spilled (object/eviction/weak_pins.h). In the segment it is a shared pin whose time is over. Release c123aaf0 cannot
- * end pins for space, so it must not keep them: it ends them as it ends any such pin.
+ * When its process exits, a shared pin becomes weak: it has no owner, and lasts until nothing else can be evicted or
+ * spilled (object/eviction/weak_pins.h). It is stored as an expired shared pin, so release c123aaf0, which cannot
+ * release pins under memory pressure, simply removes it.
  *
- * Both lists are derived. One store to the record's word creates the pin, and one ends it, so no death leaves half a
- * pin. All functions run under the lock. After a change the caller calls pm_update_retention (object/lifecycle.h). */
+ * Both lists are derived. A pin is created or removed by a single store to the record's word, so a crash never
+ * leaves a partial pin. All functions require the lock. After a change, call pm_update_retention
+ * (object/lifecycle.h). */
 #ifndef PM_OBJECT_PIN_H
 #define PM_OBJECT_PIN_H
 
@@ -20,42 +21,42 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 
-/* How a pin is removed: by `unpin`, or by the exported text that names it. */
+/* How a pin is removed: by `unpin` (SHARED), or by adopting the exported string that identifies it (NAMED). */
 enum pm_pin_kind {
 	PM_PIN_SHARED = 1, /* one per process and object, which counts its exports */
 	PM_PIN_NAMED = 2
 };
 
 /* The fields of a pin that never change. */
-typedef struct pm_pin_terms {
+typedef struct pm_pin_options {
 	uint32_t target; /* slot of the object */
 	uint32_t kind;   /* enum pm_pin_kind */
-	bool owned;      /* ends with this process */
-	uint32_t ttl_ms; /* 0: no end time */
-} pm_pin_terms;
+	bool owned;      /* released when this process exits */
+	uint32_t ttl_ms; /* 0: no deadline */
+} pm_pin_options;
 
 /* Creates a pin in an allocated slot. */
-void pm_pin_make(pm_client *client, uint32_t record, const pm_pin_terms *terms);
+void pm_pin_create(pm_client *client, uint32_t record, const pm_pin_options *terms);
 
-/* Ends the pin and releases its slot. Returns the slot of the object. */
+/* Removes the pin and releases its slot. Returns the pinned object's slot. */
 uint32_t pm_pin_end(pm_client *client, uint32_t record);
 
 /* Adds a record to both lists during a rebuild. Returns false if its object is gone, or the record is damaged. */
 bool pm_pin_relink(pm_client *client, uint32_t record);
 
-/* Is the record unchanged since it was written? */
-bool pm_pin_good(const pm_entry *record);
+/* Verifies the record's checksum. */
+bool pm_pin_intact(const pm_entry *record);
 
-/* Is the record free of all data that only objects have? */
+/* Checks that none of the object-only fields are set in the record. */
 static inline bool pm_pin_bare(const pm_entry *record) {
 	return record->node == 0 && !pm_evictable(record) && !record->in_drop && !record->named && !record->promised;
 }
 
-/* Does the record refer to the object that is in that slot now? */
+/* Returns true if the record's target slot still holds the object that it pinned. */
 bool pm_pin_holds(const pm_client *client, const pm_entry *record);
 
-/* Returns a shared pin of the object, from which `unpin` may take one: of this process with `own`, else of another one.
- * 0: none, or only weak ones. */
+/* Returns one of the object's shared pins: this process's if `own` is set, else another process's. Returns 0 if
+ * there are none or only weak ones. */
 uint32_t pm_pin_shared(const pm_client *client, uint32_t target, bool own);
 
 /* Returns the slot of the record's object. */
@@ -66,13 +67,13 @@ bool pm_pin_is_weak(const pm_entry *record);
 /* Returns a weak pin of the object, or 0. */
 uint32_t pm_pin_weak(const pm_client *client, uint32_t target);
 
-/* Has the object no pins other than weak ones? */
+/* Returns true if the object has no pins other than weak ones. */
 bool pm_pins_all_weak(const pm_client *client, uint32_t target);
 
-/* Ends the ownership of a pin: a shared pin becomes weak, and another one ends. Returns the slot of the object. */
+/* Handles the exit of a pin's owner: a shared pin becomes weak, any other is removed. Returns the object's slot. */
 uint32_t pm_pin_disown(pm_client *client, uint32_t record);
 
-/* As pm_pin_disown, in a rebuild, where the record is in no list. Returns false if the pin must end. */
+/* Like pm_pin_disown, during a rebuild, when the record is in no list. Returns false if the pin must be removed. */
 bool pm_pin_weaken(pm_entry *record);
 
 /* Returns the last record in the list of timed pins, or 0. */
@@ -84,24 +85,24 @@ uint32_t pm_pins_of(const pm_client *client, uint32_t slot);
 /* An iteration over the timed pins. */
 typedef struct pm_pin_walk {
 	uint32_t next, count;
-	uint64_t now_ms, soonest_ms; /* the earliest end of those that remain */
+	uint64_t now_ms, soonest_ms; /* soonest_ms: earliest deadline among the remaining pins */
 	bool has_weak;
 } pm_pin_walk;
 
-/* Ends the next pin whose time is over. Returns the slot of its object, for pm_update_retention before the next step,
- * or 0 at the end. */
+/* Removes the next expired pin and returns its object's slot, or 0 when done. Call pm_update_retention on that slot
+ * before the next step. */
 uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk);
 
-/* The value of superblock.pins_due_ms while there may be weak pins. For release c123aaf0 it is a time in the past. */
+/* The value of superblock.pins_due_ms while weak pins may exist. Release c123aaf0 reads it as a time in the past. */
 #define PM_PINS_WEAK 1u
 
-/* Returns a time before which no pin ends. */
+/* Returns a lower bound for the next pin deadline. */
 static inline uint64_t pm_pins_due_ms(const pm_superblock *super) {
 	uint64_t due = pm_load_relaxed(&super->pins_due_ms);
 	return due == PM_PINS_WEAK ? pm_load_relaxed(&super->strong_pins_due_ms) : due;
 }
 
-/* Can the time of a pin be over? Works without the lock. */
+/* Returns true if a pin may have expired. Lock-free. */
 static inline bool pm_pins_due(const pm_client *client) {
 	if (pm_load_relaxed(&client->super->timed_pins) == 0)
 		return false;

@@ -1,4 +1,4 @@
-/* private_copy.h - a copy of an object's payload in the memory of this process, which lives as long as a view of it. */
+/* private_copy.h - a reference-counted copy of an object's payload in process-private memory. */
 #ifndef PM_OBJECT_PRIVATE_COPY_H
 #define PM_OBJECT_PRIVATE_COPY_H
 
@@ -12,7 +12,7 @@ typedef struct pm_private_copy {
 	alignas(PM_GRANULE) uint8_t payload[];
 } pm_private_copy;
 
-/* Creates a copy with one view. Returns NULL without memory. */
+/* Creates a copy with a view count of 1. Returns NULL if out of memory. */
 pm_private_copy *pm_private_copy_new(uint64_t bytes);
 
 /* Adds a view. */

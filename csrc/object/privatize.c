@@ -16,11 +16,11 @@
 
 #define VICTIMS 256u            /* maximum number of objects that one call moves */
 #define STEPS 65536u            /* extents that one search checks */
-#define NAMED_COST (1ull << 40) /* bytes: other processes may still read a named object, so it comes last */
+#define NAMED_COST (1ull << 40) /* added cost, in bytes, of a named object: other processes may still want it */
 #define CHILDREN_PER_STEP 1024u
 #define CHILDREN_STEPS 64u
 
-/* Do only views of this process keep the object, and does it own its pages? */
+/* Returns true if only this process's views retain the object, and it owns its pages. */
 static bool is_movable(pm_client *client, uint32_t slot) {
 	if (slot == 0 || slot > client->plan.max_objects || client->lease_count[slot] == 0 || client->fixed_count[slot] != 0)
 		return false;
@@ -39,9 +39,9 @@ static bool is_movable(pm_client *client, uint32_t slot) {
 
 typedef struct choice {
 	uint32_t wanted;  /* granules */
-	uint64_t allowed; /* bytes of copies */
+	uint64_t allowed; /* maximum bytes to copy */
 	uint32_t steps;
-	bool limited; /* more copies would have helped */
+	bool limited; /* a candidate was rejected because of `allowed` */
 	/* the best run so far: extents from `first` to `last` */
 	uint64_t cost;
 	uint32_t first, last;
@@ -52,8 +52,7 @@ static uint64_t cost_of(const pm_client *client, uint32_t node) {
 	return (uint64_t)client->nodes[node].size * PM_GRANULE + (pm_entry_at(client, slot)->named ? NAMED_COST : 0);
 }
 
-/* Checks the run of extents that begins with this one, or with the free extent before it, until the run is large
- * enough. */
+/* Evaluates the shortest large-enough run of extents that starts at `node`, or at the free extent before it. */
 static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 	const pm_extent *nodes = client->nodes;
 	PM_VERIFY(nodes[node].prev < client->super->nodes_reserved);
@@ -101,7 +100,7 @@ static uint32_t choose_run(pm_client *client, choice *best, victim *victims) {
 	return count;
 }
 
-/* Selects objects that count for this process's quota, until it allows the new object. */
+/* Selects objects charged to this process's quota, until they add up to the wanted size. */
 static uint32_t choose_charged(pm_client *client, choice *best, victim *victims) {
 	uint32_t count = 0;
 	uint64_t granules = 0;
@@ -172,7 +171,7 @@ static int32_t move(pm_client *client, uint32_t store, const victim *which, bool
 		pm_release_extent(client, slot);
 	end_tokens(client, &it, tokens, *locked);
 	if (r == 0 && !moved)
-		r = pm_fail(PLASMID_E_NO_MEMORY, "no private memory for the views on an object of %llu bytes",
+		r = pm_fail(PLASMID_E_NO_MEMORY, "no private memory for the views of an object of %llu bytes",
 		            (unsigned long long)it.bytes);
 	return r != 0 ? r : released;
 }
@@ -188,8 +187,7 @@ int32_t pm_privatize(pm_client *client, uint32_t store, uint64_t limit, bool *lo
 	uint32_t count = pm_quota_allows(client, best.wanted) ? choose_run(client, &best, victims)
 	                                                      : choose_charged(client, &best, victims);
 	if (count == 0 && best.limited)
-		return pm_fail(PLASMID_E_NO_MEMORY,
-		               "views that alone keep their objects may have %llu bytes of private memory, and have %llu",
+		return pm_fail(PLASMID_E_NO_MEMORY, "views moved to private memory are limited to %llu bytes, and already use %llu",
 		               (unsigned long long)limit, (unsigned long long)used);
 	int32_t moved = 0;
 	for (uint32_t i = 0; i < count; i++) {

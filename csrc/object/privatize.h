@@ -1,21 +1,20 @@
-/* privatize.h - frees the space of objects that only views of this process keep.
+/* privatize.h - reclaims the space of objects that are retained only by this process's views.
  *
- * JavaScript may keep a view long after its last use, for example in the frame of an async function, and no collection
- * ends it. When the heap is full of such objects, they leave the store like cache, and their views continue in private
- * memory:
+ * JavaScript can keep a view reachable long after its last use, for example in an async function's frame, so garbage
+ * collection does not release it. When the heap is full of such objects, they are evicted and their views are moved
+ * to private memory:
  *
- *   SEALED --removed--> GONE, leased --the mappings show copies (segment/view_mapping.h)--> GONE, leased, of 0 granules
+ *   SEALED --removed--> GONE, leased --mappings replaced by copies (segment/view_mapping.h)--> GONE, leased, 0 granules
  *
- * The extent is then free. A process that dies at any point in between leaves an object that is GONE and leased by a
- * dead client. */
+ * The extent is then free. A crash at any point leaves a GONE object leased by a dead client. */
 #ifndef PM_OBJECT_PRIVATIZE_H
 #define PM_OBJECT_PRIVATIZE_H
 
 #include "segment/client.h"
 
-/* Frees `client->wanted` granules. Under the lock, which it releases while it copies bytes. `store` is the index of the
- * calling store. Returns the number of moved objects, NO_MEMORY (see plasmid_privatize), or an error of the lock:
- * *locked is false then. */
+/* Frees `client->space.wanted` granules. Requires the lock, but releases it while copying. `store` is the calling
+ * store's index. Returns the number of objects moved, NO_MEMORY (see plasmid_privatize), or a lock error with
+ * *locked set to false. */
 int32_t pm_privatize(pm_client *client, uint32_t store, uint64_t limit, bool *locked);
 
 #endif

@@ -9,11 +9,11 @@
 #include "platform/clock.h"
 #include "segment/waiters.h"
 
-#define MAX_STEPS 4096u /* limit for readers without the lock, because a writer may form a cycle for a moment */
+#define MAX_STEPS 4096u /* bounds lock-free searches, because a writer may briefly create a cycle */
 
 /* ---- the index by id ------------------------------------------------------------------------------- */
 
-/* The store's random number is the key, so nobody can prepare ids that share a chain. */
+/* The hash is keyed with the store's random generation, to prevent crafted collisions. */
 static uint32_t *head_of(const pm_client *client, const uint32_t id[4]) {
 	uint64_t hash = pm_mix(((uint64_t)id[0] << 32 | id[1]) ^ client->plan.generation,
 	                       ((uint64_t)id[2] << 32 | id[3]) ^ 0xa0761d6478bd642full);
@@ -64,7 +64,7 @@ static void remove_from_index(pm_client *client, uint32_t slot) {
 
 /* ---- the lists ------------------------------------------------------------------------------------- */
 
-/* Returns the link to which a neighbour in a list refers. */
+/* Follows a list link, checking its bounds. */
 static pm_promise *linked(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(slot != 0 && slot <= client->super->entries_reserved);
 	return &client->promises[slot];
@@ -77,10 +77,10 @@ static void remove_from_list(pm_client *client, uint32_t slot) {
 	PM_VERIFY(promise->list <= PM_PROMISE_LISTS);
 	pm_promise_ends *ends = &client->super->promise_lists[promise->list - 1];
 	uint32_t *before = promise->list_prev != 0 ? &linked(client, promise->list_prev)->list_next : &ends->first;
-	uint32_t *behind = promise->list_next != 0 ? &linked(client, promise->list_next)->list_prev : &ends->last;
-	PM_VERIFY(*before == slot && *behind == slot);
+	uint32_t *after = promise->list_next != 0 ? &linked(client, promise->list_next)->list_prev : &ends->last;
+	PM_VERIFY(*before == slot && *after == slot);
 	pm_store_relaxed(before, promise->list_next);
-	*behind = promise->list_prev;
+	*after = promise->list_prev;
 	promise->list = PM_PROMISE_UNLISTED;
 }
 
@@ -102,7 +102,7 @@ void pm_promise_list(pm_client *client, uint32_t slot, enum pm_promise_list list
 static uint32_t checksum_of(const pm_entry *entry, const pm_promise *promise) {
 	uint64_t sum = pm_mix((uint64_t)entry->id[0] << 32 | entry->id[1], 0x9e3779b97f4a7c15ull);
 	sum ^= pm_mix((uint64_t)entry->id[2] << 32 | entry->id[3], 0xa0761d6478bd642full);
-	/* Without a home, the slot names the responsible client, which may change. */
+	/* Without a home, `slot` identifies the responsible client, which can change, so it is left out. */
 	uint32_t slot = promise->node == 0 ? 0 : promise->slot;
 	sum ^= pm_mix(promise->node ^ 0xe7037ed1a0b428dbull, slot ^ 0xd6e8feb86659fd93ull);
 	return (uint32_t)(sum ^ sum >> 32) | 1;
@@ -129,7 +129,7 @@ void pm_promise_changed(pm_client *client, uint32_t slot) {
 }
 
 void pm_promise_clear_bytes(pm_entry *entry) {
-	/* A reader without the lock may still read them, so each field needs a single store. */
+	/* Lock-free readers may still be reading these fields, so each is stored atomically. */
 	pm_store_relaxed(&entry->bytes, 0);
 	pm_store_relaxed(&entry->extent, 0);
 	pm_store_relaxed(&entry->parts, 0);
@@ -150,14 +150,14 @@ static void fill(pm_client *client, uint32_t slot, const uint32_t id[4]) {
 	entry->name_capacity = 0;
 	entry->made_s = pm_unix_seconds();
 	entry->contained = entry->node = entry->pin_records = 0;
-	pm_store_relaxed(&entry->evictable, PM_KEPT);
+	pm_store_relaxed(&entry->evictable, PM_RETAINED);
 	entry->in_drop = 0;
 	entry->named = entry->charged = entry->marked = entry->name_pins = 0;
 	entry->promised = 1;
 	entry->reserves = 0;
 }
 
-void pm_promise_make(pm_client *client, uint32_t slot, const uint32_t id[4], const plasmid_home *home) {
+void pm_promise_create(pm_client *client, uint32_t slot, const uint32_t id[4], const plasmid_home *home) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_promise *promise = &client->promises[slot];
 	fill(client, slot, id);
@@ -199,7 +199,7 @@ void pm_promise_end(pm_client *client, uint32_t slot) {
 	pm_entry_at(client, slot)->promised = 0;
 }
 
-/* Does the free row in this slot still describe a lost object? */
+/* Returns true if this slot's free row still describes a lost object. */
 static bool is_lost(const pm_client *client, uint32_t slot) {
 	const pm_promise *promise = &client->promises[slot];
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -231,8 +231,8 @@ void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *h
 	pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
 	promise->priority = 0;
 	promise->failure = 0;
-	/* If the caller dies between these steps, the checksum is wrong, and the object is lost. An object that the caller was, or is
-	 * now, to make would be lost anyway. */
+	/* A crash between these steps leaves a bad checksum, which loses the object. That is acceptable: an object that the
+	 * caller was or becomes responsible for would be lost with it anyway. */
 	promise->node = home->node;
 	promise->slot = home->slot;
 	PM_FAILPOINT("promise:redirected");
@@ -289,7 +289,7 @@ const char *pm_promises_check(const pm_client *client, uint32_t promised) {
 	const pm_superblock *super = client->super;
 	uint32_t found = 0, listed = 0, copies = 0;
 	if (super->promised != promised)
-		return "another number of promised objects is counted";
+		return "the count of promised objects is wrong";
 	if (super->promises == 0)
 		return NULL;
 	for (uint32_t i = 0; i < pm_promise_heads(client->plan.first_objects); i++)
@@ -301,12 +301,12 @@ const char *pm_promises_check(const pm_client *client, uint32_t promised) {
 			copies += client->promises[slot].node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED;
 		}
 	if (found != promised)
-		return "the index of promised objects misses some";
+		return "the index of promised objects is incomplete";
 	for (uint32_t list = 1; list <= PM_PROMISE_LISTS; list++) {
 		uint32_t count = count_list(client, list);
 		if (count == UINT32_MAX || (list == PM_PROMISE_COPIES && count != copies))
 			return "a list of promised objects is broken";
 		listed -= count;
 	}
-	return listed == 0 ? NULL : "a promised object is in no list, but says so";
+	return listed == 0 ? NULL : "a promised object is missing from its list";
 }

@@ -1,30 +1,28 @@
-/* promise.h - promised objects: known by their id before their bytes are in this store.
+/* promise.h - promised objects, whose ids are known before their bytes are in this store.
  *
- * Either another store has the object (its home), and this store's server can fetch it, or a process of this store is
- * still to make it. The entry is in the state PROMISED. It has handles, pins and containers, but no bytes. A draft for
- * it uses the same slot, so refs to the object stay valid:
+ * Either the object lives in another store (its home), from which this store's server can fetch it, or a local
+ * process has yet to create it. A PROMISED entry can have handles, pins and containers, but has no bytes. The draft
+ * that fulfils it uses the same slot, so refs stay valid:
  *
  *   (absent) --promise--> PROMISED --create--> CREATED --seal--> SEALED
- *                            ^-- abort, or its creator died --/    /
- *                            ^-- its space is needed -------------/
- *   PROMISED --nothing keeps it--> (absent)
+ *                         ^-- abort, or its creator died --/       /
+ *                         ^-- its space is needed ----------------/
+ *   PROMISED --no longer retained--> (absent)
  *
- * Each promised object has a row in a table of its own, also while it is sealed. The row has the home, which is primary,
- * and the links of two derived structures:
+ * Each promised object has a row in a separate table, even once it is sealed. The row holds the home, which is
+ * primary data, and the links of two derived structures:
  *
- *   the index by id   A ref from another store has the slot of the object there. So a lookup that finds nothing in the
- *                     ref's slot searches the index.
- *   the lists         The requests to the server, and the copies of objects that their homes have as well. A row is in
- *                     at most one list.
+ *   the index by id   A ref from another store carries that store's slot, so a lookup that misses in the ref's slot
+ *                     falls back to this index.
+ *   the lists         Pending requests to the server, and local copies of remote objects. A row is in at most one list.
  *
- * The tables have no memory before the first promise. All functions run under the lock, unless their comment says
- * otherwise. */
+ * The tables are allocated by the first promise. All functions require the lock unless noted otherwise. */
 #ifndef PM_OBJECT_PROMISE_H
 #define PM_OBJECT_PROMISE_H
 
 #include "segment/client.h"
 
-/* Do the tables of promises have memory? */
+/* Returns true if the promise tables are allocated. */
 static inline bool pm_promises_exist(const pm_client *client) {
 	uint32_t mark = pm_load_relaxed(&client->super->promises);
 	PM_VERIFY(mark == 0 || mark == PM_PROMISES);
@@ -34,33 +32,33 @@ static inline bool pm_promises_exist(const pm_client *client) {
 /* Returns the slot of the promised object with this id, or 0. */
 uint32_t pm_promise_find(const pm_client *client, const uint32_t id[4]);
 
-/* Like pm_promise_find, but without the lock: 0 proves nothing. */
+/* Lock-free form of pm_promise_find; a result of 0 is inconclusive. */
 uint32_t pm_promise_find_optimistic(const pm_client *client, const uint32_t id[4]);
 
-/* Does the row in use belong to the object in this slot? Safe on damaged tables. */
+/* Returns true if the slot's row is in use and belongs to the object in that slot. Safe on corrupt tables. */
 bool pm_promise_intact(const pm_client *client, uint32_t slot);
 
 /* Returns the row of a promised object. */
 pm_promise *pm_promise_at(const pm_client *client, uint32_t slot);
 
-/* Does another store have the object as well? */
+/* Returns true if the object's home is another store. */
 bool pm_promise_is_copy(const pm_client *client, uint32_t slot);
 
-/* Returns the home of an object, also of one that was promised and is lost. For an object of this store, its node is 0. Its
- * slot is 0, too, if the process that was to make the object has ended. */
+/* Returns an object's home, even for a promised object that is lost. For a local object the node is 0, and the slot
+ * is also 0 if the process responsible for creating it has exited. */
 plasmid_home pm_promise_home(const pm_client *client, uint32_t slot);
 
-/* Makes a PROMISED entry in an allocated slot. */
-void pm_promise_make(pm_client *client, uint32_t slot, const uint32_t id[4], const plasmid_home *home);
+/* Creates a PROMISED entry in an allocated slot. */
+void pm_promise_create(pm_client *client, uint32_t slot, const uint32_t id[4], const plasmid_home *home);
 
-/* Makes this client responsible for an object that somebody of this store is to make. If the client ends first, the
+/* Makes this client responsible for a locally promised object. If the client exits before it is fulfilled, the
  * object is lost. */
 void pm_promise_own(pm_client *client, uint32_t slot);
 
-/* Is the client with that record responsible for an object that is not there yet? */
+/* Returns true if the client at index `record` is responsible for this unfulfilled promise. */
 bool pm_promise_owned_by(const pm_client *client, uint32_t slot, uint32_t record);
 
-/* Removes the row of an object whose slot or entry ends. */
+/* Removes the row of an object that is being removed. */
 void pm_promise_end(pm_client *client, uint32_t slot);
 
 /* Clears the fields that describe the bytes of an object, after these were released. */
@@ -72,20 +70,21 @@ void pm_promise_list(pm_client *client, uint32_t slot, enum pm_promise_list list
 /* Asks the server for the object. */
 void pm_promise_request(pm_client *client, uint32_t slot, uint32_t priority);
 
-/* Gives an object that is not there yet another home, and wakes its waiters. */
+/* Changes the home of an unfulfilled promise, and wakes its waiters. */
 void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *home);
 
-/* Records that the object cannot be fetched at the moment, and wakes its waiters. */
+/* Records that the object cannot currently be fetched, and wakes its waiters. */
 void pm_promise_fail(pm_client *client, uint32_t slot, int32_t code);
 
-/* Reports a change that the server wants to know: see plasmid_remote_changes. */
+/* Increments the counter behind plasmid_remote_changes, if the object's home is another node. */
 void pm_promise_changed(pm_client *client, uint32_t slot);
 
 /* A rebuild clears the index and the lists, and then adds each promised object again. */
 void pm_promises_clear(pm_client *client);
 void pm_promise_relink(pm_client *client, uint32_t slot);
 
-/* Checks the index and the lists against the number of promised entries. Returns NULL, or the problem. */
+/* Checks the index and the lists against the number of promised entries. Returns NULL, or a description of the
+ * inconsistency. */
 const char *pm_promises_check(const pm_client *client, uint32_t promised);
 
 #endif

@@ -18,7 +18,7 @@ void pm_recharge(pm_client *client, pm_entry *entry) {
 void pm_uncharge_marked(pm_client *client, pm_entry *entry) {
 	entry->charged = 0;
 	pm_client_record *record = pm_creator_of(client, pm_load(&entry->word));
-	/* Another process may have that record now. */
+	/* The record may have been reused by another process. */
 	if (record->charge >> 32 == entry->creator_epoch)
 		record->charge -= entry->granules;
 }
@@ -43,7 +43,7 @@ uint32_t pm_quota_oldest(pm_client *client, bool *more) {
 		bool last = steps == STEPS_PER_SECTION;
 		const uint32_t newer = entry->list_prev;
 		if (own && !last && pm_eviction_spare(client, slot)) {
-			/* Without a newer object, it is itself the newest one again. */
+			/* If there was no newer object, this one is still the newest, so examine it again. */
 			slot = newer != 0 ? newer : slot;
 			continue;
 		}

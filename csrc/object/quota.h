@@ -1,15 +1,14 @@
-/* quota.h - limits how much of the heap the objects of one client may take.
+/* quota.h - limits how much of the heap one client's objects may use.
  *
- * An object counts for the process that created it, as long as it has its extent, even if others keep it. When that
- * process ends, the object counts for nobody. Only clients with a quota count their objects. Their entries are marked
- * `charged`, so freeing all other objects costs nothing more.
+ * An object is charged to the process that created it for as long as it has an extent, even if others retain it.
+ * Once that process exits, it is no longer charged. Only clients with a quota are tracked; their entries are flagged
+ * `charged`, so freeing other objects has no extra cost.
  *
- *   record.charge == {epoch of that client, granules of the entries that are charged to it}
- *   record.oldest == an evictable object: no older object in the list is charged to the client;
- *                    or 0: unknown, the search begins at the old end; or PM_NO_OLDEST: the list has none
+ *   record.charge   {the client's epoch, granules charged to it}
+ *   record.oldest   an evictable object such that no older one is charged to the client;
+ *                   0: unknown, search from the old end; PM_NO_OLDEST: none in the list
  *
- * A search moves `oldest` towards the young end, so it visits each entry of the list once. All functions run under the
- * lock. */
+ * Searches move `oldest` towards the new end, so each list entry is visited once. All functions require the lock. */
 #ifndef PM_OBJECT_QUOTA_H
 #define PM_OBJECT_QUOTA_H
 
@@ -19,14 +18,14 @@ static inline uint32_t pm_charged(const pm_client_record *record) {
 	return (uint32_t)record->charge;
 }
 
-/* Counts the extent of an entry that was just filled for its creator, this client. */
+/* Charges a newly filled entry's extent to this client. */
 static inline void pm_charge(pm_client *client, pm_entry *entry) {
 	entry->charged = client->quota != 0;
 	if (entry->charged)
 		client->records[client->slot].charge += entry->granules;
 }
 
-/* Counts the object for its creator, if that client lives and has a quota. */
+/* Charges the object to its creator, if that client is alive and has a quota. */
 void pm_recharge(pm_client *client, pm_entry *entry);
 
 /* Removes an entry that is marked `charged` from its creator's count. */
@@ -38,16 +37,16 @@ static inline void pm_uncharge(pm_client *client, pm_entry *entry) {
 		pm_uncharge_marked(client, entry);
 }
 
-/* Does the entry count for this client? */
+/* Returns true if the entry is charged to this client. */
 bool pm_charged_to(const pm_client *client, const pm_entry *entry);
 
-/* May this client take that many more granules? */
+/* Returns true if `granules` more would stay within this client's quota. */
 static inline bool pm_quota_allows(const pm_client *client, uint32_t granules) {
 	return client->quota == 0 || (uint64_t)pm_charged(&client->records[client->slot]) + granules <= client->quota;
 }
 
-/* Returns the least recently used object that is charged to this client and that nothing refers to, or 0. If it also
- * sets *more, the search was long, and the caller releases the lock before the next call. */
+/* Returns the least recently used evictable object charged to this client, or 0. Sets *more if the search was cut
+ * short; the caller should yield the lock and call again. */
 uint32_t pm_quota_oldest(pm_client *client, bool *more);
 
 #endif

@@ -18,8 +18,9 @@
 #include "object/object_table.h"
 #include "object/token.h"
 
-/* A reservation is at most this part of the table and of the heap, so that a search for the last free slot or byte soon finds it. */
-#define PART 256u
+/* A reservation uses at most 1/n of the table and the heap, so that a search for the last free slot or byte finds it
+ * quickly. */
+#define MAX_SHARE 256u
 
 bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules) {
 	if (granules > PM_PREALLOCATION_SIZES || pm_subscribed(store->client))
@@ -30,11 +31,11 @@ bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules) {
 		return false;
 	}
 	const pm_client *client = store->client;
-	const uint32_t least = PART * PM_PREALLOCATION_SLOTS;
-	return pm_most_objects(client) >= least && pm_heap_granules(client) >= least * granules;
+	const uint32_t min = MAX_SHARE * PM_PREALLOCATION_SLOTS;
+	return pm_max_objects(client) >= min && pm_heap_granules(client) >= min * granules;
 }
 
-/* Publishes a reserved entry, and notes in its token what the put compares and writes again. */
+/* Publishes a reserved entry, and saves its version and extent in the token for the put to validate. */
 static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *at) {
 	pm_entry_fill_reserved(client, slot, node);
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -42,7 +43,7 @@ static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *a
 	at->count = version;
 	at->extent = entry->extent;
 	entry->stamp = pm_recency_tick(client);
-	pm_held_block_use(client, slot); /* under the lock; the put has none */
+	pm_held_block_use(client, slot); /* done here because the put does not hold the lock */
 	pm_add(&client->records[client->slot].preallocated, 1);
 	client->super->sealed_total++;
 	PM_FAILPOINT("preallocate:filled");
@@ -50,14 +51,14 @@ static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *a
 	PM_FAILPOINT("preallocate:published");
 }
 
-/* Returns whether there is space for more than the required entry, perhaps after an eviction. */
-static bool plenty(const pm_client *client, uint32_t granules) {
+/* Returns true if there is room for optional further entries, possibly after an eviction. */
+static bool has_spare_space(const pm_client *client, uint32_t granules) {
 	const pm_superblock *super = client->super;
 	if (!pm_quota_allows(client, granules))
 		return false;
 	if (super->evictable != 0)
 		return true;
-	bool slots = pm_slot_available(client) || super->entries_reserved < pm_most_objects(client);
+	bool slots = pm_slot_available(client) || super->entries_reserved < pm_max_objects(client);
 	return slots &&
 	       (super->committed < pm_heap_granules(client) || super->heap.free >= 2 * PM_PREALLOCATION_SLOTS * granules);
 }
@@ -65,17 +66,17 @@ static bool plenty(const pm_client *client, uint32_t granules) {
 int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *locked) {
 	pm_client *client = store->client;
 	pm_preallocation *preallocation = &store->preallocations[granules - 1];
-	const bool summed = pm_sums_exist(client);
+	const bool summed = pm_sums_enabled(client);
 	uint32_t *count = summed ? &preallocation->summed : &preallocation->count;
 	int32_t r = 0;
-	while (*count < PM_PREALLOCATION_SLOTS && (*count == 0 || plenty(client, granules))) {
+	while (*count < PM_PREALLOCATION_SLOTS && (*count == 0 || has_spare_space(client, granules))) {
 		uint32_t slot, node;
 		r = pm_space_take(client, granules, 1, &slot, &node, locked);
 		if (r != 0)
 			break;
-		/* Somebody may have subscribed while the lock was let go: from then on nothing is put without it. Or the store got
-		 * checksums, which revoked the other entries. */
-		if (pm_subscribed(client) || pm_sums_exist(client) != summed) {
+		/* While the lock was released, a client may have subscribed, which rules out lock-free puts, or enabled checksums,
+		 * which revoked the other entries. */
+		if (pm_subscribed(client) || pm_sums_enabled(client) != summed) {
 			pm_space_return(client, slot, node);
 			break;
 		}
@@ -91,8 +92,8 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
 	return *count > 0 && *locked ? 0 : r;
 }
 
-/* Claims one of the *count reserved entries, so that no other client takes it back. Returns the number of its token, and the token in
- * *claimed; 0: no entry is left. */
+/* Claims one of the *count reserved entries so that it cannot be revoked. Returns its token number and sets
+ * *claimed, or returns 0 if none are left. */
 static inline uint32_t claim(plasmid_store *store, pm_preallocation *preallocation, uint32_t *count,
                              pm_token **claimed) {
 	pm_client *client = store->client;
@@ -102,14 +103,14 @@ static inline uint32_t claim(plasmid_store *store, pm_preallocation *preallocati
 		pm_entry *entry = pm_entry_at(client, at->slot);
 		uint64_t created = pm_word(at->count, client->slot + 1, PLASMID_CREATED);
 		uint64_t preallocated = created | PM_WORD_PREALLOCATED;
-		/* The entry may have been taken back, and be another's by now: its word has another version then. An entry whose extent changed
-		 * since is damaged: its end, under the lock, finds that out. */
+		/* If the entry was revoked and reused, its version differs and the CAS fails. If its extent changed, it is
+		 * corrupt, which is detected when the token is ended under the lock. */
 		if (__builtin_expect(pm_load_relaxed(&entry->extent) == at->extent, 1) &&
 		    pm_cas(&entry->word, &preallocated, created | PM_WORD_CLAIMED)) {
 			*claimed = at;
 			return token;
 		}
-		/* Another client has taken the space back. */
+		/* Another client has revoked the entry. */
 		pm_token_released(client, token);
 		preallocation->puts = 0;
 	}
@@ -131,8 +132,8 @@ static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, 
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_FAILPOINT("preallocate:claimed");
 	pm_handle_add(client, slot);
-	/* All of it that the checksum covers: the entry may have waited for long in memory that others write to. Right fields stay unchanged,
-	 * because an owner of the lock may read it at this moment. */
+	/* Rewrite every field that the checksum covers, because the entry may have sat in shared memory for a long time.
+	 * Skip fields that are already correct, because a lock holder may be reading them. */
 	if (__builtin_expect(pm_load_relaxed(&entry->extent) != extent, 0))
 		pm_store_relaxed(&entry->extent, extent);
 	pm_store_relaxed(&entry->bytes, bytes);

@@ -1,16 +1,18 @@
-/* reservation.h - reservations: slots and extents that a store preallocates, so that a small put needs no lock.
+/* reservation.h - slots and extents that a store preallocates, so that small puts are lock-free.
  *
- * Two processes that put small objects would spend most of their time passing the lock and its cache lines to each other. So a store
- * with many puts takes slots and extents for the next ones in one critical section. These entries are CREATED and complete, but have no
- * bytes yet. No other process knows their ids, so a put fills one and publishes it by one store to its word, without the lock:
+ * Two processes putting small objects would otherwise spend most of their time bouncing the lock and its cache
+ * lines. So a store that puts often reserves a batch of slots and extents in one critical section. These entries are
+ * CREATED and fully initialized, but empty. No other process knows their ids, so a put can fill one and publish it
+ * with a single store to its word:
  *
  *   (absent) --fill, under the lock--> reserved --claim--> claimed --put--> SEALED
- *                                         \--a client needs space, under the lock; its creator ends--> (absent)
+ *                                         \--revoked for space (under the lock), or its creator exits--> (absent)
  *
- * A compare-and-swap of its word claims an entry or takes it back. Until it is sealed, other owners of the lock do nothing else with it. It
- * counts as an object already, so inspections subtract the number of reserved entries in each client's record.
+ * Claiming and revoking are both a compare-and-swap on the word. Other lock holders do nothing else with the entry
+ * until it is sealed. Reserved entries are included in the object count, so inspections subtract the number kept in
+ * each client's record.
  *
- * A store has one reservation per size, and belongs to one thread, so the reservation itself needs no lock. */
+ * A store has one reservation per size and belongs to one thread, so the reservation itself needs no lock. */
 #ifndef PM_OBJECT_RESERVATION_H
 #define PM_OBJECT_RESERVATION_H
 
@@ -19,18 +21,18 @@
 /* Counts a put of this many granules. Returns whether the store should reserve entries of this size. */
 bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules);
 
-/* Reserves entries for the next puts of this size: one, and more if their space is free without waiting. Under the lock, like
- * pm_space_take: `locked` tells whether it is still held. 0 or the error of the first entry. */
+/* Reserves at least one entry for puts of this size, and more if space is plentiful. Requires the lock; *locked is
+ * as for pm_space_take. Returns 0, or the error from reserving the first entry. */
 int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *locked);
 
-/* Seals a reserved entry as an object of `bytes` bytes of the exchange, which fit into its granules. Returns the token of its handle, or
- * 0: there is no reserved entry. Without the lock. */
+/* Seals a reserved entry with the first `bytes` bytes of the exchange, which must fit in `granules`. Returns the
+ * handle's token, or 0 if no entry is reserved. Lock-free. */
 uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
-/* Like pm_preallocation_put, in a store with checksums. There, pm_preallocation_put finds no entry. */
+/* Like pm_preallocation_put, for stores with checksums, where that function finds no entry. */
 uint32_t pm_preallocation_put_summed(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
-/* Releases all reserved entries of a store that is being closed. Under the lock. */
+/* Releases all reserved entries of a store that is being closed. Requires the lock. */
 void pm_preallocation_end(plasmid_store *store);
 
 #endif

@@ -1,19 +1,19 @@
-/* session.h - sessions: drafts without bytes, which represent threads in shared structures.
+/* session.h - sessions: empty drafts that represent threads in shared structures.
  *
- * A draft ends with its thread or process, however that ends, and its word then changes. So a structure records the word, and whatever
- * belongs to the session counts exactly as long as the word is the recorded one. */
+ * A draft's word changes when its thread or process exits for any reason. A structure records that word, and
+ * anything the session owns is valid only while the word is unchanged. */
 #ifndef PM_OBJECT_SESSION_H
 #define PM_OBJECT_SESSION_H
 
 #include "segment/client.h"
 #include "segment/lock.h"
 
-/* Does the session exist? A dead client keeps its session until it is reaped. */
+/* Returns true if the session exists. A dead client keeps its session until it is reaped. */
 static inline bool pm_session_exists(const pm_client *client, uint32_t slot, uint64_t word) {
 	return word != 0 && slot != 0 && slot <= pm_slots_used(client) && pm_load(&pm_entry_at(client, slot)->word) == word;
 }
 
-/* Has the process of an existing session died? This costs a system call. */
+/* Returns true if an existing session's process has died. Costs a system call. */
 static inline bool pm_session_dead(const pm_client *client, uint32_t slot, uint64_t word) {
 	uint32_t creator = pm_word_creator(word) - 1;
 	return creator != client->slot && (creator >= client->plan.max_clients ||

@@ -25,7 +25,7 @@
 
 static int32_t reserve_range(const pm_client *client, uint64_t at, uint64_t from, uint64_t to) {
 	uint64_t first = (at + from) & ~(uint64_t)(PM_PAGE - 1), end = pm_align(at + to, PM_PAGE);
-	/* A step may take long, and other code may close the descriptor meanwhile. */
+	/* Get the descriptor again for each step, because a step is slow and other code may close it in the meantime. */
 	for (uint64_t next; first < end; first = next) {
 		int file = pm_store_fd(client);
 		next = end - first < PM_RESERVE_STEP ? end : first + PM_RESERVE_STEP;
@@ -41,7 +41,7 @@ int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32
                                 uint32_t nodes_to) {
 	const pm_plan *plan = &client->plan;
 	bool promises = pm_load_relaxed(&client->super->promises) == PM_PROMISES;
-	bool sums = pm_sums_exist(client);
+	bool sums = pm_sums_enabled(client);
 	/* These tables have a row for slot 0. */
 	uint32_t rows_to = entries_from < entries_to ? entries_to + 1 : 0;
 	struct {
@@ -67,16 +67,16 @@ int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32
 }
 
 /* Doubles the size, within bounds, so that there are few steps and none of them is long. */
-static uint32_t step(uint32_t have, uint32_t least, uint32_t most, uint32_t limit) {
-	uint32_t by = have < least ? least : have > most ? most : have;
+static uint32_t step(uint32_t have, uint32_t min, uint32_t max, uint32_t limit) {
+	uint32_t by = have < min ? min : have > max ? max : have;
 	return limit - have < by ? limit : have + by;
 }
 
-/* Each grow_ function releases the lock for the system call, and takes it again. Then it publishes the reserved part,
- * unless another process has done that. *locked becomes false if the lock could not be taken again. */
+/* Each grow_ function releases the lock around the system call, then publishes the newly reserved range unless
+ * another process already has. Sets *locked to false if the lock could not be reacquired. */
 static int32_t grow_entries(pm_client *client, bool *locked) {
 	pm_superblock *super = client->super;
-	uint32_t from = super->entries_reserved, to = step(from, 1024, ENTRIES_STEP_MAX, pm_most_objects(client));
+	uint32_t from = super->entries_reserved, to = step(from, 1024, ENTRIES_STEP_MAX, pm_max_objects(client));
 	uint32_t promises = super->promises, sums = super->sums;
 	pm_unlock(client);
 	int32_t r = pm_space_reserve_tables(client, from, to, 0, 0);
@@ -84,18 +84,19 @@ static int32_t grow_entries(pm_client *client, bool *locked) {
 	*locked = taken == 0;
 	if (taken != 0 || r != 0)
 		return taken != 0 ? taken : r;
-	/* If an optional table got its memory meanwhile, it lacks these slots, and the caller tries again. */
+	/* An optional table that was allocated in the meantime lacks these slots, so publish nothing and let the caller
+	 * retry. */
 	if (super->entries_reserved < to && super->promises == promises && super->sums == sums)
 		pm_store(&super->entries_reserved, to);
 	return 0;
 }
 
-/* A table that gets its memory when it is first needed. */
+/* A table that is allocated on first use. */
 typedef struct optional_table {
 	uint32_t *mark; /* in the superblock */
-	uint32_t set;   /* its value when the table has memory */
+	uint32_t set;   /* the value of *mark once the table is allocated */
 	uint64_t at, unit;
-	uint64_t heads_at, heads; /* bytes that belong to it, whatever the number of rows */
+	uint64_t heads_at, heads; /* offset and size of its fixed-size part */
 } optional_table;
 
 static int32_t reserve_optional(pm_client *client, const optional_table *table, bool *locked) {
@@ -136,7 +137,7 @@ int32_t pm_space_reserve_sums(pm_client *client, bool *locked) {
 static int32_t grow_nodes(pm_client *client, bool *locked) {
 	pm_superblock *super = client->super;
 	uint32_t from = super->nodes_reserved,
-					 to = step(from, 1024, 4 * ENTRIES_STEP_MAX, pm_most_nodes(client->plan.max_objects));
+					 to = step(from, 1024, 4 * ENTRIES_STEP_MAX, pm_max_nodes(client->plan.max_objects));
 	pm_unlock(client);
 	int32_t r = pm_space_reserve_tables(client, 0, 0, from, to);
 	int32_t taken = pm_relock(client);
@@ -153,7 +154,7 @@ static int32_t grow_nodes(pm_client *client, bool *locked) {
 int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked) {
 	pm_superblock *super = client->super;
 	*locked = true;
-	while (super->heap.spare < spare && super->nodes_reserved < pm_most_nodes(client->plan.max_objects)) {
+	while (super->heap.spare < spare && super->nodes_reserved < pm_max_nodes(client->plan.max_objects)) {
 		int32_t r = grow_nodes(client, locked);
 		if (r != 0)
 			return r;
@@ -165,8 +166,8 @@ int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to) {
 	return reserve_range(client, client->plan.heap_at, (uint64_t)from * PM_GRANULE, (uint64_t)to * PM_GRANULE);
 }
 
-/* `least`: the granules that the heap needs. */
-static int32_t grow_heap(pm_client *client, uint32_t least, bool *locked) {
+/* `min` is the heap size needed, in granules. */
+static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 	pm_superblock *super = client->super;
 	const uint32_t mib = (1u << 20) / PM_GRANULE;
 	uint32_t from = super->committed, trims = super->trims;
@@ -176,7 +177,7 @@ static int32_t grow_heap(pm_client *client, uint32_t least, bool *locked) {
 	int32_t r = pm_space_commit(client, from, to);
 	/* A nearly full file system may have less than a step, but enough for the object. */
 	while (r == PLASMID_E_NO_SPACE) {
-		uint32_t needed = least > from ? least - from : 0, half = (to - from) / 2;
+		uint32_t needed = min > from ? min - from : 0, half = (to - from) / 2;
 		uint32_t next = from + (uint32_t)pm_align(half > needed ? half : needed, mib);
 		if (next >= to)
 			break;
@@ -190,15 +191,15 @@ static int32_t grow_heap(pm_client *client, uint32_t least, bool *locked) {
 	/* A trim may have released pages below, so the caller tries again. */
 	if (super->trims == trims && super->committed < to) {
 		pm_store(&super->committed, to);
-		/* A fault handler that still reads the old value maps zeros there, and the next lease of this thread must know it:
-		 * see map_hole in recovery/truncation.c. */
+		/* A fault handler that still reads the old value maps zeros there, and this thread's next lease must see that; see
+		 * map_hole in recovery/truncation.c. */
 		pm_fence();
 		pm_heap_grow(&super->heap, client->nodes, to);
 	}
 	return 0;
 }
 
-/* Releases the lock now and then, because one large object may need many evictions. */
+/* Yields the lock periodically, because one large object may need many evictions. */
 static int32_t yield_lock(pm_client *client, uint32_t attempt, bool *locked) {
 	if (attempt % STEPS_PER_SECTION != 0)
 		return 0;
@@ -237,7 +238,7 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 	pm_superblock *super = client->super;
 	while (!pm_slot_available(client)) {
 		int32_t r = 0;
-		if (super->entries_reserved < pm_most_objects(client)) {
+		if (super->entries_reserved < pm_max_objects(client)) {
 			r = grow_entries(client, locked);
 			if (r == 0)
 				continue;
@@ -245,8 +246,7 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 		if (!*locked)
 			return r;
 		if (!free_unused(client))
-			return r != 0 ? r
-			              : pm_fail(PLASMID_E_TABLE_FULL, "all %u slots of the table are in use", pm_most_objects(client));
+			return r != 0 ? r : pm_fail(PLASMID_E_TABLE_FULL, "all %u slots of the table are in use", pm_max_objects(client));
 	}
 	return 0;
 }
@@ -258,12 +258,12 @@ static int32_t does_not_fit(pm_client *client, uint32_t granules, int32_t refuse
 	if (refused != 0)
 		return refused;
 	uint64_t largest = pm_heap_largest(&client->super->heap, client->nodes);
-	return pm_fail(PLASMID_E_STORE_FULL, "%llu bytes do not fit: the largest free extent has %llu",
+	return pm_fail(PLASMID_E_STORE_FULL, "%llu bytes do not fit: the largest free extent is %llu bytes",
 	               (unsigned long long)granules * PM_GRANULE, (unsigned long long)largest * PM_GRANULE);
 }
 
-/* Takes one step towards an extent that the heap does not have: adds nodes or memory, or evicts an object. Then *slot
- * tells whether the slot and extent of that object are reused. *refused is set if the file system is full. */
+/* Takes one step towards satisfying an allocation: adds heap nodes, grows the heap, or evicts an object. Sets *slot
+ * and *node if the evicted object's slot and extent can be reused, and *refused if the file system is full. */
 static int32_t make_space(pm_client *client, uint32_t granules, uint32_t align, uint32_t *slot, uint32_t *node,
                           int32_t *refused, bool *locked) {
 	pm_superblock *super = client->super;
@@ -271,7 +271,7 @@ static int32_t make_space(pm_client *client, uint32_t granules, uint32_t align, 
 	uint32_t limit;
 	PM_VERIFY(super->heap.maximum == pm_heap_granules(client));
 	*slot = 0;
-	if (*node == PM_HEAP_NEEDS_NODES && super->nodes_reserved < pm_most_nodes(client->plan.max_objects))
+	if (*node == PM_HEAP_NEEDS_NODES && super->nodes_reserved < pm_max_nodes(client->plan.max_objects))
 		r = grow_nodes(client, locked);
 	else if (*refused == 0 &&
 	         (limit = pm_heap_wanted_limit(&super->heap, client->nodes, granules, align)) > super->committed)
@@ -290,7 +290,7 @@ static int32_t over_quota(pm_client *client, uint32_t granules) {
 	uint32_t charged = pm_charged(&client->records[client->slot]);
 	return pm_fail(
 			PLASMID_E_STORE_FULL,
-			"%llu bytes do not fit into this process's quota: %llu bytes, %llu of them in use by objects that it made",
+			"%llu bytes do not fit into this process's quota: %llu bytes, %llu of them in use by objects that it created",
 			(unsigned long long)granules * PM_GRANULE, (unsigned long long)client->quota * PM_GRANULE,
 			(unsigned long long)charged * PM_GRANULE);
 }
@@ -330,7 +330,7 @@ static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32
 		int32_t r = enforce_quota(client, granules, locked);
 		if (r != 0)
 			return r;
-		bool table_full = !pm_slot_available(client) && client->super->entries_reserved >= pm_most_objects(client);
+		bool table_full = !pm_slot_available(client) && client->super->entries_reserved >= pm_max_objects(client);
 		if (table_full && reuse_evicted(client, granules, align, slot, node))
 			return 0;
 		r = ensure_slot(client, locked);
@@ -339,7 +339,7 @@ static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32
 			return r;
 		}
 		if (!pm_quota_allows(client, granules))
-			continue; /* another thread of this process took some while the table grew */
+			continue; /* another thread used up quota while the table was growing */
 		/* Both are taken in one critical section, so others never see an extent without its slot. */
 		*node = allocate(client, granules, align);
 		if (*node != 0 && *node != PM_HEAP_NEEDS_NODES) {
@@ -414,12 +414,12 @@ static int32_t punch(const pm_client *client, uint64_t from, uint64_t to) {
 
 int64_t pm_space_trim(pm_client *client) {
 	pm_superblock *super = client->super;
-	uint32_t before = super->committed, most = PM_RESERVE_STEP / PM_GRANULE;
+	uint32_t before = super->committed, max = PM_RESERVE_STEP / PM_GRANULE;
 	uint32_t released = pm_heap_trim(&super->heap, client->nodes, 0);
-	if (released > most) {
+	if (released > max) {
 		/* The critical section must stay short, so the next call releases the rest. */
-		pm_heap_grow(&super->heap, client->nodes, before - most);
-		released = most;
+		pm_heap_grow(&super->heap, client->nodes, before - max);
+		released = max;
 	}
 	if (released == 0)
 		return 0;
@@ -440,7 +440,7 @@ int32_t pm_space_punch(pm_client *client, uint64_t from, uint64_t to) {
 		return r;
 	uint64_t real = (uint64_t)super->committed * PM_GRANULE;
 	from = from > real ? from : real;
-	/* Another process may be growing the heap there without the lock. It starts again, as after a trim. */
+	/* Another process may be growing the heap into this range without the lock. Counting a trim makes it start over. */
 	if (from < to) {
 		pm_store_relaxed(&super->trims, super->trims + 1);
 		r = punch(client, client->plan.heap_at + from, client->plan.heap_at + pm_align(to, PM_PAGE));

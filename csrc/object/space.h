@@ -1,30 +1,30 @@
-/* space.h - finds a slot and an extent for a new object: first free ones, then by growth, then by eviction. */
+/* space.h - allocates a slot and an extent for a new object: from free space first, then by growing, then by
+ * evicting. */
 #ifndef PM_OBJECT_SPACE_H
 #define PM_OBJECT_SPACE_H
 
 #include "segment/client.h"
 
-/* Takes a slot (still ABSENT) and an extent of `granules`. It may release the lock in between, so the caller must check
- * shared state again. After STORE_FULL, TABLE_FULL or NO_SPACE, nothing is taken and the caller still has the lock.
- * After LOCK_TIMEOUT it does not, and *locked is false. */
+/* Allocates a slot (still ABSENT) and an extent of `granules`. May release the lock temporarily, so the caller must
+ * recheck shared state. On STORE_FULL, TABLE_FULL or NO_SPACE, nothing is allocated and the lock is still held. On
+ * LOCK_TIMEOUT it is not, and *locked is false. */
 int32_t pm_space_take(pm_client *client, uint32_t granules, uint32_t align, uint32_t *slot, uint32_t *node,
                       bool *locked);
 
-/* Takes only a slot. *locked as in pm_space_take. TABLE_FULL. */
+/* Allocates only a slot. *locked is as for pm_space_take. Errors: TABLE_FULL. */
 int32_t pm_space_take_slot(pm_client *client, uint32_t *slot, bool *locked);
 
-/* Takes only an extent, for an object that has its slot. That object may be gone when this returns. */
+/* Allocates only an extent, for an object that already has a slot. That object may be gone by the time this returns. */
 int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked);
 
 /* Reserves nodes until `spare` of them are available in this critical section, or the table has its maximum size.
  * NO_SPACE; LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked);
 
-/* Reserves the tables of promises, unless they have memory. NO_SPACE; LOCK_TIMEOUT, with *locked false. */
+/* Allocates the promise tables if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_promises(pm_client *client, bool *locked);
 
-/* Reserves the table of checksums, and switches them on, unless the store has them. NO_SPACE; LOCK_TIMEOUT, with *locked
- * false. */
+/* Allocates the checksum table and enables checksums if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_sums(pm_client *client, bool *locked);
 
 /* Returns a slot and an extent that were taken but not used. */

@@ -5,7 +5,7 @@
 #include "platform/atomic.h"
 #include "platform/clock.h"
 
-#define FORGOTTEN_MS 60000u /* the row of a waiter that has not tried for so long is free */
+#define ABANDONED_MS 60000u /* a waiter's row can be reused after this long without a retry */
 #define CHOOSE_MS 500u      /* minimum age of a zone before the search for a better one */
 #define CHOOSE_MAX 65536u   /* extents that one search checks */
 #define KEPT_MAX 256u       /* free extents of the zone that one allocation skips */
@@ -32,7 +32,7 @@ static pm_waiter *row_of(const pm_client *client, bool take) {
 	for (uint32_t i = 0; i < PM_QUEUE_ROWS; i++) {
 		if (is_mine(client, &waiters[i]))
 			return &waiters[i];
-		if (free == NULL && (waiters[i].ticket == 0 || now_ms() - waiters[i].seen_ms > FORGOTTEN_MS))
+		if (free == NULL && (waiters[i].ticket == 0 || now_ms() - waiters[i].seen_ms > ABANDONED_MS))
 			free = &waiters[i];
 	}
 	return take ? free : NULL;
@@ -100,7 +100,7 @@ static pm_waiter *first_of(const pm_client *client) {
 	return first;
 }
 
-/* Returns the first waiter if this thread's request is not for it, else NULL. */
+/* Returns the head of the queue, or NULL if there is none or this thread is allocating for it. */
 static const pm_waiter *first_before(const pm_client *client) {
 	const pm_waiter *first = first_of(client);
 	return first == NULL || (is_mine(client, first) && first->trying != 0) ? NULL : first;
@@ -181,22 +181,22 @@ bool pm_queue_may_replace(pm_client *client, uint32_t slot) {
 bool pm_queue_may_take_slot(pm_client *client) {
 	const pm_superblock *super = client->super;
 	const pm_waiter *first = first_before(client);
-	return first == NULL || first->needs_slot == 0 || pm_most_objects(client) - super->objects + super->evictable > 1;
+	return first == NULL || first->needs_slot == 0 || pm_max_objects(client) - super->objects + super->evictable > 1;
 }
 
-/* The cost of freeing this extent. A pinned object costs more, because it may stay for ever. */
+/* The cost of waiting for this extent to be freed. A pinned object costs more, because it may never be. */
 static uint64_t cost_of(const pm_client *client, const pm_extent *extent) {
 	uint32_t owner = PM_EXTENT_OWNER(*extent);
 	bool pinned = owner != 0 && owner <= client->plan.max_objects && pm_entry_pinned(pm_entry_at(client, owner));
 	return pinned ? 64 * (uint64_t)extent->size : extent->size;
 }
 
-/* Selects the run of extents with enough granules that has the fewest of them in use. It begins or ends with an object
- * if possible, so that others can use the rest of a free extent at its other end. */
+/* Selects the large-enough run of extents with the fewest granules in use. The zone starts or ends at an object if
+ * possible, so that the rest of a free extent at its other end stays usable. */
 static zone choose(const pm_client *client, uint32_t granules, uint32_t align) {
 	const pm_extent *nodes = client->nodes;
 	zone best = {0, granules};
-	uint64_t least = UINT64_MAX, cost = 0;
+	uint64_t min_cost = UINT64_MAX, cost = 0;
 	uint32_t first = nodes[0].next, steps = 0;
 	for (uint32_t last = first; last != 0 && steps < CHOOSE_MAX; last = nodes[last].next, steps++) {
 		uint32_t end = nodes[last].start + nodes[last].size;
@@ -207,12 +207,12 @@ static zone choose(const pm_client *client, uint32_t granules, uint32_t align) {
 			first = nodes[first].next;
 		}
 		uint32_t from = align_up(nodes[first].start, align);
-		if ((uint64_t)from + granules > end || cost >= least)
+		if ((uint64_t)from + granules > end || cost >= min_cost)
 			continue;
 		if (!pm_heap_is_used(nodes, first))
 			from = (end - granules) / align * align;
 		best = (zone){from, from + granules};
-		least = cost;
+		min_cost = cost;
 	}
 	return best;
 }

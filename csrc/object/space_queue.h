@@ -1,16 +1,15 @@
-/* space_queue.h - the waiters for space, in order of arrival across processes, and the space that is reserved for the
- * first of them.
+/* space_queue.h - the FIFO queue of threads waiting for space, and the space reserved for its head.
  *
- * Each waiter has a ticket. A thread publishes its first waiter in a row of the superblock, and the lowest ticket of
- * all is the first. When the first waiter finds no space, it chooses a zone: as many granules as it needs, where the
- * fewest are in use. Until it succeeds or gives up, all others leave one free extent that is large enough, if there is
- * one. Otherwise they leave all free space of the zone. So the zone becomes free as its objects end, however many small
- * objects are put at the same time.
+ * Each waiter has a ticket. A thread publishes its oldest waiter in a superblock row, and the lowest ticket is the
+ * head. When the head finds no space, it chooses a *zone*: the range of the needed size with the fewest granules in
+ * use. Until it succeeds or gives up, other allocations leave one large-enough free extent alone or, if there is
+ * none, all free space in the zone. So the zone empties as its objects are removed, however many small puts run
+ * concurrently.
  *
- * The first waiter tries ten times a second. If it has not tried for PM_QUEUE_STALE_MS, it is stopped or dead, and the
- * next one becomes the first.
+ * The head retries ten times a second. If it has not done so for PM_QUEUE_STALE_MS, it is presumed stopped or dead,
+ * and the next waiter becomes the head.
  *
- * All functions except pm_queue_ticket run under the lock. Restoring a spilled object does not queue. */
+ * All functions except pm_queue_ticket require the lock. Restores of spilled objects bypass the queue. */
 #ifndef PM_OBJECT_SPACE_QUEUE_H
 #define PM_OBJECT_SPACE_QUEUE_H
 
@@ -30,21 +29,22 @@ void pm_queue_leave(pm_client *client);
 /* Removes the waiters of a dead client. */
 void pm_queue_drop(pm_client *client, uint32_t record);
 
-/* Like pm_heap_allocate, while a thread waits. The space for the first waiter stays free if another thread calls. */
+/* Like pm_heap_allocate, for use while the queue is not empty. Leaves the head's space alone unless this thread is
+ * the head. */
 uint32_t pm_queue_allocate(pm_client *client, uint32_t granules, uint32_t align);
 
-/* May this thread replace the object in the slot, or take a slot of the table? */
+/* Return true if the queue lets this thread reuse the space of the object in `slot`, or take a table slot. */
 bool pm_queue_may_replace(pm_client *client, uint32_t slot);
 bool pm_queue_may_take_slot(pm_client *client);
 
-/* Records that this thread found no space or, with 0 granules, no slot. If its waiter is the first, others leave as
- * much as it needs. */
+/* Records that this thread found no space or, if `granules` is 0, no slot. If it is the head, that much is reserved
+ * for it. */
 void pm_queue_reserve(pm_client *client, uint32_t granules, uint32_t align);
 
-/* Does a thread of the client in that record wait for space? */
+/* Returns true if a thread of the client at index `record` is waiting for space. */
 bool pm_queue_has(const pm_client *client, uint32_t record);
 
-/* Does any thread wait for space? */
+/* Returns true if any thread is waiting for space. */
 static inline bool pm_queued(const pm_client *client) {
 	return __builtin_expect(client->super->queued != 0, 0);
 }

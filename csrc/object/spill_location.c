@@ -38,7 +38,7 @@ uint32_t pm_file_check(const pm_spill_file *file) {
 	return (uint32_t)(hash ^ hash >> 31);
 }
 
-/* Does the location refer to a file in one of these states, with space for the object? */
+/* Checks that the location is within a file that is in one of the two states. */
 static bool is_in_file(const pm_client *client, uint32_t slot, uint32_t state, uint32_t or_state) {
 	uint64_t file_offset = client->locations[slot].file_offset;
 	uint32_t number = pm_file_offset_file(file_offset);

@@ -3,7 +3,7 @@
  *   file.live == |{slots: their file_offset is in the file}|,  spill.spilled == |{slots: SPILLED}|
  *   spill.disk_bytes == sum of the bytes of all files that are not FREE
  *
- * All functions run under the lock, in stores that spill (client->locations is not NULL). */
+ * All functions require the lock, in stores that spill (client->locations is not NULL). */
 #ifndef PM_OBJECT_SPILL_LOCATION_H
 #define PM_OBJECT_SPILL_LOCATION_H
 
@@ -34,14 +34,15 @@ uint64_t pm_trailer_bytes(const pm_entry *entry);
 /* Returns the checksum of the payload's sum and of the immutable fields of the entry. */
 uint32_t pm_disk_location_checksum(const pm_entry *entry, const pm_disk_location *location);
 
-/* Is the location in a complete file, does it belong to this object, and is the object's entry unchanged since its
- * seal? */
+/* Checks that the location is in a complete file and belongs to this object, and that the entry is unchanged since
+ * the seal. */
 bool pm_disk_location_intact(const pm_client *client, uint32_t slot);
 
-/* Are the references and the name of an object on disk in the heap? */
+/* Checks that a spilled object's trailer (its references and name) lies inside the heap. */
 bool pm_trailer_in_heap(const pm_client *client, uint32_t slot);
 
-/* Returns the checksum of a file's number and length. It also corrects one flipped bit: see recovery/rebuild.c. */
+/* Returns the checksum of a file's number and length. recovery/rebuild.c also uses it to correct a single flipped
+ * bit. */
 uint32_t pm_file_check(const pm_spill_file *file);
 
 /* Asserts that a row is free or intact, because the core may remove or overwrite the file that it names. Under the
@@ -51,7 +52,7 @@ static inline void pm_file_verify(const pm_spill_file *file) {
 	          (file->check == pm_file_check(file) && (file->live == 0) == (file->live_bytes == 0)));
 }
 
-/* Returns the row of the file at that offset. Under the lock. */
+/* Returns the row of the file at that offset. Requires the lock. */
 static inline pm_spill_file *pm_file_of(const pm_client *client, uint64_t file_offset) {
 	PM_VERIFY(pm_file_offset_file(file_offset) != 0 && pm_file_offset_file(file_offset) < PM_SPILL_FILES);
 	pm_spill_file *file = &client->spill_files[pm_file_offset_file(file_offset)];
@@ -59,7 +60,7 @@ static inline pm_spill_file *pm_file_of(const pm_client *client, uint64_t file_o
 	return file;
 }
 
-/* Does an oversize object have a file of the right length, complete or being written? */
+/* Checks that an oversize object has a large-enough file, complete or still being written. */
 bool pm_disk_location_reserved(const pm_client *client, uint32_t slot);
 
 /* Records that the object is now in a file. */
@@ -71,7 +72,7 @@ void pm_disk_location_clear(pm_client *client, uint32_t slot);
 /* Cancels a restore, and releases the extent for it. */
 void pm_disk_location_cancel_restore(pm_client *client, uint32_t slot);
 
-/* Is a process restoring the object? Its slot must not be reused then. */
+/* Returns true if a process is restoring the object, in which case its slot must not be reused. */
 static inline bool pm_disk_location_restoring(const pm_client *client, uint32_t slot) {
 	return client->locations != NULL && client->locations[slot].restorer != 0;
 }

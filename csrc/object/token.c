@@ -31,7 +31,7 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 		if (chunk >= PM_TOKEN_CHUNKS)
 			return 0;
 		if (client->chunks[chunk] == NULL) {
-			/* calloc would clear so large a block by hand after the first free, and make all of it resident. */
+			/* After the first free, calloc would memset a block of this size and make all of it resident. */
 			pm_token *fresh = pm_memory_alloc(CHUNK_BYTES, false);
 			if (fresh == NULL)
 				return 0;
@@ -87,7 +87,7 @@ int32_t pm_token_protect(const pm_client *client, uint32_t token) {
 	return 0;
 }
 
-/* Called after the deallocator of a draft's view has run: nobody can write to the bytes any more. */
+/* Called after the deallocator of a draft's view has run, when the bytes can no longer be written. */
 static void end_view(pm_client *client, uint32_t token) {
 	pm_token *at = pm_token_at(client, token);
 	uint32_t slot = at->viewed;
@@ -118,7 +118,7 @@ static void prefetch_drop(const pm_client *client, uint32_t slot) {
 	pm_prefetch_write(&client->handle_count[slot]);
 }
 
-/* Only the last handle of this process on an object uses more than its count. */
+/* Only dropping this process's last handle on an object touches more than the count, so prefetch only for those. */
 static void drop_group(pm_client *client, const uint32_t *slots, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++)
 		pm_prefetch_write(&client->handle_count[slots[i]]);
@@ -162,7 +162,7 @@ void pm_token_end(pm_client *client, uint32_t token) {
 		pm_subscription_end(at->subscriber, slot);
 		break;
 	case PM_TOKEN_DRAFT:
-		/* Seal and abort retire the token. So this draft was dropped before either. */
+		/* Seal and abort retire the token, so this draft was abandoned. */
 		pm_draft_end(client, slot, at->promised);
 		break;
 	}
@@ -194,8 +194,8 @@ static void prefetch_end(const pm_client *client, uint32_t token) {
 		prefetch_drop(client, at->slot);
 }
 
-/* Takes the whole stack at once, so that no other thread can pop from it, and reverses it: the token that was released
- * first is the least recently used. Only this thread uses the result. */
+/* Detaches the whole stack atomically and reverses it, so that the token released first becomes the least recently
+ * used. */
 static uint32_t take_released(pm_client *client) {
 	uint32_t token = pm_exchange(&client->released, 0), reversed = 0;
 	while (token != 0) {
@@ -208,7 +208,7 @@ static uint32_t take_released(pm_client *client) {
 	return reversed;
 }
 
-/* Returns the number of handles, leases and drafts that it ended, at least 1. */
+/* Returns the number of handles, leases and drafts dropped, at least 1. */
 static uint32_t end_released(pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	uint32_t ended = at->kind == PM_TOKEN_GROUP && at->slot != 0 ? at->count : 1;
@@ -239,7 +239,7 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 	return done;
 }
 
-/* Counted on demand, so that the end of a lease needs no lock. */
+/* Counted on demand, so that releasing a view needs no lock. */
 uint32_t pm_detached_objects(pm_client *client) {
 	if (!pm_load_relaxed(&client->has_detached))
 		return 0;

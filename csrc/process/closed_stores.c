@@ -43,7 +43,7 @@ static void free_store(plasmid_store *store) {
 }
 
 void pm_store_release(plasmid_store *store) {
-	store->over = true;
+	store->finished = true;
 	store->previous = NULL;
 	store->next = closed;
 	if (closed != NULL)
@@ -80,7 +80,7 @@ void pm_closed_stores_free(void) {
 	for (plasmid_store *store = pm_exchange(&dropped, NULL); store != NULL;) {
 		plasmid_store *next = store->next_dropped;
 		store->dropped = true;
-		if (store->over)
+		if (store->finished)
 			free_store(store);
 		store = next;
 	}

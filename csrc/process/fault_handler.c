@@ -39,7 +39,7 @@ static void report_write(const pm_client *client, uint32_t slot, const char *rea
 	print_text("plasmid: a write through a read-only view of the object ");
 	print_id(entry->id);
 	uint32_t name_bytes;
-	const uint8_t *name = pm_name_seen(client, entry, &name_bytes);
+	const uint8_t *name = pm_name_unlocked(client, entry, &name_bytes);
 	if (entry->named && name != NULL) {
 		print_text(" (\"");
 		pm_stderr_write((const char *)name, name_bytes);

@@ -147,8 +147,7 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	if (pm_file_resize(client->file, plan->file_bytes) != 0)
 		return pm_fail_errno("sizing the store's file");
 	uint32_t entries = plan->first_objects < PM_FIRST_SLOTS ? plan->first_objects : PM_FIRST_SLOTS;
-	uint32_t nodes =
-			pm_most_nodes(plan->max_objects) < PM_FIRST_SLOTS ? pm_most_nodes(plan->max_objects) : PM_FIRST_SLOTS;
+	uint32_t nodes = pm_max_nodes(plan->max_objects) < PM_FIRST_SLOTS ? pm_max_nodes(plan->max_objects) : PM_FIRST_SLOTS;
 	uint64_t end = pm_plan_tables_end(plan);
 	if (pm_file_reserve(client->file, 0, plan->names_at) != 0 ||
 	    pm_file_reserve(client->file, end - PM_PAGE, end) != 0 || /* see pm_lock */

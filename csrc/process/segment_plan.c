@@ -85,7 +85,7 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 	int32_t r = pm_directories_parse(options, &spill);
 	if (r != 0)
 		return r;
-	plan->spill_folders = options->spill_count;
+	plan->spill_directories = options->spill_count;
 	plan->spill_sum = options->spill_count > 0 ? pm_directories_checksum(&spill) : 0;
 	pm_plan_fit_limit(plan);
 	if (pm_random(&plan->generation, sizeof plan->generation) != 0)
@@ -99,13 +99,14 @@ int32_t pm_plan_describe(const plasmid_options *options, pm_plan *plan) {
 static bool counts_in_bounds(const pm_superblock *super) {
 	const pm_plan *plan = &super->plan;
 	return (plan->page & (plan->page - 1)) == 0 && plan->page <= PM_HEAP_ALIGNMENT &&
-	       plan->spill_folders <= PM_SPILL_DIRECTORIES && plan->max_clients >= 1 && plan->max_clients <= PM_MAX_CLIENTS &&
-	       plan->holder_words == (plan->max_clients + 63) / 64 && plan->max_objects >= 16 &&
-	       plan->max_objects <= MAX_OBJECTS && plan->first_objects >= 16 && plan->first_objects <= plan->max_objects &&
-	       plan->capacity >= PM_PAGE && plan->capacity <= plan->capacity_limit &&
-	       plan->capacity_limit <= PM_MAX_CAPACITY && super->entries_reserved <= plan->max_objects &&
-	       super->entries_used <= plan->max_objects && super->name_buckets >= 1 &&
-	       super->name_buckets <= plan->max_objects && super->nodes_reserved <= pm_most_nodes(plan->max_objects) &&
+	       plan->spill_directories <= PM_SPILL_DIRECTORIES && plan->max_clients >= 1 &&
+	       plan->max_clients <= PM_MAX_CLIENTS && plan->holder_words == (plan->max_clients + 63) / 64 &&
+	       plan->max_objects >= 16 && plan->max_objects <= MAX_OBJECTS && plan->first_objects >= 16 &&
+	       plan->first_objects <= plan->max_objects && plan->capacity >= PM_PAGE &&
+	       plan->capacity <= plan->capacity_limit && plan->capacity_limit <= PM_MAX_CAPACITY &&
+	       super->entries_reserved <= plan->max_objects && super->entries_used <= plan->max_objects &&
+	       super->name_buckets >= 1 && super->name_buckets <= plan->max_objects &&
+	       super->nodes_reserved <= pm_max_nodes(plan->max_objects) &&
 	       (uint64_t)super->committed * PM_GRANULE <= plan->capacity_limit;
 }
 

@@ -59,8 +59,8 @@ static bool remove_old_layout(pm_client *client) {
 
 static uint32_t remove_orphans(const pm_client *client, uint32_t max_entries) {
 	uint32_t removed = 0;
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)
-		removed += pm_orphan_directories_remove(client->spill_settings.folders[i], max_entries);
+	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++)
+		removed += pm_orphan_directories_remove(client->spill_settings.directories[i], max_entries);
 	return removed;
 }
 
@@ -157,7 +157,7 @@ static bool is_due(const char *directory) {
 void pm_sweep_if_due(const char *directory, const pm_client *client) {
 	if (is_due(directory))
 		sweep_directory(directory);
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)
-		if (is_due(client->spill_settings.folders[i]))
-			pm_orphan_directories_remove(client->spill_settings.folders[i], MAX_ENTRIES);
+	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++)
+		if (is_due(client->spill_settings.directories[i]))
+			pm_orphan_directories_remove(client->spill_settings.directories[i], MAX_ENTRIES);
 }

@@ -45,7 +45,7 @@ static void reap_slot(pm_client *client, uint32_t slot, uint32_t record) {
 	}
 	if (pm_word_state(word) == PLASMID_CREATED && pm_word_creator(word) == record + 1) {
 		if (entry->promised)
-			pm_promise_again(client, slot);
+			pm_promise_reset(client, slot);
 		else
 			pm_retire(client, slot, PLASMID_GONE);
 		if (pm_word_preallocated(word))
@@ -61,7 +61,7 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 	pm_client_record *dead = &client->records[record];
 	for (uint32_t from = 1; from != 0;) {
 		if (from > 1)
-			pm_lock_give_turn(client);
+			pm_lock_await_handoff(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
@@ -104,7 +104,7 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 int32_t pm_end_own_pins(pm_client *client) {
 	for (uint32_t from = 1; client->owns_pins;) {
 		if (from > 1)
-			pm_lock_give_turn(client);
+			pm_lock_await_handoff(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;

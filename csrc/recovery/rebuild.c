@@ -449,7 +449,7 @@ static void rebuild_slots(pm_client *client, const uint8_t *living, const uint64
 		clear_dead_bits(client, slot, mask);
 		bool extent = rebuild_slot(client, slot, living);
 		entry->contained = entry->node = entry->pin_records = 0;
-		pm_store_relaxed(&entry->evictable, PM_KEPT);
+		pm_store_relaxed(&entry->evictable, PM_RETAINED);
 		entry->in_drop = 0;
 		entry->named = entry->charged = entry->marked = 0;
 		rebuild_promise(client, slot);
@@ -541,7 +541,7 @@ static void repair_magic(uint32_t *word, uint32_t magic) {
 
 void pm_clamp_counts(pm_client *client) {
 	pm_superblock *super = client->super;
-	uint32_t objects = pm_most_objects(client), nodes = pm_most_nodes(client->plan.max_objects);
+	uint32_t objects = pm_max_objects(client), nodes = pm_max_nodes(client->plan.max_objects);
 	uint32_t granules = pm_heap_granules(client);
 	if (super->entries_reserved > objects)
 		super->entries_reserved = valid_count(super->entries_used, objects);

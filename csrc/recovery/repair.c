@@ -12,8 +12,8 @@
 static int32_t raise_tables(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t entries = super->entries_reserved, nodes = super->nodes_reserved;
-	uint32_t max_nodes = pm_most_nodes(client->plan.max_objects);
-	if (super->entries_used > entries && super->entries_used <= pm_most_objects(client))
+	uint32_t max_nodes = pm_max_nodes(client->plan.max_objects);
+	if (super->entries_used > entries && super->entries_used <= pm_max_objects(client))
 		entries = super->entries_used;
 	if (super->heap.node_high > nodes && super->heap.node_high <= max_nodes)
 		nodes = super->heap.node_high;

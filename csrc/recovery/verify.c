@@ -64,7 +64,7 @@ static int32_t check_extent(const pm_client *client, uint32_t slot, uint32_t sta
 
 static int32_t check_pin(const pm_client *client, uint32_t slot) {
 	const pm_entry *record = pm_entry_at(client, slot);
-	if (!pm_pin_good(record) || pm_word_creator(pm_load(&record->word)) > client->plan.max_clients)
+	if (!pm_pin_intact(record) || pm_word_creator(pm_load(&record->word)) > client->plan.max_clients)
 		FAULT("slot %u: invalid pin checksum or owner", slot);
 	if (!pm_pin_bare(record))
 		FAULT("slot %u: a pin with an extent, or in a list of objects", slot);
@@ -218,7 +218,7 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	if ((state == PLASMID_FREED || state == PLASMID_GONE) && !leased && !handled && !entry->in_drop &&
 	    !pm_disk_location_restoring(client, slot))
 		FAULT("slot %u: the object is gone and has no lease or handle, but its slot is not free", slot);
-	if (pm_entry_keepable(entry) && entry->contained != contained[slot])
+	if (pm_entry_retainable(entry) && entry->contained != contained[slot])
 		FAULT("slot %u: contained %u times, counted %u", slot, contained[slot], entry->contained);
 	if (state == PLASMID_PROMISED && !leased && !handled && !pm_entry_pinned(entry) && entry->contained == 0 &&
 	    !entry->in_drop)
@@ -353,8 +353,8 @@ static int32_t check_records(const pm_client *client) {
 static int32_t check_with(const pm_client *client, uint32_t *contained, uint32_t *charged, uint32_t *live) {
 	const pm_superblock *super = client->super;
 	totals sums = {.contained = contained, .charged = charged, .live = live};
-	if (super->entries_used > super->entries_reserved || super->entries_reserved > pm_most_objects(client))
-		FAULT("%u of %u entries used, at most %u", super->entries_used, super->entries_reserved, pm_most_objects(client));
+	if (super->entries_used > super->entries_reserved || super->entries_reserved > pm_max_objects(client))
+		FAULT("%u of %u entries used, at most %u", super->entries_used, super->entries_reserved, pm_max_objects(client));
 	if ((super->promises != 0 && super->promises != PM_PROMISES) || (super->node != 0 && super->node != PM_NODE))
 		FAULT("invalid magic words for promises and nodes: %x and %x", super->promises, super->node);
 	if (super->sums != 0 && super->sums != PM_SUMS)

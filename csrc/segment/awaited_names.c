@@ -47,10 +47,10 @@ bool pm_awaited_wait_end(plasmid_store *store) {
 }
 
 void pm_awaited_lookup_begin(plasmid_store *store) {
-	store->looking = generation(store);
+	store->lookup_generation = generation(store);
 }
 
-/* Have all waiting threads of this process checked since this generation began? */
+/* Returns true if every waiting thread of this process has retried its lookups in generation `now`. */
 static bool all_have_seen(const pm_client *client, uint32_t now) {
 	bool all = true;
 	if (pm_load_relaxed(&client->store_count) == 1)
@@ -66,10 +66,10 @@ bool pm_awaited_lookup_end(plasmid_store *store) {
 	pm_client *client = store->client;
 	pm_client_record *record = &client->records[client->slot];
 	uint64_t awaited_groups = pm_load(&record->awaited_groups);
-	pm_store(&store->seen, store->looking);
+	pm_store(&store->seen, store->lookup_generation);
 	if ((uint32_t)awaited_groups == 0)
 		return false;
-	if ((uint32_t)(awaited_groups >> 32) == store->looking && all_have_seen(client, store->looking) &&
+	if ((uint32_t)(awaited_groups >> 32) == store->lookup_generation && all_have_seen(client, store->lookup_generation) &&
 	    pm_cas(&record->awaited_groups, &awaited_groups, awaited_groups & ~(uint64_t)UINT32_MAX))
 		return true;
 	/* The client was notified again, so it is about to wake up and read the object. */
@@ -77,9 +77,8 @@ bool pm_awaited_lookup_end(plasmid_store *store) {
 	return false;
 }
 
-/* Computes the union of the groups that still count. A sealer updates the record before this union, so no group is
- * lost. */
-static void sum_up(const pm_client *client, uint32_t now) {
+/* Recomputes the union of the unexpired groups. A sealer updates the record before the union, so no group is lost. */
+static void recompute_groups(const pm_client *client, uint32_t now) {
 	uint32_t groups = 0;
 	pm_store(&client->super->awaited_groups_any, 0);
 	pm_fence();
@@ -102,6 +101,6 @@ bool pm_name_awaited_slow(pm_client *client, uint32_t slot) {
 		    (int32_t)((uint32_t)entry->stamp - pm_load_relaxed(&record->awaited_since)) >= 0)
 			return true;
 	}
-	sum_up(client, now);
+	recompute_groups(client, now);
 	return false;
 }

@@ -10,7 +10,7 @@ uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word) {
 	return possible && word == pm_capacity_word(bytes) ? bytes : 0;
 }
 
-/* The table has space for the objects of a larger heap, but only as many may exist as the present size allows. */
+/* The table is sized for the largest heap, but the object limit scales with the current capacity. */
 static uint32_t objects_for(const pm_plan *plan, uint64_t capacity) {
 	uint64_t objects = plan->first_objects * (capacity / PM_PAGE) / (plan->capacity / PM_PAGE);
 	return objects < plan->max_objects ? (uint32_t)objects : plan->max_objects;
@@ -31,7 +31,7 @@ int32_t pm_capacity_update(pm_client *client) {
 		pm_store(&super->capacity, pm_capacity_word(bytes));
 	}
 	if (bytes > client->heap_mapped)
-		return pm_fail(PLASMID_E_DESTROYED, "%s grew while it was opened", client->path);
+		return pm_fail(PLASMID_E_DESTROYED, "%s grew while it was being opened", client->path);
 	pm_capacity_set(client, bytes);
 	return 0;
 }

@@ -44,7 +44,8 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 		pm_cow_set(word, PM_COW_SHARED);
 		return 0;
 	}
-	/* This comes first: after the mapping, another thread can write without a fault, and its next get must know it. */
+	/* Increment first: once the range is remapped, another thread can write without faulting, and its next get must see
+	 * the new count. */
 	pm_add(&seen->client->cow_count, 1);
 	uint64_t at = seen->at + (address - seen->address);
 	int file = pm_store_fd(seen->client);
@@ -53,7 +54,7 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	return error;
 }
 
-/* The pages of these mappings are private already, and only become writable. */
+/* For mappings whose pages are already private and only need to become writable. */
 static int map_private(const pm_mapping *seen) {
 	uint32_t *word = &pm_mapping_table[seen->index].cow_state;
 	if (!claim(word))

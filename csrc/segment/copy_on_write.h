@@ -21,25 +21,25 @@ static inline pm_heap_range pm_heap_range_of(const pm_client *client, uint32_t s
 	return in_heap.at + in_heap.bytes <= pm_capacity(client) ? in_heap : (pm_heap_range){0, 0};
 }
 
-/* Does the object own its pages? */
+/* Returns true if the object shares no page with another object. */
 bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot);
 
-/* Makes the object in `slot` copy-on-write in the mapping `seen`. This process must have a lease on it. Returns 0, or
- * the errno that prevents it. Called by a signal handler, after which the instruction that faulted can be repeated. */
+/* Makes the object in `slot` copy-on-write in the mapping `seen`. This process must hold a lease on it. Returns 0 or
+ * an errno. Called from the signal handler, which then retries the faulting instruction. */
 int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 
 /* Sets the state in the low bits of the word. */
 void pm_cow_set(uint32_t *word, uint32_t cow_state);
 
-/* Waits a moment for another thread of this process, which claimed a mapping and is in the middle of one system call. It
- * may have a lower priority, so this thread sleeps. */
+/* Waits briefly for another thread that has claimed a mapping and is inside a system call. Sleeps instead of
+ * spinning, because that thread may have a lower priority. */
 void pm_cow_wait(void);
 
-/* Maps zeros at the page of a DISK mapping that raised SIGBUS, and marks the mapping as copy-on-write. Returns false
- * without memory. Called by a signal handler. */
+/* Maps zeros over the page of a DISK mapping that raised SIGBUS, and marks the mapping copy-on-write. Returns false
+ * if out of memory. Called from the signal handler. */
 bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address);
 
-/* Was the mapping of the draft zeroed, so that written bytes were lost? */
+/* Returns true if part of the draft's mapping was replaced with zeros, losing bytes written to it. */
 bool pm_mapping_was_zeroed(const pm_client *client, uint32_t slot);
 
 #endif

@@ -7,7 +7,7 @@
 #include "platform/wake_socket.h"
 #include "platform/bytelock.h"
 
-#define CLOSED (-1) /* closed by the client when it detached: nothing opens it again */
+#define CLOSED (-1) /* closed on detach; never reopened */
 #define LOST (-2)
 
 static int reopen(const pm_client *client) {
@@ -27,8 +27,8 @@ static int reopen(const pm_client *client) {
 	return -1;
 }
 
-/* Returns the descriptor at `location`, or replaces it there. If several threads do this at the same time, one new
- * descriptor stays. */
+/* Returns the descriptor at `location`, replacing it first if it is stale. If threads race, only one replacement is
+ * kept. */
 static int checked_fd(const pm_client *client, const int *location) {
 	int fd = pm_load(location);
 	if (__builtin_expect(fd == CLOSED || pm_file_is(fd, pm_client_file_id(client)), 1))
@@ -52,7 +52,7 @@ int pm_wake_sender_fd(const pm_client *client) {
 	int fd = pm_load(&client->wake_sender);
 	if (__builtin_expect(fd == CLOSED || pm_file_is(fd, client->wake_sender_id), 1))
 		return fd;
-	/* Several threads may come here. A new socket has a new identity, so only the first thread replaces it. */
+	/* Threads may race here. Each new socket has its own identity, so only the first thread replaces it. */
 	static pm_mutex mutex = PM_MUTEX_INIT;
 	pm_client *own = (pm_client *)(uintptr_t)client;
 	pm_mutex_lock(&mutex);
@@ -69,7 +69,7 @@ int pm_wake_sender_fd(const pm_client *client) {
 int32_t pm_descriptor_lost(const pm_client *client) {
 	return pm_fail(
 			PLASMID_E_SYSTEM,
-			"something in this process closed the descriptors of %s, and that path now has another file or none. Close "
+			"something in this process closed the descriptors of %s, and that file has since been replaced or removed. Close "
 			"the store and open it again",
 			client->path);
 }
@@ -102,7 +102,7 @@ void pm_descriptors_close(pm_client *client) {
 		int fd = *files[i];
 		if (fd >= 0)
 			pm_file_close(fd, pm_client_file_id(client));
-		/* Another of these descriptors may have got the number of a lost one. */
+		/* Another of these descriptors may have reused the number of a lost one. */
 		for (int k = i; k < 3; k++)
 			if (*files[k] == fd)
 				*files[k] = CLOSED;

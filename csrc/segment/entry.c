@@ -14,7 +14,7 @@ bool pm_entry_fits(const pm_entry *entry) {
 	       (entry->name_bytes == 0 || entry->name_bytes == entry->name_capacity) && entry->linked <= entry->references;
 }
 
-/* A large object owns whole pages: a process that writes through a view of it gets its own copy of them. */
+/* A large object must own whole pages, because a write through a view makes a private copy of them. */
 static bool owns_pages_if_large(const pm_client *client, const pm_entry *entry) {
 	bool large = pm_name_at(entry->bytes, entry->references) + entry->name_capacity >= PM_LARGE_BYTES;
 	return !large || ((entry->start | entry->granules) & (client->plan.page / PM_GRANULE - 1)) == 0;

@@ -5,8 +5,8 @@
 #include "segment/client.h"
 #include "base/mix.h"
 
-/* Returns the checksum of the location of an object's bytes, in 16 bits. Even a read of ten bytes computes it, so it
- * must take only a few cycles. A flipped bit in a word always changes the sum, because the factors are odd. */
+/* Returns a 16-bit checksum of an object's location. Even tiny reads compute it, so it must take only a few cycles.
+ * The factors are odd, so a flipped bit in any word changes the sum. */
 static inline uint16_t pm_entry_location_checksum(uint64_t bytes, uint64_t extent, uint64_t parts,
                                                   uint32_t references) {
 	uint64_t sum = bytes * 0x9e3779b97f4a7c15ull + extent * 0xd6e8feb86659fd93ull + parts * 0xa0761d6478bd642full +
@@ -25,33 +25,33 @@ static inline uint32_t pm_entry_checksum(const pm_entry *entry) {
 	       pm_entry_location_checksum(entry->bytes, entry->extent, entry->parts, entry->references);
 }
 
-/* Does its name pin the object? It does until the name is unbound, by storing 0 in `name_bytes`. */
+/* Returns true if the object is pinned by its name. Unbinding the name sets `name_bytes` to 0, which removes the
+ * pin. */
 static inline bool pm_entry_pinned_by_name(const pm_entry *entry) {
 	return entry->name_pins && entry->name_bytes != 0;
 }
 
-/* Does any pin keep the object? */
 static inline bool pm_entry_pinned(const pm_entry *entry) {
 	return entry->pins != 0 || entry->pin_records != 0 || pm_entry_pinned_by_name(entry);
 }
 
-/* Can refs, pins and containers keep the object? They can keep a promised object before its bytes are here. Under the
- * lock. */
-static inline bool pm_entry_keepable(const pm_entry *entry) {
+/* Returns true if refs, pins and containers can retain the object. That includes promised objects whose bytes have
+ * not arrived. Requires the lock. */
+static inline bool pm_entry_retainable(const pm_entry *entry) {
 	uint32_t state = pm_state_of(entry);
 	return pm_state_sealed(state) || (entry->promised && (state == PLASMID_PROMISED || state == PLASMID_CREATED));
 }
 
-/* Is its extent inside the heap? */
+/* Checks that the extent is inside the heap. */
 bool pm_entry_in_heap(const pm_client *client, const pm_entry *entry);
 
-/* Do its parts fit into its number of granules, wherever these are? */
+/* Checks that the object's parts fit in its granules, regardless of the extent's position. */
 bool pm_entry_fits(const pm_entry *entry);
 
-/* Are its parts inside its extent, and its extent inside the heap, and of whole pages if it is large? */
+/* Combines the two checks above, and also checks that a large object occupies whole pages. */
 bool pm_entry_in_bounds(const pm_client *client, const pm_entry *entry);
 
-/* Is a SEALED entry unchanged since its seal? */
+/* Checks that a SEALED entry is unchanged since it was sealed. */
 static inline bool pm_entry_intact(const pm_client *client, const pm_entry *entry) {
 	return entry->check == pm_entry_checksum(entry) && pm_entry_in_bounds(client, entry);
 }

@@ -13,14 +13,14 @@ typedef struct fact {
 #define BIT(field) {0, 0} /* has no offset, but its position in the list counts */
 #define ALL {0, sizeof(T)}
 
-/* A field in the padding of a released layout, which that release may ignore. It leaves the fingerprint as it is. */
+/* A field added in a released layout's padding, which that release can ignore. Does not affect the fingerprint. */
 #define ADDED(field)
 
 #define T pm_plan
 static const fact of_plan[] = {
 	ALL, F(magic), F(version), F(page), F(fingerprint), F(capacity), F(max_objects), F(max_clients), F(holder_words),
 	F(flags), F(clients_at), F(waits_at), F(names_at), F(entries_at), F(holder_bits_at), F(nodes_at), F(events_at),
-	F(heap_at), F(file_bytes), F(spill_at), F(locations_at), F(files_at), F(spill_folders), F(spill_sum), F(generation),
+	F(heap_at), F(file_bytes), F(spill_at), F(locations_at), F(files_at), F(spill_directories), F(spill_sum), F(generation),
 	F(tables_at), F(promises_at), F(promise_heads_at), F(capacity_limit), F(first_objects), F(reserved),
 	F(sums_at), F(spare), F(seal)
 };
@@ -117,7 +117,7 @@ static const fact of_promise_ends[] = {
 
 #define T pm_spill
 static const fact of_spill[] = {
-	ALL, F(folders), F(limit), F(file_bytes), F(numbers), F(busy), F(needs_compaction), F(mark), F(spilled_total),
+	ALL, F(directories), F(limit), F(file_bytes), F(numbers), F(busy), F(needs_compaction), F(mark), F(spilled_total),
 	F(restored_total), F(disk_bytes), F(spilled_bytes), F(spilled), F(path_hash)
 };
 #undef T

@@ -1,9 +1,9 @@
-/* fingerprint.h - a hash over the offset and size of each field in a segment. Only builds with the same fingerprint
- * share a segment.
+/* fingerprint.h - a hash of the offset and size of every field in a segment. Only builds with the same fingerprint
+ * can share a segment.
  *
- * A field may be renamed. A field that gets another meaning at the same offset raises PM_LAYOUT_MEANING. A released
- * layout never changes: the next one gets the next PM_LAYOUT_VERSION, and a conversion (process/migrate/migrate.h).
- * Channels and other shared structures have versions of their own: see object/structure_formats.h. */
+ * Fields may be renamed. If a field changes meaning but keeps its offset, increment PM_LAYOUT_MEANING. A released
+ * layout never changes: a new one needs the next PM_LAYOUT_VERSION and a migration (process/migrate/migrate.h).
+ * Channels and other shared structures are versioned separately; see object/structure_formats.h. */
 #ifndef PM_SEGMENT_FINGERPRINT_H
 #define PM_SEGMENT_FINGERPRINT_H
 

@@ -15,8 +15,8 @@ static bool map_file_again(const pm_client *client, uint32_t slot) {
 	       0;
 }
 
-/* Drops the private pages, so that the mapping shows the file again but stays private. To replace a part of a mapping,
- * the kernel may need one mapping more than the limit allows; this needs none. */
+/* Discards the private pages, so that the mapping shows the file again but stays private. Unlike remapping part of a
+ * mapping, this works even at the kernel's limit on mappings. */
 static bool drop_private_pages(const pm_client *client, uint32_t slot) {
 	pm_heap_range of = pm_heap_range_of(client, slot);
 	void *at = (void *)((uintptr_t)client->heap + of.at);
@@ -32,8 +32,8 @@ uint32_t pm_cover_of(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-/* Maps the file again in place of a cover. If the kernel refuses, the cover stays without its memory, and
- * pm_covers_remove_empty tries again. */
+/* Replaces a cover with the file mapping. If the kernel refuses, the cover's memory is discarded and
+ * pm_covers_remove_empty retries later. */
 static void remove_cover(pm_client *client, uint32_t cover) {
 	void *at = (void *)pm_mapping_table[cover].address;
 	uint64_t bytes = pm_mapping_table[cover].bytes;

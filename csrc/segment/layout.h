@@ -16,8 +16,8 @@
  *                    spill; see object/spill_location.h
  *   heap_at          the payload, at a multiple of 64 KiB; it grows at the end of the file
  *
- * The plan has the offset of each table. A store that was converted from an older layout keeps its heap in place, and
- * its tables follow the heap: see process/migrate/migrate.h.
+ * The plan has the offset of each table. A store that was converted from an older layout keeps its heap in place,
+ * and its tables follow the heap: see process/migrate/migrate.h.
  *
  * PRIMARY AND DERIVED DATA
  *
@@ -28,8 +28,8 @@
  *   derived   everything else: chains, free lists, the order of recency, containment counts, heap nodes and bins,
  *             statistics
  *
- * pm_rebuild() computes the derived data from the primary data. An operation commits by ONE store to the primary data.
- * After a death between its other changes, a rebuild corrects the derived data.
+ * pm_rebuild() computes the derived data from the primary data. An operation commits by ONE store to the primary
+ * data. After a death between its other changes, a rebuild corrects the derived data.
  *
  * The segment contains offsets, slots and node numbers, but no pointers, because each process maps it at another
  * address. */
@@ -45,16 +45,16 @@
 
 #define PM_MAGIC 0x31644d534c50ull /* "PLSMd1" */
 #define PM_LAYOUT_VERSION 6u
-#define PM_LAYOUT_MEANING \
-	2u /* raised when a field gets another meaning but keeps its offset, which the fingerprint cannot detect */
+/* incremented when a field changes meaning but not offset, which the fingerprint cannot detect */
+#define PM_LAYOUT_MEANING 2u
 #define PM_PAGE 4096u
-#define PM_HEAP_ALIGNMENT 65536u /* of the heap in the file: the largest page of any supported system */
+#define PM_HEAP_ALIGNMENT 65536u /* heap offset in the file: the largest page size of any supported system */
 #define PM_GRANULE 64u           /* bytes: the unit of the heap, and the alignment of every buffer */
 #define PM_PAGE_GRANULES 64u     /* granules in a page */
-#define PM_LARGE_BYTES 32768u    /* from this size on, an object owns whole pages and is read in place */
-#define PM_WAIT_BUCKETS 64u      /* buckets by hash; another key of the same bucket only causes a spurious wake-up */
+#define PM_LARGE_BYTES 32768u    /* objects of at least this size own whole pages and are read in place */
+#define PM_WAIT_BUCKETS 64u      /* hash buckets; a collision only causes a spurious wake-up */
 #define PM_EVENT_CELLS 16384u    /* a power of two */
-#define PM_TOMBSTONES 1024u      /* ids that `free` remembers after their slot is reused */
+#define PM_TOMBSTONES 1024u      /* freed ids remembered after their slots are reused */
 #define PM_MAX_CLIENTS 1024u
 #define PM_FIRST_SLOTS 1024u /* entries and nodes that a new store reserves, unless its maximum is lower */
 #define PM_MIN_CAPACITY (1u << 20)
@@ -66,55 +66,55 @@
 #define PM_SPILL_FILES 4096u                /* maximum number of files at a time */
 #define PM_LOCK_BYTES_AT (1ull << 40)       /* offset of the clients' lock bytes, far beyond the end of the file */
 #define PM_WAIT_ROWS (PM_WAIT_BUCKETS + 2u) /* one more for events, and one for requests */
-#define PM_PROMISE_HEADS (1u << 18)         /* the most in a store */
+#define PM_PROMISE_HEADS (1u << 18)         /* maximum per store */
 
-/* Marks in the superblock. No single flipped bit produces them, and a rebuild corrects one with a few wrong bits. */
-#define PM_PROMISES 0x6d6f7270u /* the tables of promises have memory */
+/* Superblock flags. A single flipped bit cannot produce these values, and a rebuild repairs a few wrong bits. */
+#define PM_PROMISES 0x6d6f7270u /* the promise tables are allocated */
 #define PM_NODE 0x65646f6eu     /* the store is a node of a cluster */
-#define PM_SUMS 0x736d7573u     /* payloads get a checksum, and the table of these has memory */
+#define PM_SUMS 0x736d7573u     /* payloads are checksummed, and the checksum table is allocated */
 
 /* ---- a client's record (192 bytes) --------------------------------------------------------------
- * The epoch of a slot grows each time a process takes it. So {slot, epoch} never identifies a second process while
- * anyone could remember the first. */
+ * A slot's epoch is incremented each time a process takes the slot, so {slot, epoch} is not reused while anything
+ * could still refer to its previous owner. */
 typedef struct pm_client_record {
 	uint32_t epoch;
 	uint32_t state; /* enum pm_client_state */
-	uint32_t pid;   /* for people; the OFD lock tells whether it lives */
-	uint32_t file;  /* low bits of the inode that it has open; a copy of the file has another one */
+	uint32_t pid;   /* for diagnostics; liveness is determined by the OFD lock */
+	uint32_t file;  /* low bits of the inode it has open; differs in a copy of the file */
 	uint64_t opened_ms;
 	uint64_t charge;        /* derived: granules of its objects, packed with its epoch; see object/quota.h */
 	uint32_t quota;         /* maximum granules of its objects; 0: no limit */
 	uint32_t oldest;        /* derived: a hint for its oldest evictable object */
 	uint32_t subscriptions; /* number of its stores' subscriptions; super.subscribers is the sum */
-	uint32_t waiting;       /* threads that wait for an object or a name, including those that check at the moment */
+	uint32_t waiting;       /* threads waiting for an object or a name, including those currently rechecking */
 	uint8_t pad[16];
-	uint32_t wake;         /* 64: futex of blocked threads; grows when they should check again */
-	uint32_t blocked;      /* number of blocked threads; without any, nobody calls the futex */
-	uint32_t notifier_seq; /* futex of the notifier thread; grows when an event loop should check again */
-	uint32_t loop_waiting; /* an event loop waits; without one, nobody wakes the notifier thread */
+	uint32_t wake;         /* 64: futex for blocked threads; incremented to make them recheck */
+	uint32_t blocked;      /* number of blocked threads; the futex wake is skipped if 0 */
+	uint32_t notifier_seq; /* futex for the notifier thread; incremented when an event loop should recheck */
+	uint32_t loop_waiting; /* an event loop is waiting; the notifier thread is not woken otherwise */
 	uint32_t collect;      /* the last value of superblock.collect that this client has handled */
 	uint32_t preallocated; /* its reserved entries, which superblock.objects and sealed_total already include */
 	uint64_t wake_socket;  /* socket of the only waiting event loop; 0: the notifier thread wakes all loops */
 	uint64_t wake_key;     /* key of all wake sockets of this client */
-	uint32_t wake_seq;     /* grows when another client wakes the notifier thread, which then wakes the loops */
-	uint32_t notifying;    /* it has released the lock, but has not notified the waiters yet */
-	uint64_t started;      /* start of the process in clock ticks; with pid and namespace, a second proof of its life */
+	uint32_t wake_seq;     /* incremented when another client wakes the notifier thread to wake the loops */
+	uint32_t notifying;    /* the client has released the lock but not yet notified the waiters */
+	uint64_t started;      /* process start time in clock ticks; with pid and namespace, a fallback liveness check */
 	uint32_t pid_namespace;
 	uint32_t awaited_ms;     /* monotonic time of the first name in awaited_groups; see segment/awaited_names.h */
 	uint64_t awaited_groups; /* groups of names for which this client was woken, but which it has not read yet */
-	uint32_t awaited_since;  /* superblock.clock at the first of them */
+	uint32_t awaited_since;  /* superblock.clock when the first of those groups was added */
 	uint32_t serves;         /* enum pm_serves; see api/server.c */
-	uint32_t woken_groups;   /* groups of names and ids for which it was woken since its last look: see plasmid_woken */
-	uint32_t mapped;         /* granules of the heap for which it has addresses: see segment/capacity.h */
+	uint32_t woken_groups;   /* name and id groups woken since the client last polled; see plasmid_woken */
+	uint32_t mapped;         /* heap granules that the client has mapped; see segment/capacity.h */
 	uint8_t tail[40];        /* 0: for future fields */
 } pm_client_record;
 
 enum pm_serves {
-	PM_SERVES = 1,     /* it is the store's server */
-	PM_SERVES_NODE = 2 /* and fetches objects from other nodes */
+	PM_SERVES = 1,     /* the client is the store's server */
+	PM_SERVES_NODE = 2 /* the server also fetches objects from other nodes */
 };
 
-/* LINGERING: it has closed all its stores, but views of its leases still exist. */
+/* LINGERING: the client has closed all its stores, but views still hold leases. */
 enum pm_client_state {
 	PM_CLIENT_FREE = 0,
 	PM_CLIENT_ACTIVE = 1,
@@ -156,20 +156,20 @@ typedef struct pm_entry {
 			uint32_t start;    /* extent: first granule */
 			uint32_t granules; /* extent: length */
 		};
-		uint64_t extent; /* both at once; so is `parts` */
+		uint64_t extent; /* start and granules as one word; `parts` is analogous */
 	};
 	union {
 		struct {
 			uint32_t inband;  /* bytes */
-			uint32_t buffers; /* number; a table {offset, bytes}[buffers] follows the in-band bytes, 8-aligned */
+			uint32_t buffers; /* count; a table {offset, bytes}[buffers] follows the in-band bytes, 8-aligned */
 		};
 		uint64_t parts;
 	};
-	uint32_t references; /* number; pm_reference[] follows the payload, 8-aligned */
+	uint32_t references; /* count; pm_reference[] follows the payload, 8-aligned */
 	uint32_t linked;     /* number of references that are counted in `contained` of their objects */
 	uint32_t check;      /* checksums of the immutable fields, written before SEALED: see segment/entry.h */
 	uint32_t creator_epoch;
-	uint64_t name_order; /* of two SEALED objects with one name, the name refers to the one with the greater value */
+	uint64_t name_order; /* if two SEALED objects have the same name, the greater value wins */
 	uint64_t stamp;      /* recency: superblock.clock at the last use; a rebuild orders the evictable objects by it */
 	uint32_t pins;
 	uint16_t name_bytes;    /* the name follows the references; 0: none, or unbound */
@@ -190,16 +190,16 @@ typedef struct pm_entry {
 	uint8_t named : 1, charged : 1, marked : 1; /* marked: `oldest` of some client's record may refer to it */
 	uint8_t name_pins : 1;                      /* primary: its name pins the object while it is bound */
 	uint8_t promised : 1;                       /* it has a row in the table of promises */
-	uint8_t expires : 1;                        /* primary: it is useless from `expires_at` on */
+	uint8_t expires : 1;                        /* primary: the object expires at `expires_at` */
 	uint8_t reserves;                           /* primary: a CREATED object has reserved its name */
 	uint32_t name_hash;
 	union {
-		uint32_t cold; /* CREATED: granules at the end of the extent that no process had written to when it was allocated */
+		uint32_t cold;       /* CREATED: granules at the end of the extent that were untouched when it was allocated */
 		uint32_t expires_at; /* SEALED: see object/eviction/expiry.h */
 	};
 } pm_entry;
 
-/* A contained ref. They follow the payload. */
+/* A contained ref, stored after the payload. */
 typedef struct pm_reference {
 	uint32_t id[4];
 	uint32_t slot;
@@ -216,7 +216,7 @@ typedef struct pm_buffer {
 typedef struct pm_event {
 	uint64_t number;
 	uint64_t at_ms; /* Unix time */
-	uint64_t bytes; /* payload; of a DEATH event: opened_ms of the client */
+	uint64_t bytes; /* payload size; for a DEATH event, the client's opened_ms */
 	uint32_t id[4];
 	uint32_t slot;       /* of the object, or of the dead client */
 	uint32_t pid;        /* the process that caused the event, or that died */
@@ -226,27 +226,26 @@ typedef struct pm_event {
 } pm_event;
 
 /* ---- a promised object (40 bytes per slot) --------------------------------------------------------
- * The checksum covers the id and the home. So it also proves that the entry in this slot is a promised object. */
+ * The checksum covers the id and the home, so it also proves that the entry in this slot is a promised object. */
 typedef struct pm_promise {
-	uint64_t node;  /* the store that has the object; 0: none, and a process of this store will make it */
-	uint32_t slot;  /* the object's slot there; without a home: slot of the client that will have it made, plus 1 */
+	uint64_t node;  /* the object's home; 0: a local process will create it */
+	uint32_t slot;  /* its slot at the home; without a home, 1 + the slot of the responsible client */
 	uint32_t check; /* 0: the row is free */
 	/* derived from here on */
 	uint32_t next; /* in the index by id */
 	uint32_t list_next, list_prev;
-	uint32_t server; /* superblock.servers at the last request */
-	uint32_t
-			failed_ms;    /* monotonic time of `failure`; in a free row the last `check`, so that lost objects have a home */
-	int16_t failure;  /* error code of the last request, or 0 */
-	uint8_t priority; /* of the last request; 0: it has ended, or there was none */
-	uint8_t list;     /* enum pm_promise_list */
+	uint32_t server;    /* superblock.servers at the last request */
+	uint32_t failed_ms; /* monotonic time of `failure`; a free row keeps the last `check`, to find a lost object's home */
+	int16_t failure;    /* error code of the last request, or 0 */
+	uint8_t priority;   /* priority of the pending request; 0: none */
+	uint8_t list;       /* enum pm_promise_list */
 } pm_promise;
 
 enum pm_promise_list {
 	PM_PROMISE_UNLISTED = 0,
-	PM_PROMISE_AWAITED = 1,    /* requested: somebody waits for the object */
-	PM_PROMISE_PREFETCHED = 2, /* requested: nobody waits yet */
-	PM_PROMISE_COPIES = 3      /* sealed here, and its home has it as well */
+	PM_PROMISE_AWAITED = 1,    /* requested, and a thread is waiting for it */
+	PM_PROMISE_PREFETCHED = 2, /* requested, with no waiter yet */
+	PM_PROMISE_COPIES = 3      /* a sealed local copy of an object that its home also has */
 };
 #define PM_PROMISE_LISTS 3u
 
@@ -277,8 +276,8 @@ typedef struct pm_disk_location {
 	uint64_t reserved;
 } pm_disk_location;
 
-/* WRITING: its owner writes objects to it. COMPLETE: nothing more is written; it is removed when it has neither an
- * owner nor a live object. DYING: it is being removed. */
+/* WRITING: the owner is appending objects. COMPLETE: no longer written; removed once it has no owner and no live
+ * objects. DYING: being removed. */
 enum pm_spill_file_state {
 	PM_FILE_FREE = 0,
 	PM_FILE_WRITING = 1,
@@ -287,7 +286,7 @@ enum pm_spill_file_state {
 };
 
 typedef struct pm_spill_file {
-	uint64_t number; /* its name, never used again */
+	uint64_t number; /* the file's name; never reused */
 	uint64_t bytes;
 	uint32_t state;
 	uint32_t owner; /* lock word, or 0 */
@@ -298,14 +297,14 @@ typedef struct pm_spill_file {
 
 /* The state of spilling in a store. */
 typedef struct pm_spill {
-	char folders[PM_SPILL_DIRECTORIES]
-							[PM_SPILL_PATH]; /* immutable; the plan's spill_sum is the checksum of these and of the limits */
-	uint64_t limit;              /* bytes of all files; immutable */
-	uint64_t file_bytes;         /* of a file with several objects; immutable */
-	uint64_t numbers;            /* the last number used */
-	uint32_t busy;               /* lock word of the client that spills */
-	uint32_t needs_compaction;   /* less than half of some file is live */
-	uint64_t mark;               /* superblock.clock when the last pass began */
+	/* immutable; the plan's spill_sum is the checksum of these and of the limits */
+	char directories[PM_SPILL_DIRECTORIES][PM_SPILL_PATH];
+	uint64_t limit;            /* bytes of all files; immutable */
+	uint64_t file_bytes;       /* size of a multi-object file; immutable */
+	uint64_t numbers;          /* the last number used */
+	uint32_t busy;             /* lock word of the client that is spilling */
+	uint32_t needs_compaction; /* less than half of some file is live */
+	uint64_t mark;             /* superblock.clock when the last pass began */
 	uint64_t spilled_total, restored_total;
 	/* derived */
 	uint64_t disk_bytes;
@@ -314,14 +313,14 @@ typedef struct pm_spill {
 	uint32_t path_hash; /* hash of the path at which the store was created; immutable */
 } pm_spill;
 
-/* ---- the plan: decided when the store is created --------------------------------------------------
- * `seal` is the checksum of all fields before it. Each client uses its own copy, so a bit that flips in the file later
- * has no effect. */
+/* ---- the plan: fixed when the store is created ----------------------------------------------------
+ * `seal` is the checksum of all preceding fields. Each client works from its own copy, so later corruption in the
+ * file has no effect. */
 typedef struct pm_plan {
 	uint64_t magic;
 	uint32_t version;     /* magic and version have the same offset in every layout */
 	uint32_t page;        /* bytes: large objects own whole pages of this size, and the system's pages are not larger */
-	uint64_t fingerprint; /* of the sizes and offsets of all structs: an incompatible build refuses the file */
+	uint64_t fingerprint; /* hash of all struct sizes and offsets; an incompatible build rejects the file */
 	uint64_t capacity;    /* bytes of the heap when the store was created; see segment/capacity.h */
 	uint32_t max_objects; /* slots of the tables */
 	uint32_t max_clients;
@@ -329,13 +328,13 @@ typedef struct pm_plan {
 	uint32_t flags;        /* PLASMID_OPEN_LAST_CLOSE */
 	uint64_t clients_at, waits_at, names_at, entries_at, holder_bits_at, nodes_at, events_at, heap_at, file_bytes;
 	uint64_t spill_at, locations_at, files_at; /* 0: the store does not spill */
-	uint32_t spill_folders;
+	uint32_t spill_directories;
 	uint32_t spill_sum;
 	uint64_t generation; /* random: distinguishes two stores of one name */
 	uint64_t tables_at;  /* the first table; after the heap in a converted store */
 	uint64_t promises_at, promise_heads_at;
 	uint64_t capacity_limit; /* bytes to which the heap can grow */
-	uint32_t first_objects;  /* the most objects when the store was created */
+	uint32_t first_objects;  /* object limit when the store was created */
 	uint32_t reserved;
 	uint64_t sums_at;
 	uint64_t spare[7]; /* 0: for the offsets of future tables */
@@ -344,12 +343,12 @@ typedef struct pm_plan {
 
 /* A thread that waits for space; see object/space_queue.h. */
 typedef struct pm_waiter {
-	uint32_t ticket; /* of its first waiter; 0: the row is free */
+	uint32_t ticket; /* ticket of the thread's oldest waiter; 0: the row is free */
 	uint32_t owner;  /* lock word */
 	uint64_t thread;
 	uint32_t granules, align; /* its request; 0: not known yet, or only a slot */
 	uint32_t seen_ms;         /* monotonic time of its last attempt */
-	uint32_t trying;          /* the thread's present allocation is for this waiter */
+	uint32_t trying;          /* the thread's current allocation is for this waiter */
 	uint32_t needs_slot;
 	uint32_t reserved;
 } pm_waiter;
@@ -372,7 +371,7 @@ typedef struct pm_superblock {
 
 	/* See segment/lock.c. These two share no cache line with other words, because every writer changes the lock. */
 	uint32_t lock __attribute__((aligned(64)));
-	uint32_t waking; /* a release has woken a thread, which has not tried to take the lock yet */
+	uint32_t waking; /* a release woke a thread that has not yet tried to take the lock */
 
 	uint32_t destroyed __attribute__((aligned(64))); /* PM_DESTROYED, set once, before the file is unlinked */
 	uint32_t subscribers; /* sum of the records' subscriptions; next to `destroyed`, which every call reads anyway */
@@ -380,29 +379,29 @@ typedef struct pm_superblock {
 	uint32_t recovered;   /* statistics that a rebuild keeps */
 	uint32_t reaped, quarantined;
 	uint32_t pin_records;        /* derived, as the next two: number of pin records; see object/pin.h */
-	uint32_t timed_pins;         /* head of the pins with an end time, which every locked call checks */
-	uint64_t pins_due_ms;        /* monotonic clock: no pin ends earlier */
+	uint32_t timed_pins;         /* head of the list of pins with a deadline, which every locked call checks */
+	uint64_t pins_due_ms;        /* monotonic clock: no pin expires earlier */
 	uint32_t awaited_groups_any; /* groups of names for which clients were woken: see segment/awaited_names.h */
 	uint32_t sums;               /* PM_SUMS or 0 */
 	uint64_t capacity;           /* granules of the heap, and their complement: see segment/capacity.h */
 
-	uint32_t collect __attribute__((aligned(64))); /* grows with each request for a garbage collection */
+	uint32_t collect __attribute__((aligned(64))); /* incremented by each request for a garbage collection */
 	uint32_t space_watchers; /* some client waits for space: a process that frees space wakes all clients */
 	uint32_t tombstone_cursor;
 	uint32_t collect_ms;       /* monotonic time of the last request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* pause before the next request */
-	/* Derived: takes the place of pins_due_ms while that is PM_PINS_WEAK; see object/pin.h. Padding in release c123aaf0. */
+	/* Derived: replaces pins_due_ms while that is PM_PINS_WEAK; see object/pin.h. Padding in release c123aaf0. */
 	uint64_t strong_pins_due_ms;
 
-	/* marks: primary data about the file, which only grow (except in a trim) */
+	/* high-water marks: primary data about the file, lowered only by a trim */
 	uint32_t entries_reserved __attribute__((aligned(64)));
 	uint32_t nodes_reserved;
-	uint32_t committed; /* granules of the heap that have memory */
-	uint32_t touched;   /* granules below were written to before, so their pages are warm (only a hint) */
-	uint32_t trims;     /* grows with each trim, so that a concurrent growth starts again */
+	uint32_t committed; /* heap granules that are backed by memory */
+	uint32_t touched;   /* hint: granules below this have been written, so their pages are warm */
+	uint32_t trims;     /* incremented by each trim, so that a concurrent growth restarts */
 	uint32_t queued;    /* some thread waits for space: see object/space_queue.h */
-	/* The number of heads in use is derived: see object/name_index.c. Every read by name needs it, so it is not among
-	 * the words that every put changes. */
+	/* Derived: the number of name buckets in use; see object/name_index.c. Every lookup by name reads it, so it is kept
+	 * off the cache line that every put writes. */
 	uint32_t name_buckets;
 
 	/* These words are derived, and change under the lock. A put into a full store writes only their first cache line. */
@@ -411,15 +410,15 @@ typedef struct pm_superblock {
 	uint32_t names;                                  /* bound names */
 	uint32_t newest, oldest, evictable;              /* the list of evictable objects; see object/eviction/policy.h */
 	uint32_t hand, behind_hand; /* of the SIEVE policy: its position, and the number of older objects */
-	uint64_t clock;             /* recency; grows with each use */
+	uint64_t clock;             /* logical clock for recency; incremented by each use */
 	uint64_t order;             /* the last name_order */
 	uint64_t sealed_total, evicted_total;
 
 	uint32_t entries_used;                       /* high-water mark of slots */
 	uint32_t expiring;                           /* some object expires; see object/eviction/expiry.h */
-	uint32_t expiry_cursor;                      /* the next slot of a search for expired objects; 0: there is none */
+	uint32_t expiry_cursor;                      /* next slot in the scan for expired objects; 0: no scan in progress */
 	uint32_t expiry_next;                        /* no object expires earlier */
-	uint32_t drop_head, drop_tail;               /* containers that release their references, a few per call */
+	uint32_t drop_head, drop_tail;               /* containers whose references are being released, a few per call */
 	uint64_t hand_returned;                      /* evicted_total when the hand was last at the old end */
 	uint64_t event_head, event_tail, event_next; /* see object/event_log.h */
 	uint64_t freed_total;
@@ -428,9 +427,9 @@ typedef struct pm_superblock {
 	/* promised objects; see object/promise.h */
 	uint32_t promises __attribute__((aligned(64))); /* PM_PROMISES or 0 */
 	uint32_t node;                                  /* PM_NODE or 0 */
-	uint32_t servers;         /* grows when a server joins or ends, because requests to the former one are void */
+	uint32_t servers;         /* incremented when a server joins or leaves, to invalidate earlier requests */
 	uint32_t promise_changes; /* see plasmid_remote_changes */
-	uint32_t promised;        /* derived, as the next: number of rows in use */
+	uint32_t promised;        /* derived, like promise_lists: number of rows in use */
 	pm_promise_ends promise_lists[PM_PROMISE_LISTS];
 
 	uint32_t tombstones[PM_TOMBSTONES][4] __attribute__((aligned(64)));
@@ -456,7 +455,7 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 #define PM_ON_DISK UINT32_MAX
 
 /* Flags in the word of a CREATED entry. */
-#define PM_WORD_PREALLOCATED 0x100u /* reserved: the owner of the lock may revoke it */
+#define PM_WORD_PREALLOCATED 0x100u /* reserved: the lock holder may revoke it */
 #define PM_WORD_CLAIMED 0x200u      /* no longer reserved: its creator is about to seal it */
 
 static inline uint32_t pm_word_state(uint64_t word) {
@@ -491,7 +490,7 @@ static inline uint64_t pm_name_at(uint64_t bytes, uint64_t references) {
 }
 
 /* The maximum number of nodes in a heap with max_objects extents. */
-static inline uint32_t pm_most_nodes(uint32_t max_objects) {
+static inline uint32_t pm_max_nodes(uint32_t max_objects) {
 	return 2 * max_objects + 8;
 }
 
@@ -514,7 +513,7 @@ static inline uint32_t pm_packed_extent_granules(uint64_t span) {
 	return (uint32_t)(span >> 32);
 }
 
-/* Can an object in this state be read, from memory or disk? */
+/* Returns true if an object in this state is readable, from memory or disk. */
 static inline bool pm_state_sealed(uint32_t state) {
 	return state == PLASMID_SEALED || state == PLASMID_SPILLED;
 }

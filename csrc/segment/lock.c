@@ -13,23 +13,23 @@
 #include "segment/capacity.h"
 #include "segment/waiters.h"
 
-#define CHECK_OWNER_NS 4000000u /* sleep between two checks whether the owner lives */
+#define CHECK_OWNER_NS 4000000u /* interval between checks that the owner is alive */
 
-/* A waiter looks at the lock about every 0.1 microseconds. Others have it for less than a microsecond, and soon take it
- * again. With longer pauses, a waiter misses the moments when it is free, and busy processes take turns instead of working
- * at the same time. After SPIN_NS it sleeps, because with more threads than cores, the owner may need this one. */
+/* A spinning waiter polls the lock about every 0.1 microseconds. The lock is held for under a microsecond and soon
+ * retaken, so longer pauses would miss the gaps and serialize busy processes. After SPIN_NS the waiter sleeps,
+ * because the owner may need its core. */
 #define PAUSES_PER_CHECK 3
-#define CHECKS_PER_CLOCK 8 /* the clock takes as long as a check */
+#define CHECKS_PER_CLOCK 8 /* reading the clock costs as much as one check */
 #define SPIN_NS 20000u
 
-/* So long a woken thread has for its turn. It may be stopped, or dead. */
-#define TURN_NS 300000u
+/* How long to wait for a woken thread to take the lock; it may be stopped or dead. */
+#define HANDOFF_NS 300000u
 
 #ifdef PLASMID_DEBUG_CHECK
 __thread const void *pm_unwind_frame;
 #endif
 
-/* The second proof of life. It never declares a living client dead, because it ignores pids of another namespace. */
+/* Fallback liveness check for a client whose lock byte is free. Ignores pids from other namespaces. */
 static __attribute__((noinline, cold)) bool runs_without_lock(const pm_client *client, const pm_client_record *record) {
 	const pm_process process = {.started = pm_load_relaxed(&record->started),
 	                            .pid = pm_load_relaxed(&record->pid),
@@ -41,7 +41,7 @@ bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch) {
 	if (slot >= client->plan.max_clients)
 		return false;
 	if ((pm_load(&client->records[slot].epoch) & 0xfffff) != (epoch & 0xfffff))
-		return false; /* another process has taken the slot, which is impossible while its previous owner lives */
+		return false; /* the slot was reused, so its previous owner is dead */
 	int probe = pm_probe_fd(client);
 	if (probe < 0 || pm_bytelock_held(probe, PM_LOCK_BYTES_AT + slot, 1) != 0)
 		return true;
@@ -67,7 +67,7 @@ bool pm_reaped_alive_slow(pm_client *client) {
 
 bool pm_truncated(const pm_client *client) {
 	pm_file_info info;
-	uint64_t length = pm_file_length(client); /* before the look at the file, which may grow in between */
+	uint64_t length = pm_file_length(client); /* read before the stat, because the file may grow in between */
 	return pm_file_stat(pm_store_fd(client), &info) == 0 && info.bytes < length;
 }
 
@@ -93,7 +93,7 @@ static int32_t repair_if_damaged(pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->damaged) != 0, 0) ? repair(client) : 0;
 }
 
-/* The store has grown, or the word of its capacity is damaged. */
+/* Called when the store has grown or its capacity word is corrupt. */
 static __attribute__((noinline, cold)) int32_t update_capacity(pm_client *client) {
 	int32_t r = pm_capacity_update(client);
 	if (r == 0)
@@ -102,9 +102,8 @@ static __attribute__((noinline, cold)) int32_t update_capacity(pm_client *client
 	return r;
 }
 
-/* Completes an acquisition. A thread that makes the client refuse its calls runs a barrier in all threads of the
- * process before it reads `lock_thread` (recovery/truncation.c). So either it sees this thread there, or this thread
- * sees the refusal. */
+/* Completes an acquisition. A thread that sets `refused` runs a process-wide barrier before it reads `lock_thread`
+ * (recovery/truncation.c), so either it sees this thread there, or this thread sees `refused`. */
 static int32_t finish_acquire(pm_client *client) {
 	pm_store_relaxed(&client->lock_thread, pm_thread_self());
 	__atomic_signal_fence(__ATOMIC_SEQ_CST);
@@ -121,10 +120,11 @@ int32_t pm_refusal(const pm_client *client) {
 	if (pm_load(&client->refused) == PM_REFUSED_FORKED)
 		return pm_fail(PLASMID_E_FORKED, "this process was forked from the one that opened the store");
 	if (pm_load(&client->refused) == PM_REFUSED_REAPED)
-		return pm_fail(PLASMID_E_CLOSED,
-		               "other processes took this process for dead, and ended its leases and pins, because something in it "
-		               "closed the descriptors of %s. Open the store again",
-		               client->path);
+		return pm_fail(
+				PLASMID_E_CLOSED,
+				"other processes considered this process dead and released its leases and pins, because something in it "
+				"closed the descriptors of %s. Open the store again",
+				client->path);
 	return pm_fail(
 			PLASMID_E_DESTROYED,
 			"%s was truncated by another program, or cannot be read. The bytes that were last read from it may be zeros",
@@ -155,14 +155,14 @@ static int32_t timeout_error(pm_client *client, uint32_t seen, uint64_t timeout_
 	               (unsigned long long)(timeout_ns / 1000000u));
 }
 
-/* Takes over a dead owner's lock. The derived data is then unreliable. `damaged` is set first, because this client may
- * refuse its calls, or fail to rebuild. It then releases the lock, and the next owner rebuilds. */
+/* Takes over a dead owner's lock, after which the derived data is unreliable. `damaged` is set first so that the
+ * next owner rebuilds if this client is disabled or its rebuild fails. */
 static int32_t take_over(pm_client *client) {
 	pm_store(&client->super->damaged, 1);
 	return finish_acquire(client);
 }
 
-/* Tries for a short time to take the lock, with these bits beside the client's word. */
+/* Spins briefly to take the lock, setting `bits` along with the client's word. */
 static bool spin(pm_client *client, uint32_t bits) {
 	uint64_t from = pm_monotonic_ns();
 	do {
@@ -176,7 +176,8 @@ static bool spin(pm_client *client, uint32_t bits) {
 	return false;
 }
 
-/* Marks the taken lock, so that its release wakes a thread. Returns the word, or 0 if the lock is free. */
+/* Sets the waiters bit on a held lock, so that its release wakes a thread. Returns the word, or 0 if the lock is
+ * free. */
 static uint32_t announce_sleep(uint32_t *word) {
 	uint32_t seen = pm_load(word);
 	while (seen != 0 && (seen & PM_LOCK_WAITERS) == 0)
@@ -185,7 +186,7 @@ static uint32_t announce_sleep(uint32_t *word) {
 	return seen;
 }
 
-static int32_t lock_slowly(pm_client *client, uint64_t timeout_ns) {
+static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
 	pm_superblock *super = client->super;
 	if (spin(client, 0))
 		return finish_acquire(client);
@@ -193,7 +194,7 @@ static int32_t lock_slowly(pm_client *client, uint64_t timeout_ns) {
 	bool late;
 	do {
 		uint32_t seen = announce_sleep(&super->lock);
-		/* From here on, a release wakes a thread again. If the woken one died, a thread whose sleep timed out is here. */
+		/* Re-enable wake-ups on release. If the woken thread died, another one gets here when its sleep times out. */
 		pm_store(&super->waking, 0);
 		bool timed_out = seen != 0 && pm_futex_wait(&super->lock, seen, CHECK_OWNER_NS) != 0;
 		/* An owner that lost the tables to a truncation never releases the lock. */
@@ -205,7 +206,8 @@ static int32_t lock_slowly(pm_client *client, uint64_t timeout_ns) {
 			if (pm_cas(&super->lock, &seen, client->lock_word | PM_LOCK_WAITERS))
 				return take_over(client);
 		}
-		/* Before the last attempt, because the lock may have been released while this thread did not run. */
+		/* Check the deadline before the last attempt, because the lock may have been released while this thread was
+		 * descheduled. */
 		late = pm_monotonic_ns() > deadline;
 		/* Other threads may still sleep, so the bit stays set, and the release wakes one of them. */
 		if (spin(client, PM_LOCK_WAITERS)) {
@@ -217,20 +219,20 @@ static int32_t lock_slowly(pm_client *client, uint64_t timeout_ns) {
 }
 
 int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns) {
-	int32_t r = try_take(client) ? finish_acquire(client) : lock_slowly(client, timeout_ns);
+	int32_t r = try_take(client) ? finish_acquire(client) : lock_contended(client, timeout_ns);
 	if (r == 0)
 		PM_FAILPOINT("lock:taken");
 	return r;
 }
 
-void pm_lock_give_turn(pm_client *client) {
+void pm_lock_await_handoff(pm_client *client) {
 	pm_superblock *super = client->super;
 	if (pm_load_relaxed(&super->waking) == 0)
 		return;
 	uint64_t from = pm_monotonic_ns();
 	while (pm_load_relaxed(&super->lock) == 0 && pm_load_relaxed(&super->waking) != 0) {
-		/* Without the mark, the next release wakes another thread, and nobody waits for this one again. */
-		if (pm_monotonic_ns() - from > TURN_NS)
+		/* Give up on the woken thread. With the flag cleared, the next release wakes another one. */
+		if (pm_monotonic_ns() - from > HANDOFF_NS)
 			pm_store(&super->waking, 0);
 		pm_thread_yield();
 	}
@@ -249,12 +251,12 @@ void pm_lock_abandon(pm_client *client) {
 	pm_store(&client->lock_thread, 0);
 }
 
-/* Wakes a thread that waits for the lock, unless one is already on its way: it would find the lock taken again. That
- * thread sets PM_LOCK_WAITERS again when it takes the lock, or before it sleeps. Directly after the exchange that released the
- * lock. */
+/* Wakes one waiter, unless a previously woken one has yet to run; a second would only find the lock taken. The woken
+ * thread sets PM_LOCK_WAITERS again when it takes the lock or goes back to sleep. Must directly follow the exchange
+ * that released the lock. */
 static void wake_one(pm_superblock *super) {
-	/* Otherwise an old `waking` could be read before a thread that just cleared it sees the free lock. That thread would
-	 * sleep for CHECK_OWNER_NS. */
+	/* Without the fence, this could read a stale `waking` while the thread that just cleared it still sees the lock as
+	 * held. That thread would then sleep for CHECK_OWNER_NS. */
 	pm_fence_after_update();
 	if (pm_load_relaxed(&super->waking) != 0)
 		return;

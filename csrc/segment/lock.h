@@ -1,13 +1,12 @@
-/* lock.h - the lock of a segment.
+/* lock.h - the segment's lock.
  *
- * The word is 0, or its owner's {slot + 1 : 11, epoch : 20} with a bit on top that means "a thread sleeps". Without
- * waiters, taking and releasing it costs no system call. After a few milliseconds, a waiter checks whether the owner is
- * alive, because the kernel releases the lock byte of a dead process. If the owner is dead, the waiter replaces it in
- * the word in one step, and first runs the recovery. If the waiter dies during the recovery, the word names it, and the
- * next waiter does the same.
+ * The lock word is 0 or the owner's {slot + 1 : 11, epoch : 20}, plus a top bit that is set when a thread is
+ * sleeping on it. Uncontended acquire and release need no system call. After a few milliseconds a waiter checks
+ * whether the owner is alive, relying on the kernel to release a dead process's lock byte. If the owner is dead, the
+ * waiter atomically takes over the word and runs recovery. If it dies during recovery, the next waiter does the
+ * same.
  *
- * A stopped owner is alive. Other threads give up after their timeout with LOCK_TIMEOUT, but nobody takes its lock
- * away. */
+ * A stopped owner counts as alive. Its lock is never stolen; other threads fail with LOCK_TIMEOUT. */
 #ifndef PM_SEGMENT_LOCK_H
 #define PM_SEGMENT_LOCK_H
 
@@ -17,7 +16,8 @@
 
 #define PM_LOCK_WAITERS 0x80000000u
 
-/* Debug builds check that the lock is released by the function with the unwind point, or by a function that it calls. */
+/* Debug builds check that the lock is released by the function with the unwind point, or by a function that it
+ * calls. */
 #ifdef PLASMID_DEBUG_CHECK
 extern __thread const void *pm_unwind_frame;
 #define PM_UNWIND_POINT_HERE(here) (pm_unwind_frame = __builtin_frame_address(0), pm_jump_set((here)->step))
@@ -25,8 +25,8 @@ extern __thread const void *pm_unwind_frame;
 #define PM_UNWIND_POINT_HERE(here) pm_jump_set((here)->step)
 #endif
 
-/* Calls `call`, which may return with the lock, from a function that releases the lock before it returns. An unwind loses the changes of
- * that function's local variables, so it must only return then. */
+/* Sets an unwind point and evaluates `call`, which may return holding the lock. The enclosing function must release
+ * the lock before it returns. An unwind clobbers that function's locals, so afterwards it may only return. */
 #define PM_UNWIND_POINT(client, call)        \
 	__extension__({                            \
 		int32_t unwound_;                        \
@@ -44,10 +44,10 @@ extern __thread const void *pm_unwind_frame;
 /* Returns the error of a call after an unwind. */
 int32_t pm_unwound(pm_client *client);
 
-/* Takes the lock. Returns 0, LOCK_TIMEOUT, an error of the recovery, or the reason why the client refuses all calls. */
+/* Takes the lock. Returns 0, LOCK_TIMEOUT, a recovery error, or the error from pm_refusal. */
 #define pm_lock(client) PM_UNWIND_POINT(client, pm_relock(client))
 
-/* Like pm_lock, with a timeout of its own. */
+/* Like pm_lock, with an explicit timeout. */
 #define pm_lock_within(client, timeout_ns) PM_UNWIND_POINT(client, pm_relock_within(client, timeout_ns))
 
 /* Reacquires a lock that the caller held and this function released. */
@@ -58,8 +58,8 @@ int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns);
 #define pm_lock_try(client) PM_UNWIND_POINT(client, pm_lock_try_once(client))
 int32_t pm_lock_try_once(pm_client *client);
 
-/* Does this thread have the lock? A signal handler may then unwind it, after pm_lock_abandon has marked the lock as not
- * held. */
+/* Returns true if this thread holds the lock. A signal handler may then unwind the thread, after marking the lock as
+ * not held with pm_lock_abandon. */
 bool pm_lock_held_here(const pm_client *client);
 void pm_lock_abandon(pm_client *client);
 
@@ -70,46 +70,45 @@ static inline __attribute__((always_inline)) void pm_unlock(pm_client *client) {
 	pm_lock_release(client);
 }
 
-/* Between two sections of long work: waits a moment for the thread that the release has woken. That takes longer to run than the caller takes to
- * come back, so it would always find the lock taken. */
-void pm_lock_give_turn(pm_client *client);
+/* Between two chunks of a long operation, briefly waits for the thread that the release woke. That thread needs
+ * longer to wake up than the caller needs to relock, so it would otherwise starve. */
+void pm_lock_await_handoff(pm_client *client);
 
-/* Lets other threads take the lock. Returns as pm_relock: after an error, the caller does not hold it. */
+/* Lets other threads take the lock. Returns like pm_relock; on error the lock is not held. */
 static inline __attribute__((always_inline)) int32_t pm_lock_yield(pm_client *client) {
 	pm_unlock(client);
-	pm_lock_give_turn(client);
+	pm_lock_await_handoff(client);
 	return pm_relock(client);
 }
 
-/* Was this client reaped while it was alive? Other clients regard it as alive as long as it has the lock on its byte,
- * which other code in the process may close by mistake. Afterwards another client may have its record, so it refuses
- * all calls. */
+/* Returns true if this client was reaped while still alive. That can happen if other code in the process closes the
+ * descriptor that locks its byte. Its record may since have been reused, so the client rejects all further calls. */
 bool pm_reaped_alive_slow(pm_client *client);
 static inline bool pm_reaped_alive(pm_client *client) {
 	const pm_client_record *record = &client->records[client->slot];
-	bool whole = !client->enlisted ||
-	             (pm_load_relaxed(&record->epoch) == client->epoch && pm_load_relaxed(&record->state) != PM_CLIENT_FREE);
-	return __builtin_expect(!whole, 0) && pm_reaped_alive_slow(client);
+	bool intact = !client->enlisted ||
+	              (pm_load_relaxed(&record->epoch) == client->epoch && pm_load_relaxed(&record->state) != PM_CLIENT_FREE);
+	return __builtin_expect(!intact, 0) && pm_reaped_alive_slow(client);
 }
 
-/* Refuses all later calls, because the file was truncated. A thread that is about to take the lock is visible in
- * `lock_thread`, or notices the refusal. Signal handlers may call it. */
+/* Makes all later calls fail because the file was truncated. A thread that is acquiring the lock either appears in
+ * `lock_thread` or sees the flag. Async-signal-safe. */
 void pm_refuse(pm_client *client);
 
-/* Is the file shorter than its plan says? Costs one system call. */
+/* Returns true if the file is shorter than expected. Costs one system call. */
 bool pm_truncated(const pm_client *client);
 
-/* Returns the error of a client that refuses all calls. */
+/* Returns the error for a client whose `refused` flag is set. */
 int32_t pm_refusal(const pm_client *client);
 
-/* Is the client of a record or a lock word alive? Only the low 20 bits of `epoch` count. */
+/* Returns true if the client with this slot and epoch is alive. Only the low 20 bits of `epoch` are compared. */
 bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch);
 
 static inline uint32_t pm_lock_word(uint32_t slot, uint32_t epoch) {
 	return (slot + 1) << 20 | (epoch & 0xfffff);
 }
 
-/* Is the client of this lock word alive? */
+/* Returns true if the client identified by a lock word is alive. */
 static inline bool pm_word_alive(const pm_client *client, uint32_t word) {
 	return word == client->lock_word || (word != 0 && pm_client_alive(client, (word >> 20) - 1, word));
 }

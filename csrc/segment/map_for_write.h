@@ -1,8 +1,8 @@
-/* map_for_write.h - maps pages that already have memory before the core copies bytes to them.
+/* map_for_write.h - prefaults already allocated pages before the core copies bytes to them.
  *
- * The first write to a page takes a page fault, even if another process, or a write through the file, has filled the
- * page before. A fault by a read maps up to 64 KiB at once, and the pages are then writable too. So a copy to 2,048
- * pages first reads 128 bytes, and takes 128 faults. */
+ * A process's first write to a page faults, even if another process or a file write has already populated it. A read
+ * fault maps a window of up to 64 KiB at once, and those pages are writable too. So reading one byte per window lets
+ * a copy to 2,048 pages take only 128 faults. */
 #ifndef PM_SEGMENT_MAP_FOR_WRITE_H
 #define PM_SEGMENT_MAP_FOR_WRITE_H
 
@@ -11,7 +11,7 @@
 
 #define PM_WINDOW_BYTES 65536u
 
-/* Allocates the memory in which a process remembers the windows that it has mapped. Returns false without memory. */
+/* Allocates the table of windows that this process has mapped. Returns false if out of memory. */
 bool pm_map_for_write_open(pm_client *client);
 void pm_map_for_write_close(pm_client *client);
 
@@ -24,23 +24,25 @@ static inline uint64_t pm_window_of(const pm_client *client, uint64_t at) {
 	return (heap + at) / PM_WINDOW_BYTES - heap / PM_WINDOW_BYTES;
 }
 
-/* Returns the mark of a mapped window. A trim unmaps pages in all processes, so earlier marks do not count. */
+/* Returns the value that marks a window as mapped. A trim unmaps pages in all processes, so it invalidates earlier
+ * marks. */
 static inline uint8_t pm_window_mark(const pm_client *client) {
 	return (uint8_t)(0x80u | pm_load_relaxed(&client->super->trims));
 }
 
-/* Has this process mapped the byte `at` of the heap for the core's writes? */
+/* Returns true if this process has mapped heap offset `at` for the core's writes. */
 static inline bool pm_is_mapped_for_write(const pm_client *client, uint64_t at) {
 	return pm_load_relaxed(&client->mapped_windows[pm_window_of(client, at)]) == pm_window_mark(client);
 }
 
-/* As pm_map_for_write, for at most a page. Only its first window decides. It is inline because every small put calls it. */
+/* Like pm_map_for_write for at most one page, checking only the first window. Inline because every small put calls
+ * it. */
 static inline void pm_map_page_ahead(pm_client *client, uint64_t at, uint64_t bytes) {
 	if (__builtin_expect(!pm_is_mapped_for_write(client, at), 0))
 		pm_map_for_write(client, at, bytes);
 }
 
-/* Maps pages of any mapping. */
+/* Prefaults a range of any mapping. */
 void pm_map_present(const uint8_t *from, uint64_t bytes);
 
 #endif

@@ -60,7 +60,7 @@ int32_t pm_mappings_open(pm_client *client) {
 	peek.address = (uintptr_t)client->heap_peek;
 	if (add(&file) != 0 && add(&heap) != 0 && add(&peek) != 0)
 		return 0;
-	return pm_fail(PLASMID_E_NO_MEMORY, "this process has the most stores open that it can have, about %u: close some",
+	return pm_fail(PLASMID_E_NO_MEMORY, "this process has reached its limit of about %u open stores: close some",
 	               (PM_MAPPINGS - 1) / 3);
 }
 
@@ -97,11 +97,11 @@ void pm_mappings_forbid(pm_client *client) {
 		row->client = NULL;
 	}
 	if (!has_heap)
-		client->heap = NULL; /* pm_segment_close would free its addresses */
+		client->heap = NULL; /* otherwise pm_segment_close would unmap the reserved addresses */
 }
 
-/* Copies a row. Returns false if the row is free, or changes at this moment: it is then not the mapping of a fault that
- * just happened. */
+/* Copies a row. Returns false if it is free or being modified, in which case it cannot be the mapping that just
+ * faulted. */
 static bool read_row(uint32_t index, pm_mapping *seen) {
 	const pm_mapping_row *row = &pm_mapping_table[index];
 	uint32_t version = pm_load(&row->version);

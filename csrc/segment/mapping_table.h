@@ -4,9 +4,9 @@
 
 #include "segment/client.h"
 
-#define PM_MAPPINGS 4096u /* of a process, for all its stores */
-#define PM_MAPPINGS_OF_STORES \
-	512u /* reserved for FILE, HEAP and PEEK, so private mappings never prevent the opening of a store */
+#define PM_MAPPINGS 4096u /* per process, across all its stores */
+/* reserved for FILE, HEAP and PEEK, so private mappings never prevent the opening of a store */
+#define PM_MAPPINGS_OF_STORES 512u
 
 enum pm_mapping_kind {
 	PM_MAPPING_NONE,
@@ -20,8 +20,8 @@ enum pm_mapping_kind {
 	PM_MAPPING_PRIVATE
 };
 
-/* The state of an object in HEAP, in the two low bits of pm_client.cow_states[slot]. The bits above have the version of
- * the last object with a recorded write fault. */
+/* An object's state in HEAP, stored in the low two bits of pm_client.views.cow_states[slot]. The upper bits hold the
+ * version of the last object with a recorded write fault. */
 enum pm_cow_state {
 	PM_COW_SHARED,
 	PM_COW_PENDING,
@@ -32,7 +32,7 @@ enum pm_cow_state {
 /* A consistent copy of a row of the table. */
 typedef struct pm_mapping {
 	uint32_t index, kind;
-	uint32_t slot; /* of OBJECT, DISK and PRIVATE mappings */
+	uint32_t slot; /* for OBJECT, DISK and PRIVATE mappings */
 	uintptr_t address;
 	uint64_t bytes;
 	uint64_t at; /* offset of the first byte in the store's file; unused for DISK */
@@ -42,26 +42,26 @@ typedef struct pm_mapping {
 typedef struct pm_mapping_row {
 	uint32_t version; /* odd during a change */
 	uint32_t kind, slot;
-	uint32_t cow_state; /* of OBJECT, DISK and PRIVATE mappings */
-	uint32_t leases;    /* of the same, except covers; under the store's lock */
+	uint32_t cow_state; /* for OBJECT, DISK and PRIVATE mappings */
+	uint32_t leases;    /* likewise, except for covers; under the store's lock */
 	uintptr_t address;
 	uint64_t bytes, at;
 	pm_client *client;
 } pm_mapping_row;
 
-/* Index 0 stays unused, because it means HEAP where a lease names its mapping. */
+/* Index 0 is unused, because a lease's mapping index 0 means HEAP. */
 extern pm_mapping_row pm_mapping_table[PM_MAPPINGS];
 
-/* All rows from here on are free. */
+/* All rows at or above this index are free. */
 extern uint32_t pm_mapping_end;
 
-/* Reserves the first free row from `from` on, and returns its index, or 0. */
+/* Reserves the first free row at or after `from`. Returns its index, or 0 if there is none. */
 uint32_t pm_mapping_reserve(uint32_t from);
 
 /* Sets a reserved row. */
 void pm_mapping_set(uint32_t index, const pm_mapping *mapping);
 
-/* Makes a row free. */
+/* Frees a row. */
 void pm_mapping_clear(uint32_t index);
 
 /* Adds the mappings of a new client. NO_MEMORY if there are too many. */
@@ -70,24 +70,24 @@ int32_t pm_mappings_open(pm_client *client);
 /* Removes all mappings of this client from the table, and unmaps those of objects. */
 void pm_mappings_close(pm_client *client);
 
-/* Makes the views of a client inaccessible in a forked child. Their addresses stay reserved, so that a view never shows
- * memory that the child has allocated later. */
+/* Makes a client's views inaccessible in a forked child. Their addresses stay reserved, so that a view never aliases
+ * memory that the child allocates later. */
 void pm_mappings_forbid(pm_client *client);
 
-/* Finds the mapping that shows this address. Signal handlers may call it. */
+/* Finds the mapping that contains `address`. Async-signal-safe. */
 bool pm_mapping_find(uintptr_t address, pm_mapping *seen);
 
-/* Maps writable zeros in place of [from, to) of the file, in every mapping of the client. Returns false without memory.
- * Called by a signal handler. */
+/* Maps writable zeros over the file range [from, to) in every mapping of the client. Returns false if out of memory.
+ * Called from the signal handler. */
 bool pm_mappings_zero(const pm_client *client, uint64_t from, uint64_t to);
 
-/* Does the mapping replace a part of HEAP? */
+/* Returns true if the mapping replaces part of HEAP. */
 bool pm_mapping_is_cover(const pm_mapping_row *row);
 
-/* Is it an OBJECT, DISK or PRIVATE mapping of the object? */
+/* Returns true if the row is an OBJECT, DISK or PRIVATE mapping of the object. */
 bool pm_mapping_shows_object(const pm_mapping_row *row, const pm_client *client, uint32_t slot);
 
-/* Counts the leases on the object in such mappings. Under the lock. */
+/* Counts the leases in the object's OBJECT, DISK and PRIVATE mappings. Requires the lock. */
 uint32_t pm_mapping_leases(const pm_client *client, uint32_t slot);
 
 #endif

@@ -8,9 +8,9 @@
 #include "platform/file.h"
 #include "segment/map_for_write.h"
 
-#define COLD_STEP (16u << 20) /* bytes per write, before the next check of the descriptor */
-#define MAP_STEP (256u << 10) /* bytes that a copy maps at once, so that another thread can get ahead of it */
-#define COLD_MIN 65536u       /* bytes from which a system call costs less than the page faults that it saves */
+#define COLD_STEP (16u << 20) /* bytes written between checks of the descriptor */
+#define MAP_STEP (256u << 10) /* bytes prefaulted per step, small enough for another thread to prefault ahead */
+#define COLD_MIN 65536u       /* size at which a system call costs less than the page faults it saves */
 
 int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_layout *layout) {
 	uint64_t bytes = item->inband_bytes;
@@ -27,7 +27,7 @@ int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_l
 		}
 	}
 	if (item->name_bytes > PLASMID_NAME_BYTES)
-		return pm_fail(PLASMID_E_BAD_NAME, "a name has at most %u bytes", PLASMID_NAME_BYTES);
+		return pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	uint64_t extent = pm_name_at(bytes, item->reference_count) + item->name_bytes;
 	bool large = extent >= PM_LARGE_BYTES;
 	uint64_t unit = large ? page : PM_GRANULE;
@@ -50,7 +50,7 @@ bool pm_item_has_reserved_buffer(const plasmid_item *item) {
 	return false;
 }
 
-/* Writes bytes through the file, from the object's byte `offset` on. Returns the number of written bytes. */
+/* Writes through the file, starting at `offset` in the object. Returns the number of bytes written. */
 static uint64_t write_cold(const pm_destination *destination, uint64_t offset, const uint8_t *from, uint64_t bytes) {
 	uint64_t done = 0;
 	while (done < bytes && pm_file_is(destination->file, destination->file_id)) {
@@ -62,7 +62,7 @@ static uint64_t write_cold(const pm_destination *destination, uint64_t offset, c
 	return done;
 }
 
-/* Copies bytes to pages that have memory. */
+/* Copies bytes to pages that are already allocated. */
 static void write_warm(const pm_destination *destination, uint64_t offset, const uint8_t *from, uint64_t bytes) {
 	uint8_t *to = destination->to + offset;
 	if (!destination->is_unmapped) {
@@ -76,7 +76,7 @@ static void write_warm(const pm_destination *destination, uint64_t offset, const
 	}
 }
 
-/* Writes a buffer, from the object's byte `offset` on. */
+/* Writes a buffer at `offset` in the object. */
 static void write_buffer(const pm_destination *destination, uint64_t offset, const plasmid_span *span) {
 	const uint8_t *from = (const uint8_t *)(uintptr_t)span->address;
 	uint64_t warm = destination->cold <= offset ? 0 : destination->cold - offset;

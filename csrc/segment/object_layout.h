@@ -26,7 +26,7 @@ static inline uint32_t pm_inband_granules(uint32_t bytes) {
 	return bytes == 0 ? 1 : (bytes + PM_GRANULE - 1) / PM_GRANULE;
 }
 
-/* Does the item have a part without data, which the caller will write? */
+/* Returns true if the item has a part that the caller will fill in later. */
 bool pm_item_has_reserved_buffer(const plasmid_item *item);
 
 /* Returns the start of a buffer whose predecessor ends at `end`. */
@@ -37,14 +37,14 @@ static inline uint64_t pm_table_end(uint64_t inband, uint64_t buffers) {
 	return pm_table_at(inband) + buffers * sizeof(pm_buffer);
 }
 
-/* The destination of an object's bytes. Cold pages are written through the file: the kernel then neither clears them
- * first nor takes a fault for each, which needs 0.6 of the time of a memcpy. Warm pages are written by memcpy. */
+/* Where to write an object's bytes. Cold (never touched) pages are written through the file, which avoids zeroing
+ * and faulting each page and takes 0.6 times as long as memcpy. Warm pages are written with memcpy. */
 typedef struct pm_destination {
 	uint8_t *to; /* the object's first byte */
 	int file;
 	pm_file_id file_id; /* nothing is written if the descriptor refers to another file */
 	uint64_t at;        /* offset of the object's first byte in the file */
-	uint64_t cold;      /* the object's pages are cold from this byte on */
+	uint64_t cold;      /* the object's pages are cold from this offset */
 	bool is_unmapped;   /* its warm pages may not be mapped yet, so the copy maps each part before it writes there */
 } pm_destination;
 

@@ -119,7 +119,7 @@ void pm_privatize_end(pm_client *client, pm_privatizing *it) {
 			pm_mapping_clear(part->cover);
 		if (part->was_private && !moved)
 			pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_WRITE);
-		/* A writer to a cover finds it at its next attempt. For HEAP, the object counts as copy-on-write. */
+		/* A blocked writer finds the cover when it retries. In HEAP, the object counts as copy-on-write. */
 		pm_cow_set(cow_state, part->was_private || (moved && part->mapping == 0) ? PM_COW_PRIVATE : PM_COW_SHARED);
 	}
 }

@@ -25,11 +25,11 @@ typedef struct pm_privatizing {
 	pm_private_part parts[PM_PRIVATE_PARTS];
 } pm_privatizing;
 
-/* Returns false if the object has too many mappings, or no row is free for a cover. The caller must not call `end`
- * then. */
+/* Returns false if the object has too many mappings or no row is free for a cover; `end` must not be called in that
+ * case. */
 bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it);
 
-/* Returns false without memory. */
+/* Returns false if out of memory. */
 bool pm_privatize_copy(const pm_client *client, pm_privatizing *it);
 
 /* Returns false if a mapping still shows the file, because the kernel refused a system call. */

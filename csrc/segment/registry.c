@@ -29,7 +29,7 @@ int32_t pm_registry_add(pm_client *client) {
 	if (client->index != 0)
 		return 0;
 	if (last + 1 >= PM_REGISTRY_SIZE)
-		return pm_fail(PLASMID_E_INVALID, "a process has at most %u stores open", PM_REGISTRY_SIZE - 1);
+		return pm_fail(PLASMID_E_INVALID, "a process can have at most %u stores open", PM_REGISTRY_SIZE - 1);
 	client->index = ++last;
 	pm_store(&clients[client->index], client);
 	return 0;

@@ -10,17 +10,17 @@
  * not take it. */
 extern pm_mutex pm_registry_mutex;
 
-/* Returns the client with this index, which may have detached, or NULL if none ever had it. Works without the mutex,
- * because a client in the registry is never freed and keeps its index. */
+/* Returns the client with this index (possibly detached), or NULL if the index was never used. Needs no mutex,
+ * because registered clients are never freed and keep their index. */
 pm_client *pm_registry_at(uint32_t index);
 
-/* Returns the greatest index in use. */
+/* Returns the highest index in use. */
 uint32_t pm_registry_last(void);
 
 /* These three need the mutex. */
 pm_client *pm_registry_find(uint64_t device, uint64_t inode);
 int32_t pm_registry_add(pm_client *client);
-/* Hides a client from searches. Deallocators still reach it by its index. */
+/* Hides a client from lookups. Deallocators can still reach it by index. */
 void pm_registry_hide(pm_client *client);
 
 /* Works without the mutex in a forked child, which cannot take it. */

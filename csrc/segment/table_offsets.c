@@ -34,7 +34,7 @@ void pm_plan_compute_offsets(pm_plan *plan) {
 	plan->holder_bits_at = at;
 	at = pm_align(at + (objects + 1) * 16 * plan->holder_words, PM_PAGE);
 	plan->nodes_at = at;
-	at = pm_align(at + (uint64_t)pm_most_nodes(plan->max_objects) * sizeof(pm_extent), PM_PAGE);
+	at = pm_align(at + (uint64_t)pm_max_nodes(plan->max_objects) * sizeof(pm_extent), PM_PAGE);
 	plan->events_at = at;
 	at = pm_align(at + PM_EVENT_CELLS * sizeof(pm_event), PM_PAGE);
 	plan->promises_at = at;
@@ -44,7 +44,7 @@ void pm_plan_compute_offsets(pm_plan *plan) {
 	plan->sums_at = at;
 	at = pm_align(at + (objects + 1) * sizeof(uint64_t), PM_PAGE);
 	plan->spill_at = plan->locations_at = plan->files_at = 0;
-	if (plan->spill_folders > 0) {
+	if (plan->spill_directories > 0) {
 		plan->spill_at = at;
 		plan->files_at = at = pm_align(at + sizeof(pm_spill), PM_PAGE);
 		plan->locations_at = at = pm_align(at + PM_SPILL_FILES * sizeof(pm_spill_file), PM_PAGE);

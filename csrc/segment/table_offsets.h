@@ -13,8 +13,8 @@ void pm_plan_compute_offsets(pm_plan *plan);
 
 uint64_t pm_plan_checksum(const pm_plan *plan);
 
-/* Is the heap the last part of the file? In a converted store, the tables follow it, and the file has its final length
- * from the start, with a hole into which the heap can grow. */
+/* Returns true if the heap is the last part of the file. In a migrated store the tables follow the heap, and the
+ * file starts out at its final length, with a hole for the heap to grow into. */
 bool pm_heap_is_last(const pm_plan *plan);
 
 /* Returns the offset after the last table. */

@@ -10,7 +10,7 @@
 #include "platform/memory.h"
 
 #define MOVABLE_DRAFT_MAX (16u << 20)
-#define MOVABLE_DRAFT_FRACTION 6u /* at least this fraction of the capacity */
+#define MOVABLE_DRAFT_FRACTION 6u /* a movable draft is at least 1/n of the capacity */
 
 static uint32_t find_shared(const pm_client *client, uint32_t slot) {
 	uint32_t end = pm_load(&pm_mapping_end);
@@ -125,8 +125,8 @@ static int protect(const pm_client *client, uint32_t slot, uint32_t mapping, enu
 	return pm_memory_protect(pm_mapping_payload(client, slot, mapping), bytes, access) == 0 ? 0 : errno;
 }
 
-/* Moving a draft changes the protection of all its pages twice. That is worth it only if a few drafts fill the
- * store. */
+/* A movable draft has the protection of all its pages changed twice, which pays off only if a few drafts can fill
+ * the store. */
 static bool may_move(const pm_client *client, uint32_t slot) {
 	uint64_t bytes = pm_heap_range_of(client, slot).bytes;
 	return bytes <= MOVABLE_DRAFT_MAX && bytes >= pm_capacity(client) / MOVABLE_DRAFT_FRACTION;

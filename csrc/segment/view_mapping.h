@@ -8,9 +8,10 @@
  *   PRIVATE   a copy of an object's extent in anonymous memory. It replaces an OBJECT mapping, or the object's part of
  *             HEAP (then it is a *cover*), at the same address. The object itself has left the store.
  *
- * A WRITE THROUGH A VIEW faults. Its object then becomes copy-on-write: its extent is mapped again at the same address,
- * writable and private. The kernel copies each page at its first write, and only this process sees the copies. The
- * object needs a single mapping, of the 65,530 that a process may have, however many of its pages are written to.
+ * A WRITE THROUGH A VIEW faults. Its object then becomes copy-on-write: its extent is mapped again at the same
+ * address, writable and private. The kernel copies each page at its first write, and only this process sees the
+ * copies. The object needs a single mapping, of the 65,530 that a process may have, however many of its pages are
+ * written to.
  *
  *   SHARED --a fault claims it--> PENDING --mapped--> PRIVATE --its last view ends: mapped as before--> SHARED
  *
@@ -18,16 +19,16 @@
  * SIGBUS. Zeros are then mapped there, and the mapping counts as copy-on-write, so that the next get checks the file
  * again.
  *
- * If another thread is already changing the mapping, the faulting thread waits, and repeats its instruction. The next
- * get of the object receives a mapping of its own, which shows the sealed bytes. A write to an OBJECT mapping has the
- * same effect, and the next get receives another one.
+ * If another thread is already changing the mapping, the faulting thread waits, and repeats its instruction. The
+ * next get of the object receives a mapping of its own, which shows the sealed bytes. A write to an OBJECT mapping
+ * has the same effect, and the next get receives another one.
  *
  *   HEAP shows private pages of an object  =>  the process has a lease on it
  *
- * So an extent never becomes another object's while private pages hide it: the pages are removed before the lease ends.
- * The exception is a cover. Its extent is free, and a view of another object there gets an OBJECT mapping. The whole
- * extent of an object is mapped again, so the object must own its pages. Smaller objects have no views, because they
- * are copied.
+ * So an extent never becomes another object's while private pages hide it: the pages are removed before the lease
+ * ends. The exception is a cover. Its extent is free, and a view of another object there gets an OBJECT mapping. The
+ * whole extent of an object is mapped again, so the object must own its pages. Smaller objects have no views,
+ * because they are copied.
  *
  * The table of mappings may be full, or the kernel's limit reached. A lease then uses a copy instead of an OBJECT or
  * DISK mapping (api/lease.c).
@@ -35,35 +36,35 @@
  * The handler of a fault finds its mapping without a lock: it reads a row of the table between two equal, even
  * versions.
  *
- * This file has the functions for views and drafts. The others are in mapping_table.h, copy_on_write.h, heap_cover.h and
- * private_memory.h. */
+ * This file has the functions for views and drafts. The others are in mapping_table.h, copy_on_write.h, heap_cover.h
+ * and private_memory.h. */
 #ifndef PM_SEGMENT_VIEW_MAPPING_H
 #define PM_SEGMENT_VIEW_MAPPING_H
 
 #include "segment/client.h"
 
-/* The mapping of a lease that has none: its bytes are used in the core's own mapping. */
+/* Mapping index for a lease that uses the core's own mapping. */
 #define PM_MAPPING_FIXED UINT32_MAX
 
-/* Returns the address of a new view of the object, and its mapping in *mapping (0: HEAP). Returns NULL if no mapping is
- * free. Under the lock. The caller has a lease on the object, or is about to take it. */
+/* Returns the address for a new view of the object and sets *mapping (0: HEAP), or returns NULL if no mapping is
+ * available. Requires the lock. The caller holds a lease on the object or is about to take one. */
 const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *mapping);
 
 /* Adds a DISK mapping of the object in `slot` with one lease, and takes over its memory. Returns 0 if there are too
- * many. No other view shares the mapping of a draft. Under the lock. */
+ * many. No other view shares the mapping of a draft. Requires the lock. */
 uint32_t pm_mapping_add(pm_client *client, uint32_t slot, void *address, uint64_t bytes, bool draft);
 
-/* Does a DISK mapping of the object show the sealed bytes? Under the lock. */
+/* Returns true if the object has an unmodified DISK mapping. Requires the lock. */
 bool pm_mapping_shows(const pm_client *client, uint32_t slot);
 
-/* Adds a lease to a DISK mapping of the object that shows the sealed bytes. Returns 0 if there is none. Under the
+/* Adds a lease to an unmodified DISK mapping of the object. Returns its index, or 0 if there is none. Requires the
  * lock. */
 uint32_t pm_mapping_share(const pm_client *client, uint32_t slot);
 
 /* Returns the address of a mapping that has a lease. */
 const uint8_t *pm_mapping_address(uint32_t mapping);
 
-/* Adds a lease to a mapping that has one, and returns its address. Under the lock. */
+/* Adds another lease to a leased mapping and returns its address. Requires the lock. */
 const uint8_t *pm_mapping_retain(uint32_t mapping);
 
 /* Acquires a mapping in which a draft can be written; the caller takes the lease. Returns false if there is none. Under
@@ -77,8 +78,8 @@ uint8_t *pm_mapping_payload(const pm_client *client, uint32_t slot, uint32_t map
 /* Makes the draft's pages in this mapping read-only. Returns 0 or an errno. */
 int pm_mapping_protect(const pm_client *client, uint32_t slot, uint32_t mapping);
 
-/* Called under the lock, before the lease of a view in that mapping is dropped. After the last view, shows the sealed
- * bytes again. Returns false if that fails: the lease must stay. */
+/* Call under the lock, before dropping a view's lease. After the last view, restores the mapping to the sealed
+ * bytes. Returns false if that fails, in which case the lease must be kept. */
 bool pm_mapping_release(pm_client *client, uint32_t slot, uint32_t mapping);
 
 #endif

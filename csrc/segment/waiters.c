@@ -45,21 +45,21 @@ bool pm_wakeups_pending(const pm_client *client) {
 	return false;
 }
 
-/* A waiter counts itself in `blocked` or `loop_waiting` before it sets its bit. So the thread that took the bit sees
- * it. `anyway` ignores both counts. */
-static void wake_client(pm_client *client, uint32_t record, bool anyway) {
+/* A waiter increments `blocked` or `loop_waiting` before setting its bit, so the thread that clears the bit sees the
+ * count. `force` ignores both counts. */
+static void wake_client(pm_client *client, uint32_t record, bool force) {
 	pm_client_record *at = &client->records[record];
-	if (anyway)
+	if (force)
 		pm_store(&at->woken_groups, UINT32_MAX);
 	pm_add(&at->wake, 1);
-	/* The bit may be from another thread's wait, and then proves nothing about this count. */
+	/* The bit may have been set by another thread's wait, so it does not order the read of this count. */
 	pm_fence_after_update();
-	if (anyway || pm_load(&at->blocked) != 0)
+	if (force || pm_load(&at->blocked) != 0)
 		pm_futex_wake(&at->wake, INT32_MAX);
-	if (!anyway && pm_load(&at->loop_waiting) == 0)
+	if (!force && pm_load(&at->loop_waiting) == 0)
 		return;
 	uint64_t wake_socket = pm_load(&at->wake_socket);
-	if (!anyway && wake_socket != 0 &&
+	if (!force && wake_socket != 0 &&
 	    pm_wake_socket_send(pm_wake_sender_fd(client), wake_socket, pm_load_relaxed(&at->wake_key)))
 		return;
 	pm_add(&at->wake_seq, 1);
@@ -89,7 +89,7 @@ void pm_notify_server(pm_client *client) {
 	client->pending_wakeups.groups |= PM_WAKE_SERVER;
 }
 
-/* Without a record, nobody would reap this client if it died before the delivery. So it notifies at once, under the
+/* A client without a record would not be reaped if it died before delivering, so it notifies immediately, under the
  * lock. */
 void pm_notify_all(pm_client *client) {
 	if (client->enlisted)
@@ -98,16 +98,16 @@ void pm_notify_all(pm_client *client) {
 		pm_wake_all(client);
 }
 
-/* Takes the waiters of a bucket from one word of its bits, and tells them the group. Returns their bits. */
+/* Clears one word of a bucket's waiter bits and records the woken group for each waiter. Returns the cleared bits. */
 static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
 	uint64_t *bits = bucket(client, index) + word;
 	uint64_t taken = pm_load_relaxed(bits) == 0 ? 0 : pm_exchange(bits, 0);
 	for (uint64_t left = taken; left != 0; left &= left - 1) {
 		uint32_t record = word * 64 + (uint32_t)__builtin_ctzll(left);
-		/* A bit that no client set must not cause a write beyond the records. */
+		/* A corrupt bit must not cause a write beyond the records. */
 		if (record >= client->plan.max_clients)
 			return taken & ~left;
-		/* This comes first, because the client removes the group after it wakes up. */
+		/* Must precede the wake-up, because the client clears the group once it wakes. */
 		if (index < PM_WAIT_BUCKETS)
 			pm_awaited_notify(client, record, index);
 		pm_or(&client->records[record].woken_groups, index < PM_WAIT_BUCKETS ? pm_name_group(index) : UINT32_MAX);
@@ -115,7 +115,7 @@ static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
 	return taken;
 }
 
-/* Wakes each client once, however many of the buckets it waits for: a wake-up is a system call. */
+/* Wakes each client once even if it waits on several buckets, because a wake-up is a system call. */
 static __attribute__((noinline)) void notify_buckets(pm_client *client, pm_pending_wakeups pending_wakeups) {
 	for (uint32_t word = 0; word < client->plan.holder_words; word++) {
 		uint64_t taken = 0;
@@ -130,7 +130,7 @@ static __attribute__((noinline)) void notify_buckets(pm_client *client, pm_pendi
 	}
 }
 
-/* Nearly every named put finds that nobody waits. */
+/* Fast check: nearly all named puts have no waiters. */
 static bool has_waiters(pm_client *client, uint64_t buckets) {
 	uint64_t any = 0;
 	for (uint64_t left = buckets; left != 0; left &= left - 1) {
@@ -153,8 +153,8 @@ static void notify_waiters(pm_client *client, pm_pending_wakeups pending_wakeups
 		notify_buckets(client, pending_wakeups);
 	if ((pending_wakeups.groups & PM_WAKE_EVERYONE) == 0)
 		return;
-	/* Not earlier, because until now a process that freed space had to notify the waiters. A client that sets the mark
-	 * again is woken next. */
+	/* Cleared only now, because until this point any process that freed space had to notify the waiters. A client that
+	 * sets the flag again is woken by the next line. */
 	pm_store_relaxed(&client->super->space_watchers, 0);
 	pm_wake_all(client);
 }

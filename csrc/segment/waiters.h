@@ -1,15 +1,15 @@
-/* waiters.h - notifies the waiters for an object, a name or an event.
+/* waiters.h - wakes clients that wait for an object, a name or an event.
  *
- * A waiting client has one bit in the bucket of the key's hash. A waiter sets its bit, then checks the object. A sealer
- * publishes, then takes the bits. In any order, one of them notices the other. The sealer wakes the blocked threads of
- * each client, and its notifier thread if an event loop waits. They check again, and set the bit again if there is
- * nothing yet.
+ * Each client has one bit per hash bucket. A waiter sets its bit and then checks the object; a sealer publishes the
+ * object and then clears the bucket's bits. Whatever the interleaving, one of them sees the other. The sealer wakes
+ * each client's blocked threads, and its notifier thread if an event loop is waiting. Woken threads recheck, and set
+ * the bit again if the object is still missing.
  *
- * The sealer records the bucket, and takes the bits after it has released the lock. Otherwise a woken thread would
- * often get the sealer's core at once, and wait there for a lock whose owner does not run. If the sealer dies in
- * between, waiters find its death, because they check for dead clients ten times a second, and reaping it wakes all
- * clients. If it is stopped there, its record still has the pending notification: blocked threads check as often, and
- * the notifier thread wakes the loops. */
+ * The sealer only records the bucket under the lock, and wakes the waiters after releasing it. Otherwise a woken
+ * thread would often preempt the sealer and then block on the lock that the sealer holds. If the sealer dies in
+ * between, waiters find out because they poll for dead clients ten times a second, and reaping wakes all clients. If
+ * it is stopped there, its record still shows the pending notification: blocked threads poll at the same rate, and
+ * the notifier thread wakes the event loops. */
 #ifndef PM_SEGMENT_WAITERS_H
 #define PM_SEGMENT_WAITERS_H
 
@@ -22,13 +22,12 @@ void pm_wait_register_requests(pm_client *client);
 /* Registers for any release of space, which pm_notify_all announces. */
 void pm_wait_register_space(pm_client *client);
 
-/* Does a client have notifications that it has not delivered yet? Delivery takes microseconds, unless the client is
+/* Returns true if some client has undelivered notifications. Delivery takes microseconds unless that client is
  * stopped. */
 bool pm_wakeups_pending(const pm_client *client);
 
-/* Records which clients to notify of a published change: the waiters for this hash, the subscribers, the
- * server, or all clients.
- * Under the lock. */
+/* Queue a notification for, respectively, the waiters on this hash, the subscribers, the server, or all clients.
+ * Require the lock. */
 void pm_notify(pm_client *client, uint32_t hash);
 void pm_notify_subscribers(pm_client *client);
 void pm_notify_server(pm_client *client);
@@ -37,13 +36,13 @@ void pm_notify_all(pm_client *client);
 /* Delivers the recorded notifications, directly after the exchange that released the lock. */
 void pm_deliver_wakeups(pm_client *client, pm_pending_wakeups pending_wakeups);
 
-/* Notifies the waiters for this hash at once. Without the lock. */
+/* Notifies the waiters on this hash immediately. Called without the lock. */
 void pm_notify_now(pm_client *client, uint32_t hash);
 
-/* Wakes this client's threads and event loops at once. */
+/* Wakes this client's threads and event loops immediately. */
 void pm_wake_own(pm_client *client);
 
-/* Wakes the threads and event loops of all clients at once. */
+/* Wakes the threads and event loops of all clients immediately. */
 void pm_wake_all(pm_client *client);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include "platform/atomic.h"
 
-#define VERSION_SHIFT 2u /* of pm_client.cow_states: the bits below belong to segment/mapping_table.h */
+#define VERSION_SHIFT 2u /* in pm_client.views.cow_states; the lower bits belong to segment/mapping_table.h */
 
 /* Returns true to the first caller for this object. The stored version is never 0. */
 static bool first_time(pm_client *client, uint32_t slot) {
@@ -29,9 +29,9 @@ bool pm_write_fault_note(pm_client *client, uint32_t slot) {
 	pm_write_fault *write_fault = &client->write_faults[number % PM_WRITE_FAULTS];
 	memcpy(write_fault->id, entry->id, sizeof write_fault->id);
 	uint32_t bytes;
-	const uint8_t *name = pm_name_seen(client, entry, &bytes);
-	/* An oversize object loses its name before its last view ends. The entry of an object in private memory has no name
-	 * any more. */
+	const uint8_t *name = pm_name_unlocked(client, entry, &bytes);
+	/* An oversize object loses its name before its last view is released, and an object moved to private memory has no
+	 * name either. */
 	bool nameless = entry->granules == 0 || (pm_oversize(client, entry) && !entry->named);
 	write_fault->name_bytes = nameless ? 0 : bytes;
 	if (write_fault->name_bytes != 0)

@@ -13,11 +13,11 @@
 
 #include "segment/client.h"
 
-/* Records or counts the object in `slot`, once in its life. Returns false if no wake-up is needed, because the object
- * is already recorded, or is counted with others that are pending. Called by a signal handler. */
+/* Records or counts the object in `slot`, at most once per object. Returns false if no wake-up is needed, because it
+ * was already recorded or joins a pending count. Called from the signal handler. */
 bool pm_write_fault_note(pm_client *client, uint32_t slot);
 
-/* Is a record or a count pending? */
+/* Returns true if a record or a count has yet to be reported. */
 bool pm_write_fault_pending(const pm_client *client);
 
 /* Takes the oldest record, or else the count (write_fault->more). Returns false if there is neither. */

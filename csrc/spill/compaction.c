@@ -124,7 +124,7 @@ static int32_t list_live(pm_client *client, const batch *group, relocation *move
 	uint32_t used, slot = 1, count = 0;
 	do {
 		if (slot > 1)
-			pm_lock_give_turn(client);
+			pm_lock_await_handoff(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;

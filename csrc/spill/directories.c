@@ -22,7 +22,7 @@ static int32_t parse_paths(const char *at, uint32_t count, pm_spill *spill) {
 		if (at[0] != '/' || length >= PM_SPILL_PATH)
 			return pm_fail(PLASMID_E_INVALID, "a spill directory must be an absolute path of at most %u bytes",
 			               PM_SPILL_PATH - 1);
-		memcpy(spill->folders[i], at, length + 1);
+		memcpy(spill->directories[i], at, length + 1);
 	}
 	return 0;
 }
@@ -56,9 +56,9 @@ static uint64_t fold_text(uint64_t hash, const char *text) {
 uint32_t pm_directories_checksum(const pm_spill *spill) {
 	uint64_t hash = fold(fold(3, spill->limit), spill->file_bytes);
 	for (uint32_t i = 0; i < PM_SPILL_DIRECTORIES; i++) {
-		if (memchr(spill->folders[i], 0, PM_SPILL_PATH) == NULL)
+		if (memchr(spill->directories[i], 0, PM_SPILL_PATH) == NULL)
 			return 0;
-		hash = fold_text(hash, spill->folders[i]);
+		hash = fold_text(hash, spill->directories[i]);
 	}
 	return (uint32_t)(hash ^ hash >> 32) | 1;
 }
@@ -79,7 +79,7 @@ static bool is_same(const char *one, const char *other) {
 static bool is_subset(const pm_spill *subset, const pm_spill *all, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++) {
 		uint32_t at = 0;
-		while (at < count && !is_same(subset->folders[i], all->folders[at]))
+		while (at < count && !is_same(subset->directories[i], all->directories[at]))
 			at++;
 		if (at == count)
 			return false;
@@ -98,13 +98,13 @@ int32_t pm_directories_match(const pm_client *client, const plasmid_options *opt
 		return pm_fail(PLASMID_E_SPILL_OPTIONS, "the store was created without spill directories");
 	const pm_spill *own = &client->spill_settings;
 	uint32_t count = options->spill_count;
-	if (count == client->plan.spill_folders && requested.limit == own->limit && requested.file_bytes == own->file_bytes &&
-	    is_subset(&requested, own, count) && is_subset(own, &requested, count))
+	if (count == client->plan.spill_directories && requested.limit == own->limit &&
+	    requested.file_bytes == own->file_bytes && is_subset(&requested, own, count) && is_subset(own, &requested, count))
 		return 0;
 	return pm_fail(PLASMID_E_SPILL_OPTIONS,
-	               "the store spills to %s%s in files of %llu bytes, %llu bytes at most (0: no limit)", own->folders[0],
-	               client->plan.spill_folders > 1 ? " and others" : "", (unsigned long long)own->file_bytes,
-	               (unsigned long long)own->limit);
+	               "the store spills to %s%s in files of %llu bytes, %llu bytes at most (0: no limit)",
+	               own->directories[0], client->plan.spill_directories > 1 ? " and others" : "",
+	               (unsigned long long)own->file_bytes, (unsigned long long)own->limit);
 }
 
 /* Formats the subdirectory name prefix, "NAME.HASH-". */
@@ -116,13 +116,13 @@ static void prefix_of(const pm_client *client, char to[PREFIX_BYTES]) {
 }
 
 uint32_t pm_directories_index(const pm_client *client, uint64_t number) {
-	return (uint32_t)(number % client->plan.spill_folders);
+	return (uint32_t)(number % client->plan.spill_directories);
 }
 
 void pm_directories_store_path(const pm_client *client, uint32_t index, char path[PM_SPILL_PATH_MAX]) {
 	char prefix[PREFIX_BYTES];
 	prefix_of(client, prefix);
-	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%s%016llx", (int)PM_SPILL_PATH - 1, client->spill_settings.folders[index],
+	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%s%016llx", (int)PM_SPILL_PATH - 1, client->spill_settings.directories[index],
 	         prefix, (unsigned long long)client->plan.generation);
 }
 
@@ -146,7 +146,7 @@ int32_t pm_directories_failed(const pm_client *client, uint64_t number, const ch
 static uint32_t hash_on_disk(const pm_client *client) {
 	char end[32];
 	uint32_t hash = 0;
-	pm_directory *listing = pm_directory_open(client->spill_settings.folders[0], true);
+	pm_directory *listing = pm_directory_open(client->spill_settings.directories[0], true);
 	snprintf(end, sizeof end, "-%016llx", (unsigned long long)client->plan.generation);
 	for (const char *name; listing != NULL && (name = pm_directory_next(listing)) != NULL;) {
 		size_t length = strlen(name);
@@ -187,13 +187,13 @@ static void remove_stale(const pm_client *client, uint32_t index) {
 	prefix_of(client, prefix);
 	size_t length = strlen(prefix);
 	pm_directories_store_path(client, index, mine);
-	pm_directory *listing = pm_directory_open(client->spill_settings.folders[index], true);
+	pm_directory *listing = pm_directory_open(client->spill_settings.directories[index], true);
 	if (listing == NULL)
 		return;
 	for (const char *name; (name = pm_directory_next(listing)) != NULL;) {
 		if (strncmp(name, prefix, length) != 0 || strlen(name) != length + 16)
 			continue;
-		snprintf(path, sizeof path, "%s/%s", client->spill_settings.folders[index], name);
+		snprintf(path, sizeof path, "%s/%s", client->spill_settings.directories[index], name);
 		/* A store in another container may have the same path. */
 		if (strcmp(path, mine) != 0 && !pm_directory_in_use(path))
 			pm_directories_remove_at(path);
@@ -202,7 +202,7 @@ static void remove_stale(const pm_client *client, uint32_t index) {
 }
 
 void pm_directories_remove_stale(const pm_client *client) {
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++)
+	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++)
 		remove_stale(client, i);
 }
 
@@ -210,8 +210,8 @@ int32_t pm_directories_create(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
 	uint64_t hash = fold_text(4, client->path);
 	client->spill->path_hash = (uint32_t)(hash ^ hash >> 32);
-	for (uint32_t i = 0; i < client->plan.spill_folders; i++) {
-		const char *directory = client->spill_settings.folders[i];
+	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
+		const char *directory = client->spill_settings.directories[i];
 		if (pm_file_make_directory(directory) != 0)
 			return pm_fail(PLASMID_E_SPILL, "cannot create the directory %s: %s", directory, strerror(errno));
 		remove_stale(client, i);
@@ -227,9 +227,9 @@ int32_t pm_directories_create(const pm_client *client) {
 
 void pm_directories_recreate(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
-	for (uint32_t i = 0; i < client->plan.spill_folders; i++) {
+	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
 		pm_directories_store_path(client, i, path);
-		int fd = pm_file_exists(path) || pm_file_make_directory(client->spill_settings.folders[i]) != 0
+		int fd = pm_file_exists(path) || pm_file_make_directory(client->spill_settings.directories[i]) != 0
 		             ? -1
 		             : pm_file_directory(path, true);
 		if (fd >= 0)
@@ -251,7 +251,7 @@ int pm_directories_create_file(const pm_client *client, const char *path) {
 
 void pm_directories_remove(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_folders; i++) {
+	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++) {
 		pm_directories_store_path(client, i, path);
 		pm_directories_remove_at(path);
 	}

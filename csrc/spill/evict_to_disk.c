@@ -129,7 +129,7 @@ static bool try_publish(pm_client *client, const pm_victim *victim, uint32_t fil
 	}
 	if (location->file_offset != 0)
 		return false;
-	if (!pm_sum_fits(pm_sum_of(client, victim->slot), victim->sum)) {
+	if (!pm_sum_matches(pm_sum_of(client, victim->slot), victim->sum)) {
 		pm_quarantine(client, victim->slot);
 		return true;
 	}
@@ -285,7 +285,7 @@ static uint32_t choose(const pm_client *client, pm_victim *victims, uint32_t cou
 /* Tries each spill directory in turn until one succeeds. */
 static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t count, uint64_t bytes) {
 	int32_t r = PLASMID_E_SPILL;
-	for (uint32_t i = 0; i < client->plan.spill_folders && r == PLASMID_E_SPILL; i++)
+	for (uint32_t i = 0; i < client->plan.spill_directories && r == PLASMID_E_SPILL; i++)
 		r = write_out(client, victims, count, bytes);
 	return r;
 }
@@ -396,7 +396,7 @@ int32_t pm_spill_object(pm_client *client, uint32_t slot, const uint32_t id[4]) 
 	if (r == 1)
 		r = evict_victims(client, &victim, 1, 1);
 	end_pass(client);
-	if (r > 0 && !victim.clean && !pm_sum_fits(victim.known, victim.sum))
+	if (r > 0 && !victim.clean && !pm_sum_matches(victim.known, victim.sum))
 		return pm_fail(PLASMID_E_LOST, "its bytes in memory were damaged, so it was quarantined: put it again");
 	/* Evicting nothing is not an error: the object may have been leased or released during the write. */
 	return r < 0 ? r : 0;

@@ -50,7 +50,7 @@ int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, uint
 /* Returns whether another attempt might find space in a different spill directory. Attempts rotate through the
  * directories, but other processes advance the rotation too, so two rounds are allowed. */
 static inline bool pm_oversize_may_retry(const pm_client *client, uint32_t tried) {
-	return tried + 1 < 2 * client->plan.spill_folders;
+	return tried + 1 < 2 * client->plan.spill_directories;
 }
 
 #endif

@@ -110,7 +110,7 @@ static void publish(pm_client *client, const pm_payload_reader *reader) {
 	pm_store_relaxed(&entry->granules, pm_packed_extent_granules(location->target));
 	entry->stamp = pm_recency_tick(client);
 	pm_store_relaxed(&entry->check, pm_entry_checksum(entry));
-	if (pm_sums_exist(client))
+	if (pm_sums_enabled(client))
 		pm_sum_set(client, slot, reader->sum);
 	PM_FAILPOINT("restore:filled");
 	pm_event_add(client, PLASMID_KIND_RESTORE, slot);

@@ -64,7 +64,7 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 	uint32_t slot = 1;
 	do {
 		if (slot > 1)
-			pm_lock_give_turn(client);
+			pm_lock_await_handoff(client);
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;

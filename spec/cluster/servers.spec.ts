@@ -118,7 +118,7 @@ test.skipIf(withoutDirectory)(
     const text = String(c.store.put("private", { pin: true }));
     const { error } = await failureOf(stranger.store.get(stranger.store.parse(text)));
     expect(error).toBeInstanceOf(NodeUnavailableError);
-    expect((error as Error).message).toContain("the server's log says why");
+    expect((error as Error).message).toContain("see the server's log");
     await stranger.server.logged("fetching an object failed");
     expect(stranger.server.log).toMatch(/fetching an object failed.*(refuses|secret)/);
   },

@@ -6,7 +6,7 @@
 
 #define PAYLOAD (5u * CHUNK + 4321u)
 #define CHUNKS (PAYLOAD / CHUNK + 1)
-#define MOST_ORDERS 16
+#define MAX_ORDERS 16
 
 static uint8_t *payload;
 
@@ -151,22 +151,22 @@ static void many_connections_share_the_checksums(void) {
 	plasmid_store *store = open_for_receiving();
 	for (uint32_t turn = 0; turn < scaled(20); turn++) {
 		uint64_t sums[CHUNKS] = {0}, sent;
-		pair on[MOST_ORDERS + 1];
-		reader others[MOST_ORDERS];
-		int32_t orders[MOST_ORDERS];
-		for (uint32_t i = 0; i < MOST_ORDERS; i++) {
+		pair on[MAX_ORDERS + 1];
+		reader others[MAX_ORDERS];
+		int32_t orders[MAX_ORDERS];
+		for (uint32_t i = 0; i < MAX_ORDERS; i++) {
 			on[i] = connected(false);
 			begin_read(&others[i], on[i].other, 0, PAYLOAD);
 			CHECK((orders[i] = begin_whole(store, on[i], sums, 0)) > 0);
 		}
-		on[MOST_ORDERS] = connected(false);
-		CHECK(begin_whole(store, on[MOST_ORDERS], sums, 0) == 0);
-		for (uint32_t i = 0; i < MOST_ORDERS; i++) {
+		on[MAX_ORDERS] = connected(false);
+		CHECK(begin_whole(store, on[MAX_ORDERS], sums, 0) == 0);
+		for (uint32_t i = 0; i < MAX_ORDERS; i++) {
 			CHECK(end_send(store, orders[i], &sent) == 0);
 			pthread_join(others[i].thread, NULL);
 			CHECK(others[i].right == PAYLOAD);
 		}
-		for (uint32_t i = 0; i <= MOST_ORDERS; i++)
+		for (uint32_t i = 0; i <= MAX_ORDERS; i++)
 			disconnect(on[i]);
 	}
 	WELL(plasmid_close(store));

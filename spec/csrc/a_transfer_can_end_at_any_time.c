@@ -3,7 +3,7 @@
 #include "node.h"
 
 #define PAYLOAD (2u * CHUNK + 99u)
-#define MOST_ORDERS 16
+#define MAX_ORDERS 16
 #define THREADS 3u
 
 static node server;
@@ -35,7 +35,7 @@ static void there_are_so_many_orders_and_no_more(void) {
 	node_answer(&server, how);
 	for (uint32_t i = 0; i < 32; i++)
 		to[i] = allocate();
-	for (; begun < MOST_ORDERS; begun++)
+	for (; begun < MAX_ORDERS; begun++)
 		CHECK((orders[begun] = begin_receive(store, &server, &to[begun], 1, 0, 0)) > 0);
 	/* The first end of an order wakes everybody who was refused. */
 	if (begin_receive(other, &server, &to[begun], 1, 0, 0) == 0) {
@@ -114,8 +114,8 @@ static void nothing_is_written_after_the_end(void) {
 
 /* The end does not wait for the node. */
 static void a_silent_node_delays_no_end(void) {
-	plasmid_span to[MOST_ORDERS];
-	for (uint32_t j = 0; j < MOST_ORDERS; j++)
+	plasmid_span to[MAX_ORDERS];
+	for (uint32_t j = 0; j < MAX_ORDERS; j++)
 		to[j] = allocate();
 	answer how = right();
 	how.silent = true;
@@ -124,7 +124,7 @@ static void a_silent_node_delays_no_end(void) {
 		struct timespec from, until;
 		how.sent = (uint64_t)i * 500000;
 		node_answer(&server, how);
-		for (uint32_t j = 0; j < MOST_ORDERS; j++)
+		for (uint32_t j = 0; j < MAX_ORDERS; j++)
 			CHECK(begin_receive(store, &server, &to[j], 1, 0, 60000) > 0);
 		wait_ms(20);
 		clock_gettime(CLOCK_MONOTONIC, &from);
@@ -133,7 +133,7 @@ static void a_silent_node_delays_no_end(void) {
 		clock_gettime(CLOCK_MONOTONIC, &until);
 		CHECK(until.tv_sec - from.tv_sec < 5);
 	}
-	for (uint32_t j = 0; j < MOST_ORDERS; j++)
+	for (uint32_t j = 0; j < MAX_ORDERS; j++)
 		free(memory_of(&to[j]));
 }
 
@@ -149,7 +149,7 @@ static void a_silent_node_delays_no_other_node(void) {
 	how.sent = 0;
 	node_answer(&silent, how);
 	node_answer(&server, right());
-	for (uint32_t i = 0; i < MOST_ORDERS - 1; i++)
+	for (uint32_t i = 0; i < MAX_ORDERS - 1; i++)
 		CHECK(begin_receive(store, &silent, &to, 1, 0, 60000) > 0);
 	for (uint32_t i = 0; i < 5; i++)
 		CHECK(end_receive(store, begin_receive(store, &server, &other, 1, 0, 0), &state) == 0);

@@ -5,7 +5,7 @@
 #include "leftovers.h"
 #include "spilling.h"
 
-#define MOST_CALLS 400u
+#define MAX_CALLS 400u
 #define OBJECTS 24u
 #define WORDS 2000u
 #define LARGE_WORDS (CAPACITY / 4 + 1000)
@@ -189,7 +189,7 @@ static void examine(void) {
 static void fail_each_call_of(size_t k, int error) {
 	uint32_t nth = 1;
 	for (;; nth++) {
-		CHECK(nth < MOST_CALLS);
+		CHECK(nth < MAX_CALLS);
 		OPERATIONS[k].prepare();
 		uint32_t files = entries_in("/proc/self/fd", ""), maps = mappings_of(s.folders[0]);
 		arm(nth, error);

@@ -8,7 +8,7 @@
 #include "segment/client.h"
 #include "platform/atomic.h"
 
-#define MOST_CALLS 300u
+#define MAX_CALLS 300u
 
 static plasmid_store *store;
 static char name[64];
@@ -121,7 +121,7 @@ static void prepare(void) {
 static void fail_each_call_of(const char *what, int32_t (*operation)(void), int error) {
 	uint32_t nth = 1;
 	for (;; nth++) {
-		CHECK(nth < MOST_CALLS);
+		CHECK(nth < MAX_CALLS);
 		arm(nth, error);
 		int32_t r = operation();
 		if (!disarm()) {
@@ -143,7 +143,7 @@ static void fail_each_call_of(const char *what, int32_t (*operation)(void), int 
 static void fail_each_call_of_open(bool fresh, int error) {
 	uint32_t files = 0, maps = 0;
 	for (uint32_t nth = 0;; nth++) {
-		CHECK(nth < MOST_CALLS);
+		CHECK(nth < MAX_CALLS);
 		if (fresh)
 			plasmid_destroy(DIRECTORY, name);
 		arm(nth, error);

@@ -16,7 +16,7 @@
 
 #define MOST 160
 #define SURVIVOR 0u /* records are taken from the first on */
-#define MOST_POINTS 4000u
+#define MAX_POINTS 4000u
 
 /* ---- the content of a store ------------------------------------------------------------------------ */
 
@@ -73,7 +73,7 @@ static void take_picture(const segment_view *view, picture *out) {
 	out->count = 0;
 	for (uint32_t slot = 1; slot <= view->super->entries_reserved; slot++) {
 		const pm_entry *entry = entry_at(view, slot);
-		if (!pm_entry_keepable(entry))
+		if (!pm_entry_retainable(entry))
 			continue;
 		CHECK(out->count < MOST);
 		object *at = &out->objects[out->count++];
@@ -1218,7 +1218,7 @@ static pid_t bring_near_death(const operation *what) {
 
 /* Returns the number of points at which the process may have died. */
 static uint32_t step_through(const operation *what) {
-	static findings all[MOST_POINTS];
+	static findings all[MAX_POINTS];
 	segment_view view;
 	picture before, after;
 	shadow last = {0};
@@ -1247,7 +1247,7 @@ static uint32_t step_through(const operation *what) {
 		instructions++;
 		if (!changed(&view, &last))
 			continue;
-		CHECK(points < MOST_POINTS);
+		CHECK(points < MAX_POINTS);
 		all[points] = is_examined(points) ? look_at_death(&view, &before, points, instructions) : (findings){0};
 		points++;
 	}

@@ -11,7 +11,7 @@
 #define OBJECTS 10u
 #define HEAP (1u << 20)
 #define LARGE_WORDS (HEAP / 4 + 1000)
-#define MOST_POINTS 4000u
+#define MAX_POINTS 4000u
 #define NOBODY 7u /* a client slot that no process uses */
 
 static spilling s;
@@ -408,7 +408,7 @@ static uint32_t step_through(const operation *what) {
 		instructions++;
 		if (!changed(&view, &last))
 			continue;
-		CHECK(points < MOST_POINTS);
+		CHECK(points < MAX_POINTS);
 		if (is_examined(points))
 			look_at_death(&view, points, instructions);
 		points++;

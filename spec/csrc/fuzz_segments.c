@@ -181,13 +181,17 @@ typedef struct field {
 #type "." #member, offsetof(type, member), sizeof(((type *)0)->member) \
 	}
 
-static const field of_plan[] = {F(pm_plan, version),      F(pm_plan, page),           F(pm_plan, capacity),
-                                F(pm_plan, max_objects),  F(pm_plan, max_clients),    F(pm_plan, holder_words),
-                                F(pm_plan, flags),        F(pm_plan, clients_at),     F(pm_plan, entries_at),
-                                F(pm_plan, heap_at),      F(pm_plan, file_bytes),     F(pm_plan, spill_at),
-                                F(pm_plan, locations_at), F(pm_plan, spill_folders),  F(pm_plan, spill_sum),
-                                F(pm_plan, generation),   F(pm_plan, names_at),       F(pm_plan, holder_bits_at),
-                                F(pm_plan, nodes_at),     F(pm_plan, capacity_limit), F(pm_plan, first_objects)};
+static const field of_plan[] = {F(pm_plan, version),      F(pm_plan, page),
+                                F(pm_plan, capacity),     F(pm_plan, max_objects),
+                                F(pm_plan, max_clients),  F(pm_plan, holder_words),
+                                F(pm_plan, flags),        F(pm_plan, clients_at),
+                                F(pm_plan, entries_at),   F(pm_plan, heap_at),
+                                F(pm_plan, file_bytes),   F(pm_plan, spill_at),
+                                F(pm_plan, locations_at), F(pm_plan, spill_directories),
+                                F(pm_plan, spill_sum),    F(pm_plan, generation),
+                                F(pm_plan, names_at),     F(pm_plan, holder_bits_at),
+                                F(pm_plan, nodes_at),     F(pm_plan, capacity_limit),
+                                F(pm_plan, first_objects)};
 static const field of_super[] = {F(pm_superblock, lock),
                                  F(pm_superblock, subscribers),
                                  F(pm_superblock, damaged),
@@ -254,10 +258,10 @@ static const field of_place[] = {F(pm_disk_location, file_offset), F(pm_disk_loc
 static const field of_file[] = {F(pm_spill_file, number),    F(pm_spill_file, bytes), F(pm_spill_file, state),
                                 F(pm_spill_file, owner),     F(pm_spill_file, check), F(pm_spill_file, live),
                                 F(pm_spill_file, live_bytes)};
-static const field of_spill[] = {F(pm_spill, folders),   F(pm_spill, limit),        F(pm_spill, file_bytes),
-                                 F(pm_spill, numbers),   F(pm_spill, busy),         F(pm_spill, needs_compaction),
-                                 F(pm_spill, mark),      F(pm_spill, disk_bytes),   F(pm_spill, spilled),
-                                 F(pm_spill, path_hash), F(pm_spill, spilled_bytes)};
+static const field of_spill[] = {F(pm_spill, directories), F(pm_spill, limit),        F(pm_spill, file_bytes),
+                                 F(pm_spill, numbers),     F(pm_spill, busy),         F(pm_spill, needs_compaction),
+                                 F(pm_spill, mark),        F(pm_spill, disk_bytes),   F(pm_spill, spilled),
+                                 F(pm_spill, path_hash),   F(pm_spill, spilled_bytes)};
 static const field of_reference[] = {F(pm_reference, id), F(pm_reference, slot)};
 static const field of_buffer[] = {F(pm_buffer, offset), F(pm_buffer, bytes)};
 static const field of_hold[] = {{"holds", 0, 8}};

@@ -10,8 +10,8 @@
 
 #define REFS 1000000u
 #define PUT_AT_ONCE 1000u
-#define MOST_STEPS 20000u  /* at 50 ns each, if none of them is in a cache: 1 ms */
-#define MOST_PROMISES 256u /* each searches the tombstones, which takes 4 us */
+#define MAX_STEPS 20000u  /* at 50 ns each, if none of them is in a cache: 1 ms */
+#define MAX_PROMISES 256u /* each searches the tombstones, which takes 4 us */
 #define MANY_STEPS 100u
 #define PROMISES 100000u
 
@@ -87,8 +87,8 @@ static void reset_steps(void) {
 static void check_steps(const char *what, uint32_t count) {
 	uint32_t all = __atomic_load_n(&sections, __ATOMIC_RELAXED), longest = __atomic_load_n(&most, __ATOMIC_RELAXED);
 	printf("%s: %u sections, at most %u steps in one, %u turns after %u wakes\n", what, all, longest, turns, wakes);
-	CHECK(longest > 0 && longest <= MOST_STEPS);
-	CHECK(all > count / MOST_STEPS);
+	CHECK(longest > 0 && longest <= MAX_STEPS);
+	CHECK(all > count / MAX_STEPS);
 	/* The last section needs no turn, and the notifier thread may take some. */
 	CHECK(turns >= wakes / 2);
 	reset_steps();
@@ -153,7 +153,7 @@ static void promise_many(plasmid_store *store) {
 		rows[i] = row_of(i, ELSEWHERE);
 	reset_steps();
 	WELL(plasmid_promise(store, rows, count));
-	CHECK(__atomic_load_n(&most, __ATOMIC_RELAXED) <= MOST_PROMISES);
+	CHECK(__atomic_load_n(&most, __ATOMIC_RELAXED) <= MAX_PROMISES);
 	check_steps("promise", count);
 	for (uint32_t i = 0; i < count; i++)
 		CHECK(rows[i].token != 0 && plasmid_request(store, REF(rows[i].ref), 1) == 1);

@@ -8,7 +8,7 @@
 
 #define CAPACITY (16u << 20)
 #define SIZES 8
-#define MOST_PUTS 50000000u /* a bound for when the other store hardly gets to run */
+#define MAX_PUTS 50000000u /* a bound for when the other store hardly gets to run */
 
 static const char *name;
 static uint32_t stop;
@@ -46,7 +46,7 @@ int main(void) {
 	uint64_t random = 1, taken = 0, full = 0, puts = 0;
 	pthread_t other;
 	CHECK(pthread_create(&other, NULL, take_all, &taken) == 0);
-	for (uint32_t i = 0; i < scaled(1000000) || (i < MOST_PUTS && pm_load(&taken) == 0); i++) {
+	for (uint32_t i = 0; i < scaled(1000000) || (i < MAX_PUTS && pm_load(&taken) == 0); i++) {
 		uint32_t bytes = (roll(&random) % SIZES) * 64 + 8;
 		memcpy(exchange->data, &i, sizeof i);
 		int32_t token = plasmid_put_small(store, bytes);

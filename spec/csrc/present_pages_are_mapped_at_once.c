@@ -8,7 +8,7 @@
 
 #define BYTES (8u << 20)
 #define PAGES (BYTES / 4096)
-#define MOST_FAULTS (PAGES / 4)
+#define MAX_FAULTS (PAGES / 4)
 
 static uint8_t bytes[BYTES];
 
@@ -86,11 +86,11 @@ int main(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name);
 	put(store);
-	CHECK(put(store) <= MOST_FAULTS);
-	CHECK(put(store) <= MOST_FAULTS / 16);
+	CHECK(put(store) <= MAX_FAULTS);
+	CHECK(put(store) <= MAX_FAULTS / 16);
 	plasmid_close(store);
 	store = open_store(name);
-	CHECK(write_draft(store) <= MOST_FAULTS);
+	CHECK(write_draft(store) <= MAX_FAULTS);
 	plasmid_close(store);
 	WELL(plasmid_destroy(DIRECTORY, name));
 	return 0;

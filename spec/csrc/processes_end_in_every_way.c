@@ -368,7 +368,7 @@ static void lose_descriptors(void) {
 	pm_store(&store->client->records[store->client->slot].started, 0);
 	say();
 	CHECK(read(gate[0], &byte, 1) == 1);
-	CHECK(plasmid_seal(store, 1) == PLASMID_E_CLOSED && strstr(plasmid_detail(), "took this process for dead") != NULL);
+	CHECK(plasmid_seal(store, 1) == PLASMID_E_CLOSED && strstr(plasmid_detail(), "considered this process dead") != NULL);
 	CHECK(plasmid_put_small(store, 64) == PLASMID_E_CLOSED && plasmid_check(store) == PLASMID_E_CLOSED);
 	plasmid_release(NULL, (void *)(uintptr_t)plasmid_context(store, (uint32_t)kept));
 	WELL(plasmid_close(store));

@@ -8,7 +8,7 @@
 #define OBJECTS 120u
 #define WORDS 4000u
 #define THREADS 3u
-#define MOST_ORDERS 64
+#define MAX_ORDERS 64
 
 static spilling s;
 static plasmid_ref refs[OBJECTS];
@@ -102,20 +102,20 @@ static void what_is_freed_while_it_is_read_is_not_lost(void) {
 static void there_are_so_many_and_no_more(void) {
 	plasmid_store *store = initialize(OBJECTS);
 	plasmid_store *other = spilling_open(&s);
-	int32_t orders[MOST_ORDERS];
+	int32_t orders[MAX_ORDERS];
 	/* All of them the same object: the first reads it, and each has a lease. */
-	for (int i = 0; i < MOST_ORDERS; i++)
+	for (int i = 0; i < MAX_ORDERS; i++)
 		CHECK((orders[i] = begin(i % 2 == 0 ? store : other, 1)) > 0);
 	CHECK(begin(store, 2) == 0 && begin(other, 2) == 0);
 	CHECK(plasmid_restore_poll(other, (uint32_t)orders[0]) == PLASMID_E_INVALID);
-	for (int i = 0; i < MOST_ORDERS; i += 2)
+	for (int i = 0; i < MAX_ORDERS; i += 2)
 		CHECK(wait_for(store, orders[i]) == 0);
 	/* The other store's end with it. */
 	WELL(plasmid_close(other));
 	int32_t order = begin(store, 2);
 	CHECK(order > 0 && wait_for(store, order) == 0);
 	end(store, order);
-	for (int i = 0; i < MOST_ORDERS; i += 2)
+	for (int i = 0; i < MAX_ORDERS; i += 2)
 		end(store, orders[i]);
 	spill_all(store);
 	CHECK(stats_of(store).spilled == OBJECTS);

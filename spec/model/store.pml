@@ -101,7 +101,7 @@ inline pm_update_retention() {
 }
 
 /* The draft or the copy of a promised object ends. Another object gets its bytes. */
-inline pm_promise_again() {
+inline pm_promise_reset() {
 #if MUTANT == BROKEN_PROMISE
 	state = (state == CREATED -> ABSENT : PROMISED);
 #else
@@ -156,7 +156,7 @@ inline pm_deliver_wakeups() {
 /* Ends the unsealed object and the handle of a dead process. */
 inline clear_dead() {
 	if
-	:: state == CREATED && creator == OTHER && promised -> pm_promise_again()
+	:: state == CREATED && creator == OTHER && promised -> pm_promise_reset()
 	:: state != ABSENT && state != SEALED && state != PROMISED && creator == OTHER && !promised -> state = ABSENT
 	:: else
 	fi;
@@ -241,7 +241,7 @@ inline pm_unlock() {
 }
 
 /* Between two sections of long work. The time limit may also end the turn of a process that lives. */
-inline pm_lock_give_turn() {
+inline pm_lock_await_handoff() {
 	if
 	:: lock != 0 || !waking
 #if MUTANT != ENDLESS_TURN
@@ -356,7 +356,7 @@ inline put_reserved() {
 inline drop_copy() {
 	pm_lock();
 	if
-	:: state == SEALED && promised -> pm_promise_again(); pm_update_retention()
+	:: state == SEALED && promised -> pm_promise_reset(); pm_update_retention()
 	:: else
 	fi;
 	pm_unlock()
@@ -377,7 +377,7 @@ inline fulfil() {
 		pm_lock();
 		if
 		:: state = SEALED
-		:: pm_promise_again()
+		:: pm_promise_reset()
 		fi;
 		pm_update_retention();
 		pm_notify();
@@ -416,7 +416,7 @@ inline let_go() {
 	handle[me] = false;
 	pm_update_retention();
 	pm_unlock();
-	pm_lock_give_turn()
+	pm_lock_await_handoff()
 }
 
 inline pin() {

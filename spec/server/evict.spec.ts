@@ -36,6 +36,6 @@ test("a store without a spill directory refuses to evict a pinned object", async
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory });
   store.put(new Uint8Array(100_000), { name: "pinned", pin: true });
-  expect(await evict(server, "pinned/evict")).toEqual([400, expect.stringContaining("no folder on disk")]);
+  expect(await evict(server, "pinned/evict")).toEqual([400, expect.stringContaining("no spill directory")]);
   expect(store.contains("pinned")).toBe(true);
 });

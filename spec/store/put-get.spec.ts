@@ -145,7 +145,7 @@ test("putMany puts all values in order, or none of them", () => {
   const before = store.stats().objects;
   expect(() => store.putMany([1, 2, 3], { names: [undefined, "first"] })).toThrow('"first"');
   expect(() => store.putMany([1, 2], { names: ["twice", "twice"] })).toThrow(
-    'The name "twice" is that of two objects in one call',
+    'The name "twice" is used by two objects in one call',
   );
   expect(store.stats().objects).toBe(before);
   expect(store.putMany([])).toEqual([]);

@@ -36,9 +36,9 @@ test("a resized store can be opened with its first capacity, its current one, or
 
 test("an impossible new capacity is refused, and changes nothing", () => {
   const store = freshStore({ capacity: "2MiB" });
-  expect(() => store.resize("1MiB")).toThrow(/cannot shrink: it has a capacity of 2097152 bytes/);
+  expect(() => store.resize("1MiB")).toThrow(/cannot shrink: its capacity is 2097152 bytes/);
   expect(() => store.resize("1MiB")).toThrow(CapacityError);
-  expect(() => store.resize("64GiB")).toThrow(/was made with 2 MiB, and can grow to 8192 MiB/);
+  expect(() => store.resize("64GiB")).toThrow(/was created with 2 MiB and can grow to 8192 MiB/);
   for (const size of ["much", -1, Number.NaN, 0, "200GiB", undefined]) {
     expect(() => store.resize(size as string)).toThrow(InvalidArgumentError);
   }

@@ -1,13 +1,13 @@
-/* copies.h - copies of objects that other stores have as well. When space is short and no cache is left, a copy goes
- * before any other object that somebody keeps: it becomes PROMISED again, and the next reader fetches it. The oldest copy
- * goes first. */
+/* copies.h - evicts local copies of other nodes' objects. When space runs out and nothing is evictable, copies are
+ * dropped, oldest first, before any other retained object is touched. A dropped copy returns to PROMISED, and the
+ * next reader fetches it again. */
 #ifndef PM_OBJECT_EVICTION_COPIES_H
 #define PM_OBJECT_EVICTION_COPIES_H
 
 #include "segment/client.h"
 
-/* Drops one copy that nobody has views of. `own`: only if it counts for this client's quota. Returns false if it found
- * none. Under the lock. */
+/* Drops one copy that has no views; with `own`, only one charged to this client's quota. Returns false if it found
+ * none. Requires the lock. */
 bool pm_evict_copy(pm_client *client, bool own);
 
 #endif

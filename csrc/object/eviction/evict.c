@@ -12,7 +12,7 @@
 #include "platform/atomic.h"
 #include "segment/awaited_names.h"
 
-#define AWAITED_MAX 1024u /* objects that one eviction skips, because clients were woken for them */
+#define AWAITED_MAX 1024u /* maximum number of awaited objects that one eviction skips */
 
 /* Verifies that the next object to evict is evictable. */
 static inline void verify_evictable(const pm_client *client, uint32_t slot) {
@@ -20,9 +20,9 @@ static inline void verify_evictable(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(pm_evictable(entry) && pm_state_of(entry) == PLASMID_SEALED && !pm_leased_or_handled(client, slot));
 }
 
-/* Returns the policy's next victim for which no client was just woken, or 0. `candidate` returns one object, and another
- * one after the first was touched. If nothing else is left, awaited objects may take half of the heap; beyond that, one
- * of them goes. */
+/* Returns the policy's next victim, skipping awaited objects, or 0. `candidate` returns a different object once the
+ * previous one has been touched. If only awaited objects are left, one is evicted only if together they exceed half
+ * the heap. */
 static uint32_t next_victim(pm_client *client, uint32_t (*candidate)(pm_client *client, bool *more), bool *more) {
 	uint32_t first = 0, slot;
 	uint64_t skipped = 0;

@@ -1,8 +1,8 @@
-/* evict.h - eviction: removes objects that nothing refers to, to reclaim their space.
+/* evict.h - removes unreferenced objects to reclaim their space.
  *
- * policy.h decides which object goes first. Eviction to disk has its own policy, in spill/victims.c.
+ * policy.h decides the order. Spilling to disk has its own policy, in spill/victims.c.
  *
- * All functions run under the lock. */
+ * All functions require the lock. */
 #ifndef PM_OBJECT_EVICTION_EVICT_H
 #define PM_OBJECT_EVICTION_EVICT_H
 
@@ -14,8 +14,8 @@ bool pm_evict(pm_client *client);
 /* Evicts this object, which must be evictable. */
 void pm_evict_object(pm_client *client, uint32_t slot);
 
-/* Like pm_evict, but only among the objects that are charged to this client. Returns false if it found none. With *more
- * set, the search was long, and the next call continues it. */
+/* Like pm_evict, but considers only objects charged to this client. Returns false if it found none. Sets *more if
+ * the search was cut short; the next call resumes it. */
 bool pm_evict_own(pm_client *client, bool *more);
 
 /* Evicts the next object if its extent has exactly the requested size. The heap does not change: the

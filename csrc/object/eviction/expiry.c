@@ -4,15 +4,15 @@
 #include "platform/clock.h"
 
 #define SLOTS_PER_SEARCH 1024u
-#define UNIT_SHIFT 4u            /* times have a resolution of 16 ms, and wrap around after two years */
-#define LATEST (UINT32_MAX / 2u) /* the greatest distance between two times that can be compared */
+#define UNIT_SHIFT 4u                  /* times have a resolution of 16 ms, and wrap around after two years */
+#define MAX_DISTANCE (UINT32_MAX / 2u) /* maximum distance between two comparable times */
 
 static uint32_t now(void) {
 	return (uint32_t)(pm_monotonic_ms() >> UNIT_SHIFT);
 }
 
 static bool is_due(uint32_t at, uint32_t time) {
-	return time - at <= LATEST;
+	return time - at <= MAX_DISTANCE;
 }
 
 void pm_expiry_set(pm_client *client, uint32_t slot, uint32_t ttl_ms) {
@@ -61,7 +61,7 @@ uint32_t pm_expiry_search(pm_client *client) {
 		if (!is_due(super->expiry_next, time))
 			return 0;
 		super->expiry_cursor = 1;
-		super->expiry_next = time + LATEST; /* this pass finds the next time */
+		super->expiry_next = time + MAX_DISTANCE; /* this scan recomputes the earliest expiry time */
 	}
 	return next_expired(client, time);
 }

@@ -3,7 +3,7 @@
 #include "base/failpoint.h"
 #include "platform/atomic.h"
 
-/* Makes the object the hint for its client's oldest, if that client had none in the list. */
+/* Makes the object its creator's `oldest` hint, if the creator had no objects in the list. */
 static void set_hint(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_client_record *record = pm_creator_of(client, pm_load(&entry->word));
@@ -27,7 +27,7 @@ void pm_list_append(pm_client *client, uint32_t slot) {
 	super->evictable++;
 }
 
-/* Moves the hints for an object that leaves the list to the next younger one. */
+/* Moves the `oldest` hints from an object that is leaving the list to the next newer one. */
 static void move_hints(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	entry->marked = 0;
@@ -75,12 +75,12 @@ void pm_list_remove(pm_client *client, uint32_t slot) {
 	pm_superblock *super = client->super;
 	pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t *before = entry->list_prev != 0 ? &pm_entry_linked(client, entry->list_prev)->list_next : &super->newest;
-	uint32_t *behind = entry->list_next != 0 ? &pm_entry_linked(client, entry->list_next)->list_prev : &super->oldest;
-	PM_VERIFY(*before == slot && *behind == slot);
+	uint32_t *after = entry->list_next != 0 ? &pm_entry_linked(client, entry->list_next)->list_prev : &super->oldest;
+	PM_VERIFY(*before == slot && *after == slot);
 	if (entry->marked)
 		move_hints(client, slot);
 	pm_store_relaxed(before, entry->list_next);
-	*behind = entry->list_prev;
-	pm_store_relaxed(&entry->evictable, PM_KEPT);
+	*after = entry->list_prev;
+	pm_store_relaxed(&entry->evictable, PM_RETAINED);
 	super->evictable--;
 }

@@ -3,8 +3,8 @@
 #include "object/eviction/list.h"
 #include "platform/prefetch.h"
 
-/* Marked objects that one search spares. Each may cost a cache miss under the lock. */
-#define MOST_SPARED 1024u
+/* Maximum number of marked objects that one search skips. Each may cost a cache miss under the lock. */
+#define MAX_SPARED 1024u
 
 static void return_hand(pm_superblock *super) {
 	super->hand = 0;
@@ -19,7 +19,7 @@ static void advance(pm_superblock *super, const pm_entry *entry) {
 		return_hand(super);
 }
 
-/* Did another object take its name? Then nobody can find it. */
+/* Returns true if another object has taken its name, making it unreachable. */
 static bool replaced(const pm_entry *entry) {
 	return entry->name_bytes == 0 && entry->name_capacity != 0;
 }
@@ -29,10 +29,10 @@ void pm_eviction_insert(pm_client *client, uint32_t slot) {
 		pm_list_push(client, slot);
 		return;
 	}
-	pm_eviction_useless(client, slot);
+	pm_eviction_demote(client, slot);
 }
 
-void pm_eviction_useless(pm_client *client, uint32_t slot) {
+void pm_eviction_demote(pm_client *client, uint32_t slot) {
 	pm_eviction_remove(client, slot);
 	pm_list_push_oldest(client, slot);
 	client->super->behind_hand += client->super->hand != 0;
@@ -41,7 +41,7 @@ void pm_eviction_useless(pm_client *client, uint32_t slot) {
 void pm_eviction_replaced(pm_client *client, uint32_t slot) {
 	if (pm_eviction_exact(client) || !pm_evictable(pm_entry_at(client, slot)))
 		return;
-	pm_eviction_useless(client, slot);
+	pm_eviction_demote(client, slot);
 }
 
 void pm_eviction_remove(pm_client *client, uint32_t slot) {
@@ -63,7 +63,7 @@ void pm_eviction_touch(pm_client *client, uint32_t slot) {
 	pm_list_push(client, slot);
 }
 
-/* Returns the oldest object if it is useless. Otherwise moves the hand to the next object without a mark. */
+/* Returns the oldest object if it is replaced or expired. Otherwise advances the hand to the next unmarked object. */
 static uint32_t sieve(pm_client *client) {
 	pm_superblock *super = client->super;
 	if (replaced(pm_entry_linked(client, super->oldest)) || pm_expired(pm_entry_linked(client, super->oldest)))
@@ -76,7 +76,7 @@ static uint32_t sieve(pm_client *client) {
 			super->hand = super->oldest;
 		}
 		pm_entry *entry = pm_entry_linked(client, super->hand);
-		if (pm_load_relaxed(&entry->evictable) != PM_EVICTABLE_MARKED || spared == MOST_SPARED)
+		if (pm_load_relaxed(&entry->evictable) != PM_EVICTABLE_MARKED || spared == MAX_SPARED)
 			return super->hand;
 		pm_store_relaxed(&entry->evictable, PM_EVICTABLE);
 		super->behind_hand++;

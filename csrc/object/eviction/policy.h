@@ -1,20 +1,19 @@
-/* policy.h - decides which evictable object goes first when space is short.
+/* policy.h - decides the eviction order.
  *
- * An object is evictable while it is sealed and nothing refers to it: no lease, handle, pin or container. A store has one
- * policy, fixed at its creation:
+ * An object is evictable while it is sealed and has no lease, handle, pin or container. A store's policy is fixed
+ * when it is created:
  *
- *   LRU     exactly the least recently used object. Each use moves the object to the new end of the list, which takes
- *           the lock.
- *   SIEVE   a use sets one mark, without the lock, and only if it is not set yet. A hand moves from the old end towards
- *           the new one. It spares marked objects and clears their marks, and the first object without a mark goes. When
- *           three quarters of the objects are behind it, the hand returns to the old end, so the newest quarter is
- *           safe. It also returns after twice as many evictions as there are objects. So an object that was last used
- *           long ago does not stay. Objects whose name was given to another one go before all others, because nobody can
- *           find them. The last of them goes first, because its memory is still in the CPU's caches.
+ *   LRU     Exact least recently used. Each use moves the object to the new end of the list, which takes the lock.
+ *   SIEVE   A use sets a mark, lock-free and only if it is not already set. A hand sweeps from the old end to the
+ *           new end, clearing marks, and evicts the first unmarked object. The hand returns to the old end once it
+ *           has passed three quarters of the objects, which protects the newest quarter. It also returns after
+ *           twice as many evictions as there are objects, so that long-unused objects do not linger. Objects
+ *           replaced under their name are unreachable and are evicted first, the most recent one first because it
+ *           is still in the CPU's caches.
  *
- * With both policies, objects that have expired (expiry.h) go first.
+ * Under both policies, expired objects (expiry.h) are evicted first.
  *
- * A new policy goes here: no other file decides about the order. All functions but pm_eviction_mark run under the lock. */
+ * Add new policies here; no other file decides the order. All functions except pm_eviction_mark require the lock. */
 #ifndef PM_OBJECT_EVICTION_POLICY_H
 #define PM_OBJECT_EVICTION_POLICY_H
 
@@ -29,23 +28,24 @@ static inline bool pm_eviction_exact(const pm_client *client) {
 /* Adds an object that became evictable. That counts as a use. */
 void pm_eviction_insert(pm_client *client, uint32_t slot);
 
-/* Another object has taken this one's name. Does nothing if it is not evictable. */
+/* Call when another object has taken this object's name. No-op if it is not evictable. */
 void pm_eviction_replaced(pm_client *client, uint32_t slot);
 
 /* Makes an evictable object the next one to evict. */
-void pm_eviction_useless(pm_client *client, uint32_t slot);
+void pm_eviction_demote(pm_client *client, uint32_t slot);
 
-/* Searches some slots for an expired object, and makes it the next one to evict. */
+/* Scans a batch of slots for an expired object, and makes it the next victim. */
 static inline void pm_eviction_prefer_expired(pm_client *client) {
 	uint32_t slot = client->super->expiring == 0 ? 0 : pm_expiry_search(client);
 	if (slot != 0)
-		pm_eviction_useless(client, slot);
+		pm_eviction_demote(client, slot);
 }
 
 /* Records a use of an object, if it is evictable. */
 void pm_eviction_touch(pm_client *client, uint32_t slot);
 
-/* Records a use by a reader without the lock, in a store with SIEVE. A late mark on the slot's next object is harmless. */
+/* Records a use by a reader without the lock, in a store with SIEVE. A late mark on the slot's next object is
+ * harmless. */
 static inline void pm_eviction_mark(pm_entry *entry) {
 	uint8_t evictable = PM_EVICTABLE;
 	pm_cas(&entry->evictable, &evictable, PM_EVICTABLE_MARKED);
@@ -54,11 +54,11 @@ static inline void pm_eviction_mark(pm_entry *entry) {
 /* Removes an object that is no longer evictable. Does nothing if it was not. */
 void pm_eviction_remove(pm_client *client, uint32_t slot);
 
-/* Returns the object that goes next, or 0. It stays the next one until the objects change. */
+/* Returns the next victim, or 0. The result is stable until the objects change. */
 uint32_t pm_eviction_victim(pm_client *client);
 
-/* Spares an object if it was used since this was last asked: it becomes the newest one. LRU spares none, because its order
- * says all. */
+/* Gives a marked object a second chance by making it the newest. Returns false if it was not marked, which is always
+ * the case under LRU. */
 bool pm_eviction_spare(pm_client *client, uint32_t slot);
 
 /* A rebuild starts with no objects, and then adds all in the order of their last use, the newest first. */

@@ -5,25 +5,25 @@
 #include "object/pin.h"
 #include "object/quota.h"
 
-#define BATCH_SHARE 16u /* one call releases this part of the heap or the table, because it walks the whole list */
+#define BATCH_SHARE 16u /* each call walks the whole list, so it releases 1/n of the heap or the table */
 
-/* Do only weak pins, and perhaps leases, keep the object? */
-static bool is_weakly_kept(const pm_client *client, uint32_t slot) {
+/* Returns true if only weak pins, and possibly leases, retain the object. */
+static bool is_weakly_retained(const pm_client *client, uint32_t slot) {
 	return pm_entry_at(client, slot)->contained == 0 && !pm_handled(client, slot) && pm_pins_all_weak(client, slot);
 }
 
 static bool frees_memory(const pm_client *client, uint32_t slot) {
 	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED && !pm_leased(client, slot) &&
-	       is_weakly_kept(client, slot);
+	       is_weakly_retained(client, slot);
 }
 
 /* The views of such an object can move to private memory, or it is on disk with its name and refs in memory. */
 static bool may_free_memory(const pm_client *client, uint32_t slot) {
-	return pm_entry_at(client, slot)->node != 0 && is_weakly_kept(client, slot);
+	return pm_entry_at(client, slot)->node != 0 && is_weakly_retained(client, slot);
 }
 
 static bool frees_disk(const pm_client *client, uint32_t slot) {
-	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_SPILLED && is_weakly_kept(client, slot);
+	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_SPILLED && is_weakly_retained(client, slot);
 }
 
 static bool any(const pm_client *client, uint32_t slot) {
@@ -35,10 +35,10 @@ static bool any(const pm_client *client, uint32_t slot) {
 typedef struct batch {
 	uint64_t size; /* granules, or slots */
 	bool counts_slots;
-	bool own; /* only objects that count for this client's quota */
+	bool own; /* only objects charged to this client's quota */
 } batch;
 
-/* Ends the oldest weak pins whose objects pass the filter. Returns their number. */
+/* Releases the oldest weak pins whose objects pass `filter`. Returns the number released. */
 static uint32_t end_oldest(pm_client *client, const batch *wanted, bool (*filter)(const pm_client *, uint32_t)) {
 	uint32_t ended = 0, steps = 0, limit = client->super->pin_records;
 	uint64_t size = 0;
@@ -59,8 +59,8 @@ static uint32_t end_oldest(pm_client *client, const batch *wanted, bool (*filter
 
 uint32_t pm_weak_pins_end(pm_client *client, uint32_t shortage) {
 	if (shortage == PLASMID_SHORT_OF_SLOTS) {
-		const batch slots = {.size = pm_most_objects(client) / BATCH_SHARE + 1, .counts_slots = true};
-		uint32_t ended = end_oldest(client, &slots, is_weakly_kept);
+		const batch slots = {.size = pm_max_objects(client) / BATCH_SHARE + 1, .counts_slots = true};
+		uint32_t ended = end_oldest(client, &slots, is_weakly_retained);
 		return ended != 0 ? ended : end_oldest(client, &slots, any);
 	}
 	const batch space = {.size = pm_heap_granules(client) / BATCH_SHARE,

@@ -1,14 +1,14 @@
-/* weak_pins.h - selects the weak pins (object/pin.h) that end when nothing else can be evicted or spilled. Under the
- * lock. */
+/* weak_pins.h - chooses which weak pins (object/pin.h) to release when nothing else can be evicted or spilled. All
+ * functions require the lock. */
 #ifndef PM_OBJECT_EVICTION_WEAK_PINS_H
 #define PM_OBJECT_EVICTION_WEAK_PINS_H
 
 #include "segment/client.h"
 
-/* Does the work of plasmid_end_weak_pins. */
+/* Implements plasmid_end_weak_pins. */
 uint32_t pm_weak_pins_end(pm_client *client, uint32_t shortage);
 
-/* Ends the pins of an object in memory if weak pins are all that keeps it. */
+/* Releases the pins of an in-memory object if only weak pins retain it. */
 void pm_weak_pins_end_of(pm_client *client, uint32_t slot);
 
 #endif

@@ -36,7 +36,7 @@ void pm_migrate_plan(const pm5_plan *from, pm_plan *to) {
 	to->max_clients = from->max_clients;
 	to->holder_words = from->holder_words;
 	to->flags = from->flags | PLASMID_OPEN_LRU; /* layout 5 stores guaranteed LRU eviction order */
-	to->spill_folders = from->spill_folders;
+	to->spill_directories = from->spill_folders;
 	to->generation = from->generation;
 	to->heap_at = from->heap_at;
 	to->tables_at = pm_align(from->heap_at + to->capacity_limit, PM_PAGE);
@@ -83,9 +83,9 @@ static void convert_location(const pm5_entry *old_entry, const pm5_location *fro
 }
 
 void pm_migrate_spill(const pm5_spill *from, pm_spill *to) {
-	_Static_assert(sizeof to->folders == sizeof from->folders, "folders");
+	_Static_assert(sizeof to->directories == sizeof from->folders, "directories");
 	memset(to, 0, sizeof *to);
-	memcpy(to->folders, from->folders, sizeof to->folders);
+	memcpy(to->directories, from->folders, sizeof to->directories);
 	to->limit = from->limit;
 	to->file_bytes = from->file_bytes;
 	to->numbers = from->numbers;
