@@ -114,7 +114,7 @@ PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item) {
 /* Resolves a draft's token. Errors: NOT_DRAFT, ALREADY_SEALED. Requires the lock. */
 static int32_t draft_of(plasmid_store *store, uint32_t draft, pm_token **at) {
 	pm_client *client = store->client;
-	if (draft == 0 || draft >= client->token_high)
+	if (draft == 0 || draft >= client->tokens.high)
 		return pm_fail(PLASMID_E_NOT_DRAFT, "%u is not a token", draft);
 	*at = pm_token_at(client, draft);
 	if ((*at)->kind != PM_TOKEN_DRAFT || (*at)->store != store->index)
@@ -125,7 +125,7 @@ static int32_t draft_of(plasmid_store *store, uint32_t draft, pm_token **at) {
 }
 
 PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft) {
-	if (draft == 0 || draft >= pm_load_relaxed(&store->client->token_high))
+	if (draft == 0 || draft >= pm_load_relaxed(&store->client->tokens.high))
 		return pm_fail(PLASMID_E_NOT_DRAFT, "%u is not a token", draft);
 	pm_token *at = pm_token_at(store->client, draft);
 	if (at->kind != PM_TOKEN_DRAFT)
@@ -170,7 +170,7 @@ static int32_t close_oversize(plasmid_store *store, uint32_t draft, pm_token **a
 /* Makes the draft's pages read-only before other processes can read them, and computes its checksum if it is about
  * to be `sealed`. Needs no lock, because only the owning store uses a draft. */
 static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) {
-	if (draft == 0 || draft >= pm_load_relaxed(&store->client->token_high) || pm_usable(store) != 0)
+	if (draft == 0 || draft >= pm_load_relaxed(&store->client->tokens.high) || pm_usable(store) != 0)
 		return 0; /* the caller reports the error */
 	const pm_token *at = pm_token_at(store->client, draft);
 	bool ours = at->kind == PM_TOKEN_DRAFT && at->store == store->index && at->slot != 0;

@@ -147,8 +147,8 @@ PLASMID_API int32_t plasmid_holders_of(plasmid_store *store, uint32_t slot, uint
 		if (state == PLASMID_CREATED && creator != 0)
 			list_hold(&list, pm_creator_of(client, pm_load(&entry->word))->pid, PLASMID_HOLD_DRAFT, 1);
 		for (uint32_t i = 0; i < client->plan.holder_words; i++) {
-			list_bits(client, lease_bits(client, found, i), i, PLASMID_HOLD_LEASE, client->lease_count[found], &list);
-			list_bits(client, pm_handles_at(client, found)[i], i, PLASMID_HOLD_HANDLE, client->handle_count[found], &list);
+			list_bits(client, lease_bits(client, found, i), i, PLASMID_HOLD_LEASE, client->held.leases[found], &list);
+			list_bits(client, pm_handles_at(client, found)[i], i, PLASMID_HOLD_HANDLE, client->held.handles[found], &list);
 		}
 		list_hold(&list, 0, PLASMID_HOLD_PIN,
 		          pm_entry_retainable(entry) ? entry->pins + pm_entry_pinned_by_name(entry) : 0);

@@ -96,7 +96,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.clients = clients_of(client),
 			.leases = leases - pm_detached_objects(client),
 			.handles = handles,
-			.tokens = client->tokens,
+			.tokens = client->tokens.live,
 			.subscribers = super->subscribers,
 			.checksums = pm_sums_enabled(client),
 	};
@@ -123,8 +123,8 @@ void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row
 	row->handles = pm_handle_clients(client, slot);
 	if (creator != 0 && pm_load(&pm_creator_of(client, pm_load(&entry->word))->epoch) == entry->creator_epoch)
 		row->creator = pm_creator_of(client, pm_load(&entry->word))->pid;
-	row->mine = (client->lease_count[slot] > 0 && row->state != PLASMID_CREATED ? PLASMID_MINE_LEASED : 0) |
-	            (pm_load_relaxed(&client->handle_count[slot]) > 0 ? PLASMID_MINE_HANDLED : 0) |
+	row->mine = (client->held.leases[slot] > 0 && row->state != PLASMID_CREATED ? PLASMID_MINE_LEASED : 0) |
+	            (pm_load_relaxed(&client->held.handles[slot]) > 0 ? PLASMID_MINE_HANDLED : 0) |
 	            (creator == client->slot + 1 && entry->creator_epoch == client->epoch ? PLASMID_MINE_MADE : 0) |
 	            (entry->pins > 0 ? PLASMID_PINNED : 0) | (pm_entry_pinned_by_name(entry) ? PLASMID_PINNED_BY_NAME : 0);
 	if (entry->named) {
@@ -227,7 +227,7 @@ PLASMID_API int32_t plasmid_test_crash_at(const char *point, uint32_t nth) {
 }
 
 PLASMID_API const uint32_t *plasmid_write_fault_count(plasmid_store *store) {
-	return &store->client->cow_count;
+	return &store->client->views.cow_count;
 }
 
 PLASMID_API int32_t plasmid_next_write_fault(plasmid_store *store, plasmid_write_fault *row) {

@@ -145,11 +145,11 @@ static inline void prefetch_handles(const pm_client *client, const pm_reference 
 	if (i + PREFETCH_AHEAD < count) {
 		uint32_t slot = references[i + PREFETCH_AHEAD].slot;
 		pm_prefetch_read(pm_entry_at(client, slot));
-		pm_prefetch_write(&client->handle_count[slot]);
+		pm_prefetch_write(&client->held.handles[slot]);
 	}
 	if (i + PREFETCH_AHEAD / 2 < count) {
 		uint32_t slot = references[i + PREFETCH_AHEAD / 2].slot;
-		if (slot <= used && client->handle_count[slot] == 0)
+		if (slot <= used && client->held.handles[slot] == 0)
 			pm_prefetch_write(pm_handles_at(client, slot));
 	}
 }
@@ -350,7 +350,7 @@ static int32_t lease_on_disk(plasmid_store *store, uint32_t slot, enum spilled_p
 static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, uint64_t *bytes, bool *locked) {
 	pm_client *client = store->client;
 	const pm_entry *entry = pm_entry_at(client, slot);
-	if (client->lease_count[slot] == 0 && entry->bytes >= MIN_PREFAULT_BYTES) {
+	if (client->held.leases[slot] == 0 && entry->bytes >= MIN_PREFAULT_BYTES) {
 		*at = (uint64_t)entry->start * PM_GRANULE;
 		*bytes = entry->bytes;
 	}
@@ -414,7 +414,7 @@ static int32_t lease(plasmid_store *store, uint32_t slot, const uint32_t id[4], 
 		return r;
 	uint64_t at = 0, bytes = 0;
 	bool locked = true;
-	store->exchange->turned = pm_load(&store->client->cow_count);
+	store->exchange->turned = pm_load(&store->client->views.cow_count);
 	r = pm_locate_sealed(store->client, slot, id, &found);
 	if (r == 0 && pm_state_of(pm_entry_at(store->client, found)) == PLASMID_SPILLED)
 		r = lease_on_disk(store, found, policy, &locked);

@@ -63,7 +63,7 @@ static plasmid_store *owned_by_thread(pm_thread thread) {
 		bool ours =
 				/* a forked child owns none of its parent's stores */
 				client != NULL && pm_load(&client->refused) != PM_REFUSED_FORKED;
-		for (plasmid_store *store = ours ? client->stores : NULL; store != NULL; store = store->next)
+		for (plasmid_store *store = ours ? client->stores.first : NULL; store != NULL; store = store->next)
 			if (pm_thread_equal(store->owner, thread) && !store->claimed) {
 				store->claimed = true;
 				return store;
@@ -87,8 +87,8 @@ static void on_thread_exit(void *unused) {
 
 static void drop_client(pm_client *client) {
 	client->refused = PM_REFUSED_FORKED;
-	client->notifier_runs = false;
-	if (client->heap != NULL && pm_load(&client->tokens) != 0)
+	client->notifier.running = false;
+	if (client->heap != NULL && pm_load(&client->tokens.live) != 0)
 		pm_mappings_forbid(client);
 	pm_segment_close(client);
 }
@@ -140,9 +140,9 @@ static void stop_and_detach(pm_client *client) {
 static bool detach_unused(pm_client *client) {
 	bool done = false;
 	pm_mutex_lock(&pm_registry_mutex);
-	if (client->store_count == 0 && pm_load(&client->closing) != 0 && pm_load(&client->tokens) == 0) {
-		pm_thread_detach(client->notifier);
-		client->notifier_runs = false;
+	if (client->stores.count == 0 && pm_load(&client->closing) != 0 && pm_load(&client->tokens.live) == 0) {
+		pm_thread_detach(client->notifier.thread);
+		client->notifier.running = false;
 		pm_io_thread_stop(client);
 		detach_client(client);
 		done = true;
@@ -158,11 +158,11 @@ static int32_t close_store(plasmid_store *store, bool by_notifier);
 static bool has_views(const plasmid_store *store) {
 	pm_client *client = store->client;
 	bool found = false;
-	if (pm_load(&client->tokens) == 0 || pm_load(&client->refused) != 0)
+	if (pm_load(&client->tokens.live) == 0 || pm_load(&client->refused) != 0)
 		return false;
 	if (pm_lock(client) != 0)
 		return true;
-	for (uint32_t token = 1; token < client->token_high && !found; token++) {
+	for (uint32_t token = 1; token < client->tokens.high && !found; token++) {
 		const pm_token *at = pm_token_at(client, token);
 		found = at->store == store->index && at->slot != 0 && (at->kind == PM_TOKEN_LEASE || at->kind == PM_TOKEN_COPY);
 		if (token % TOKENS_READ_PER_SECTION == 0 && pm_lock_yield(client) != 0)
@@ -182,7 +182,7 @@ static plasmid_store *late_store(const pm_client *client) {
 /* Claims a store that the application has dropped; the caller must close it. Sets *more if another dropped store has
  * to stay open for its views. */
 static plasmid_store *dropped_store(const pm_client *client, bool *more) {
-	for (plasmid_store *store = client->stores; store != NULL; store = store->next) {
+	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		if (!store->dropped || store->claimed)
 			continue;
 		if (has_views(store)) {
@@ -230,9 +230,9 @@ static void end_late(pm_client *client) {
 /* Attaches a new client, which has its segment open already. Under the registry's mutex. */
 static int32_t attach_client(pm_client *client, const plasmid_options *options) {
 	client->repair = pm_repair;
-	client->detach_unused = detach_unused;
-	client->end_late = end_late;
-	client->token_high = 1;
+	client->notifier.detach_unused = detach_unused;
+	client->notifier.end_late = end_late;
+	client->tokens.high = 1;
 	uint64_t quota = (options->quota + PM_GRANULE - 1) / PM_GRANULE;
 	client->quota = quota > UINT32_MAX ? UINT32_MAX : (uint32_t)quota;
 	int32_t r = pm_attach(client);
@@ -260,7 +260,7 @@ static void check_file_of(const char *directory, const char *name) {
 		return; /* the open reports it */
 	for (uint32_t i = 1; i <= pm_registry_last(); i++) {
 		pm_client *client = pm_registry_at(i);
-		if (client->hidden == 0 && client->path != NULL && strcmp(client->path, path) == 0)
+		if (client->registration.hidden == 0 && client->file.path != NULL && strcmp(client->file.path, path) == 0)
 			pm_truncation_check(client);
 	}
 	free(path);
@@ -279,7 +279,7 @@ static int32_t client_for(const char *directory, const char *name, const plasmid
 			pm_client_recycle(fresh);
 			return r;
 		}
-		*client = pm_registry_find(fresh->device, fresh->inode);
+		*client = pm_registry_find(fresh->file.device, fresh->file.inode);
 		if (*client != NULL && (*client)->plan.generation == fresh->plan.generation) {
 			r = pm_segment_matches(fresh, options);
 			pm_segment_close(fresh);
@@ -325,15 +325,15 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	/* clearing `data` would touch pages that many stores never use */
 	memset(exchange, 0, offsetof(plasmid_exchange, data));
 	store->client = client;
-	client->named++;
+	client->registration.refs++;
 	store->exchange = exchange;
 	store->owner = pm_thread_self();
 	store->collected = pm_load(&client->super->collect);
-	store->index = ++client->store_indexes;
-	store->next = client->stores;
-	client->stores = store;
+	store->index = ++client->stores.last_index;
+	store->next = client->stores.first;
+	client->stores.first = store;
 	pm_notify_sockets_changed(client);
-	pm_store_relaxed(&client->store_count, client->store_count + 1); /* read without the mutex by waiting event loops */
+	pm_store_relaxed(&client->stores.count, client->stores.count + 1); /* read without the mutex by waiting event loops */
 	pm_store(&client->closing, 0);
 	pm_store(&client->records[client->slot].state, PM_CLIENT_ACTIVE);
 	pm_thread_set(thread_key, store);
@@ -370,9 +370,9 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	if (r == 0)
 		r = new_store(client, store);
 	if (r == 0 && (options->flags & PLASMID_OPEN_TRAP) != 0)
-		pm_store(&client->trap, 1);
+		pm_store(&client->write_faults.trap, 1);
 	/* The client was created for this store only, which failed to open. */
-	if (r != 0 && client != NULL && client->store_count == 0 && pm_load(&client->closing) == 0) {
+	if (r != 0 && client != NULL && client->stores.count == 0 && pm_load(&client->closing) == 0) {
 		stop_and_detach(client);
 	}
 	bool copied = r == 0 && client->copied_in_use;
@@ -401,7 +401,7 @@ static int32_t end_tokens(plasmid_store *store) {
 		return pm_load(&client->refused) != 0 ? 0 : r;
 	pm_preallocation_end(store);
 	pm_subscriptions_end(store);
-	for (uint32_t token = 1, steps = 0; token < client->token_high; token++) {
+	for (uint32_t token = 1, steps = 0; token < client->tokens.high; token++) {
 		pm_token *at = pm_token_at(client, token);
 		if (++steps >= STEPS_PER_SECTION) {
 			steps = 0;
@@ -429,7 +429,7 @@ static int32_t end_tokens(plasmid_store *store) {
 }
 
 static void remove_store(plasmid_store *store) {
-	for (plasmid_store **at = &store->client->stores; *at != NULL; at = &(*at)->next)
+	for (plasmid_store **at = &store->client->stores.first; *at != NULL; at = &(*at)->next)
 		if (*at == store) {
 			*at = store->next;
 			break;
@@ -439,7 +439,7 @@ static void remove_store(plasmid_store *store) {
 /* Handles the closing of the client's last store. Returns true if the caller must detach the client, or false if it
  * lingers. Requires the registry's mutex. */
 static bool close_last(pm_client *client, bool by_notifier) {
-	if (!by_notifier && pm_load(&client->tokens) == 0)
+	if (!by_notifier && pm_load(&client->tokens.live) == 0)
 		return true;
 	pm_linger(client, client->lock_timeout_ns);
 	pm_store(&client->closing, 1);
@@ -481,12 +481,12 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 		pm_store(&client->late, 1);
 		pm_notifier_wake(client);
 	}
-	pm_store_relaxed(&client->store_count, client->store_count - 1);
-	if (client->store_count == 0 && pm_load(&client->refused) == 0)
+	pm_store_relaxed(&client->stores.count, client->stores.count - 1);
+	if (client->stores.count == 0 && pm_load(&client->refused) == 0)
 		pm_server_end(client);
-	if (client->store_count == 0 && client->owns_pins && pm_load(&client->refused) == 0)
+	if (client->stores.count == 0 && client->owns_pins && pm_load(&client->refused) == 0)
 		pm_end_own_pins(client);
-	if (client->store_count == 0 && close_last(client, by_notifier))
+	if (client->stores.count == 0 && close_last(client, by_notifier))
 		stop_and_detach(client);
 	pm_closed_stores_free();
 	pm_mutex_unlock(&pm_registry_mutex);
@@ -514,7 +514,7 @@ PLASMID_API int32_t plasmid_destroy(const char *directory, const char *name) {
 	} else if (r == PLASMID_E_BAD_SEGMENT || r == PLASMID_E_VERSION || r == PLASMID_E_PLATFORM) {
 		r = pm_segment_remove(client);
 	}
-	free(client->path);
+	free(client->file.path);
 	pm_unwind_here.holder = NULL; /* it may point into the client */
 	free(client);
 	return r;

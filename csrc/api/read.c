@@ -18,7 +18,7 @@ static bool needs_lease(const pm_snapshot *snapshot) {
 
 /* Sanity-checks a lock-free snapshot. Failure means that it mixes two objects or that the store is corrupt. */
 static bool inside(const pm_client *client, const pm_snapshot *snapshot) {
-	return (uint64_t)snapshot->start * PM_GRANULE + snapshot->bytes <= client->heap_mapped &&
+	return (uint64_t)snapshot->start * PM_GRANULE + snapshot->bytes <= client->size.heap_mapped &&
 	       snapshot->inband + (uint64_t)snapshot->buffers * sizeof(pm_buffer) <= snapshot->bytes;
 }
 
@@ -61,7 +61,7 @@ static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client,
 	pm_racy_copy(to, client->heap_peek + (uint64_t)snapshot->start * PM_GRANULE, snapshot->bytes);
 	if (!pm_snapshot_valid(client, snapshot))
 		return CHANGED;
-	if (__builtin_expect(pm_load_relaxed(&client->hole_seen) != 0, 0))
+	if (__builtin_expect(pm_load_relaxed(&client->truncation.hole_seen) != 0, 0))
 		return copy_locked(client, snapshot, to);
 	return (int32_t)snapshot->bytes;
 }
@@ -228,7 +228,7 @@ PLASMID_API int32_t plasmid_is_reserved(plasmid_store *store, uint32_t name_byte
 	uint32_t slot = pm_index_find_name(client, name, name_bytes, pm_name_hash(client, name, name_bytes));
 	bool reserved = false;
 	/* A put in progress also has a draft token, but without a buffer. */
-	for (uint32_t i = 1; slot != 0 && i < client->token_high && !reserved; i++) {
+	for (uint32_t i = 1; slot != 0 && i < client->tokens.high && !reserved; i++) {
 		const pm_token *at = pm_token_at(client, i);
 		reserved = at->kind == PM_TOKEN_DRAFT && at->slot == slot && pm_load(&at->buffered) != 0;
 	}

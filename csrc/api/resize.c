@@ -55,11 +55,11 @@ static int32_t extend_file(const pm_client *client, uint64_t capacity) {
 	if (file < 0)
 		return pm_fail_errno("opening the store's file again");
 	int32_t r = pm_file_stat(file, &info) == 0 ? 0 : pm_fail_errno("reading the status of the store's file");
-	if (r == 0 && (info.id.device != client->device || info.id.inode != client->inode))
+	if (r == 0 && (info.id.device != client->file.device || info.id.inode != client->file.inode))
 		r = pm_descriptor_lost(client);
 	if (r == 0 && pm_file_space(file, &total, &available) == 0 && total != 0 && capacity > total)
 		r = pm_fail(PLASMID_E_NO_SPACE, "the file system of %s holds %llu MiB in all, a store of %llu MiB cannot fit",
-		            client->path, MIB(total), MIB(capacity));
+		            client->file.path, MIB(total), MIB(capacity));
 	if (r == 0 && pm_heap_is_last(&client->plan) && info.bytes < bytes && pm_file_resize(file, bytes) != 0)
 		r = pm_fail_errno("extending the store's file");
 	pm_fd_close(file);

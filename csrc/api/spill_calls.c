@@ -10,7 +10,7 @@
 PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes) {
 	int32_t r = pm_usable(store);
 	/* Spilling frees no slots, so it cannot help if the table is full. */
-	return r != 0 || store->client->wanted == PM_WANTED_SLOT ? r : pm_spill_evict_to_disk(store->client, bytes);
+	return r != 0 || store->client->shortage.wanted == PM_WANTED_SLOT ? r : pm_spill_evict_to_disk(store->client, bytes);
 }
 
 static int32_t may_restore(const plasmid_store *store) {

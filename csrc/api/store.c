@@ -79,7 +79,7 @@ int32_t pm_enter_call_within(plasmid_store *store) {
 	if (r != 0)
 		return r;
 	pm_client *client = store->client;
-	if (client->draining != 0 || pm_load_relaxed(&client->released) != 0)
+	if (client->tokens.draining != 0 || pm_load_relaxed(&client->tokens.released) != 0)
 		pm_drain_released(client, PM_DRAIN_BATCH);
 	if (client->super->drop_head != 0)
 		pm_release_children(client, REFS_PER_CALL);
@@ -109,6 +109,6 @@ void pm_verify_sometimes(pm_client *client) {
 #endif
 
 void pm_request_compaction(pm_client *client) {
-	if (pm_exchange(&client->compaction_requested, 1) == 0)
+	if (pm_exchange(&client->notifier.compaction_requested, 1) == 0)
 		pm_notifier_wake(client);
 }

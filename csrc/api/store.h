@@ -16,7 +16,7 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 	if (__builtin_expect(pm_load_relaxed(&store->client->refused) != 0, 0))
 		return pm_refusal(store->client);
 	if (__builtin_expect(pm_load_relaxed(&store->client->super->destroyed) == PM_DESTROYED, 0))
-		return pm_fail(PLASMID_E_DESTROYED, "%s was destroyed", store->client->path);
+		return pm_fail(PLASMID_E_DESTROYED, "%s was destroyed", store->client->file.path);
 	return 0;
 }
 

@@ -251,7 +251,7 @@ PLASMID_API int32_t plasmid_block_name(plasmid_store *store, uint32_t name_bytes
 static int32_t wake_socket_of(plasmid_store *store) {
 	pm_client *client = store->client;
 	uint64_t name = 0;
-	for (const plasmid_store *other = client->stores; other != NULL && store->wake_socket < 0; other = other->next)
+	for (const plasmid_store *other = client->stores.first; other != NULL && store->wake_socket < 0; other = other->next)
 		if (other->wake_socket >= 0 && pm_thread_equal(other->owner, store->owner)) {
 			pm_store(&store->wake_socket_name, other->wake_socket_name);
 			store->wake_socket = other->wake_socket;
@@ -259,7 +259,7 @@ static int32_t wake_socket_of(plasmid_store *store) {
 	if (store->wake_socket >= 0)
 		return store->wake_socket;
 	if (pm_random(&name, sizeof name) == 0)
-		store->wake_socket = pm_wake_socket_open(name, client->wake_key);
+		store->wake_socket = pm_wake_socket_open(name, client->notifier.wake_key);
 	if (store->wake_socket < 0)
 		return pm_fail_errno("creating the socket that wakes the event loop");
 	pm_store(&store->wake_socket_name, name);
@@ -278,7 +278,7 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 	/* Resend a pending wake-up. An event before this socket existed sent no datagram, or sent it to another store's
 	 * socket, and later events would assume that it had arrived. */
 	if (r >= 0 && (pm_load(&store->wake_sent) != 0 || (is_new && pm_load(&store->armed) != 0)))
-		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->wake_key);
+		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->notifier.wake_key);
 	pm_mutex_unlock(&pm_registry_mutex);
 	return r;
 }
@@ -291,7 +291,7 @@ PLASMID_API int32_t plasmid_end_with(uint32_t parent) {
 PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd) {
 	pm_mutex_lock(&pm_registry_mutex);
 	for (uint32_t i = 1; i <= pm_registry_last(); i++)
-		for (plasmid_store *store = pm_registry_at(i)->stores; store != NULL; store = store->next)
+		for (plasmid_store *store = pm_registry_at(i)->stores.first; store != NULL; store = store->next)
 			if (store->wake_socket == fd && pm_thread_equal(store->owner, pm_thread_self())) {
 				store->wake_socket = -1;
 				pm_store(&store->wake_socket_name, 0);
@@ -314,7 +314,7 @@ PLASMID_API int32_t plasmid_events(plasmid_store *store) {
 PLASMID_API int32_t plasmid_woken(plasmid_store *store) {
 	pm_client *client = store->client;
 	/* Woken groups are tracked per client, so they are usable only if it has a single store. */
-	if (!is_open(store) || pm_load_relaxed(&client->store_count) != 1)
+	if (!is_open(store) || pm_load_relaxed(&client->stores.count) != 1)
 		return -1;
 	/* Waiters in other groups will not recheck and so will not rearm the loop. Rearm it here. */
 	if (pm_load(&store->waits) != 0)
@@ -376,7 +376,7 @@ PLASMID_API int32_t plasmid_tokens(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	uint32_t tokens = pm_load_relaxed(&store->client->tokens);
+	uint32_t tokens = pm_load_relaxed(&store->client->tokens.live);
 	uint32_t preallocated = pm_load_relaxed(&store->client->records[store->client->slot].preallocated);
 	return tokens > preallocated ? (int32_t)(tokens - preallocated) : 0;
 }
@@ -390,7 +390,7 @@ PLASMID_API int32_t plasmid_others(plasmid_store *store) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		others += i != client->slot && pm_load(&client->records[i].state) != PM_CLIENT_FREE;
 	pm_mutex_lock(&pm_registry_mutex);
-	for (const plasmid_store *at = client->stores; at != NULL; at = at->next)
+	for (const plasmid_store *at = client->stores.first; at != NULL; at = at->next)
 		others += !pm_thread_equal(at->owner, store->owner);
 	pm_mutex_unlock(&pm_registry_mutex);
 	return others;

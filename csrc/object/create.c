@@ -132,7 +132,7 @@ pm_destination pm_destination_of(pm_client *client, uint32_t slot) {
 	const uint32_t granules = entry->granules, cold = entry->cold;
 	return (pm_destination){
 			.to = pm_payload_writable(client, entry),
-			.file = client->file,
+			.file = client->file.fd,
 			.file_id = pm_client_file_id(client),
 			.at = client->plan.heap_at + (uint64_t)entry->start * PM_GRANULE,
 			.cold = (uint64_t)(cold < granules ? granules - cold : 0) * PM_GRANULE,
@@ -438,7 +438,7 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 	if (entry->name_bytes > 0 && !entry->named)
 		pm_index_add_name(client, slot, claim->hash);
 	client->super->sealed_total++;
-	if (client->handle_count[slot] == 0) /* otherwise its handle already retains it */
+	if (client->held.handles[slot] == 0) /* otherwise its handle already retains it */
 		pm_update_retention(client, slot);
 	pm_notify(client, entry->id[0]);
 	if (entry->name_bytes > 0)

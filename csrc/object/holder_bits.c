@@ -29,37 +29,37 @@ void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
 	/* A put into a reserved entry adds its handle without the lock, so blocks stay marked while any reservation
 	 * exists. */
 	bool all_counted = pm_load(&client->records[client->slot].preallocated) == 0;
-	uint32_t used = pm_slots_used(client), shift = client->held_shift;
+	uint32_t used = pm_slots_used(client), shift = client->held.block_shift;
 	*leased = *handled = 0;
 	for (uint32_t block = 0; block <= used >> shift; block++) {
-		if (pm_load_relaxed(&client->held_blocks[block]) == 0)
+		if (pm_load_relaxed(&client->held.blocks[block]) == 0)
 			continue;
 		uint32_t before = *leased + *handled;
 		for (uint32_t slot = block << shift; slot <= used && slot >> shift == block; slot++) {
-			*leased += client->lease_count[slot] > 0;
-			*handled += pm_load_relaxed(&client->handle_count[slot]) > 0;
+			*leased += client->held.leases[slot] > 0;
+			*handled += pm_load_relaxed(&client->held.handles[slot]) > 0;
 		}
 		if (all_counted && *leased + *handled == before)
-			pm_store_relaxed(&client->held_blocks[block], 0);
+			pm_store_relaxed(&client->held.blocks[block], 0);
 	}
 }
 
 void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count) {
-	if (client->lease_count[slot] == 0) {
+	if (client->held.leases[slot] == 0) {
 		pm_held_block_use(client, slot);
 		set(pm_leases_at(client, slot), client->slot);
 	}
-	pm_store_relaxed(&client->lease_count[slot], client->lease_count[slot] + count); /* a fault handler reads it */
+	pm_store_relaxed(&client->held.leases[slot], client->held.leases[slot] + count); /* a fault handler reads it */
 }
 
 void pm_lease_add_fixed(pm_client *client, uint32_t slot) {
-	client->fixed_count[slot]++;
+	client->held.fixed_leases[slot]++;
 	pm_lease_add(client, slot, 1);
 }
 
 void pm_handle_add(pm_client *client, uint32_t slot) {
-	uint32_t count = client->handle_count[slot];
-	pm_store_relaxed(&client->handle_count[slot],
+	uint32_t count = client->held.handles[slot];
+	pm_store_relaxed(&client->held.handles[slot],
 	                 count + 1); /* a reserved put has no lock, and other threads read the counts */
 	if (count != 0)
 		return;
@@ -68,18 +68,18 @@ void pm_handle_add(pm_client *client, uint32_t slot) {
 }
 
 bool pm_lease_drop(pm_client *client, uint32_t slot) {
-	PM_ASSERT(client->lease_count[slot] > 0);
-	pm_store_relaxed(&client->lease_count[slot], client->lease_count[slot] - 1);
-	if (client->lease_count[slot] != 0)
+	PM_ASSERT(client->held.leases[slot] > 0);
+	pm_store_relaxed(&client->held.leases[slot], client->held.leases[slot] - 1);
+	if (client->held.leases[slot] != 0)
 		return false;
 	clear(pm_leases_at(client, slot), client->slot);
 	return true;
 }
 
 bool pm_handle_drop(pm_client *client, uint32_t slot) {
-	PM_ASSERT(client->handle_count[slot] > 0);
-	uint32_t count = client->handle_count[slot] - 1;
-	pm_store_relaxed(&client->handle_count[slot], count);
+	PM_ASSERT(client->held.handles[slot] > 0);
+	uint32_t count = client->held.handles[slot] - 1;
+	pm_store_relaxed(&client->held.handles[slot], count);
 	if (count != 0)
 		return false;
 	clear(pm_handles_at(client, slot), client->slot);

@@ -23,7 +23,7 @@ bool pm_handle_drop(pm_client *client, uint32_t slot);
 
 /* Marks the slot's block as in use by this process, so that pm_held_objects scans it. */
 static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
-	uint8_t *block = &client->held_blocks[slot >> client->held_shift];
+	uint8_t *block = &client->held.blocks[slot >> client->held.block_shift];
 	if (pm_load_relaxed(block) == 0)
 		pm_store_relaxed(block, 1);
 }

@@ -136,7 +136,8 @@ static inline __attribute__((always_inline)) uint32_t find_name(const pm_client 
 			/* Without the lock, the fields may belong to two objects. So the read must stay inside the mapping for any
 			 * values. */
 			uint64_t at = pm_trailer_at(client, entry) + pm_load_relaxed(&entry->references) * sizeof(pm_reference);
-			if (at <= client->heap_mapped && bytes <= client->heap_mapped - at && pm_racy_equal(heap + at, name, bytes))
+			if (at <= client->size.heap_mapped && bytes <= client->size.heap_mapped - at &&
+			    pm_racy_equal(heap + at, name, bytes))
 				return slot;
 		}
 		slot = pm_load_relaxed(&entry->name_next);

@@ -22,7 +22,8 @@
 
 /* Returns true if only this process's views retain the object, and it owns its pages. */
 static bool is_movable(pm_client *client, uint32_t slot) {
-	if (slot == 0 || slot > client->plan.max_objects || client->lease_count[slot] == 0 || client->fixed_count[slot] != 0)
+	if (slot == 0 || slot > client->plan.max_objects || client->held.leases[slot] == 0 ||
+	    client->held.fixed_leases[slot] != 0)
 		return false;
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
@@ -72,7 +73,7 @@ static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 			return;
 		}
 		/* the last extent can grow */
-		uint64_t end = nodes[at].next == 0 ? client->reach : (uint64_t)nodes[at].start + nodes[at].size;
+		uint64_t end = nodes[at].next == 0 ? client->shortage.usable : (uint64_t)nodes[at].start + nodes[at].size;
 		if (end < from + best->wanted)
 			continue;
 		best->cost = cost;
@@ -90,7 +91,7 @@ typedef struct victim {
 static uint32_t choose_run(pm_client *client, choice *best, victim *victims) {
 	uint32_t count = 0;
 	for (uint32_t slot = 1; slot <= pm_slots_used(client) && best->steps > 0; slot++)
-		if (client->lease_count[slot] != 0 && is_movable(client, slot))
+		if (client->held.leases[slot] != 0 && is_movable(client, slot))
 			evaluate_run(client, pm_own_node(client, slot, pm_entry_at(client, slot)->node), best);
 	for (uint32_t at = best->first; at != 0 && count < VICTIMS; at = at == best->last ? 0 : client->nodes[at].next) {
 		uint32_t slot = PM_EXTENT_OWNER(client->nodes[at]);
@@ -106,7 +107,7 @@ static uint32_t choose_charged(pm_client *client, choice *best, victim *victims)
 	uint64_t granules = 0;
 	for (uint32_t slot = 1; slot <= pm_slots_used(client) && count < VICTIMS && granules < best->wanted; slot++) {
 		const pm_entry *entry = pm_entry_at(client, slot);
-		if (client->lease_count[slot] == 0 || !pm_charged_to(client, entry) || !is_movable(client, slot))
+		if (client->held.leases[slot] == 0 || !pm_charged_to(client, entry) || !is_movable(client, slot))
 			continue;
 		if ((granules + entry->granules) * PM_GRANULE > best->allowed) {
 			best->limited = true;
@@ -178,9 +179,11 @@ static int32_t move(pm_client *client, uint32_t store, const victim *which, bool
 
 int32_t pm_privatize(pm_client *client, uint32_t store, uint64_t limit, bool *locked) {
 	victim victims[VICTIMS];
-	uint64_t used = client->private_bytes;
-	choice best = {
-			.wanted = client->wanted, .allowed = limit > used ? limit - used : 0, .steps = STEPS, .cost = UINT64_MAX};
+	uint64_t used = client->views.private_bytes;
+	choice best = {.wanted = client->shortage.wanted,
+	               .allowed = limit > used ? limit - used : 0,
+	               .steps = STEPS,
+	               .cost = UINT64_MAX};
 	*locked = true;
 	if (best.wanted == 0 || best.wanted == PM_WANTED_SLOT)
 		return 0;

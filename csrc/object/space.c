@@ -253,8 +253,8 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 
 /* `refused`: the error of the file system, if the heap could not grow. */
 static int32_t does_not_fit(pm_client *client, uint32_t granules, int32_t refused) {
-	client->wanted = granules;
-	client->reach = refused != 0 ? client->super->committed : pm_heap_granules(client);
+	client->shortage.wanted = granules;
+	client->shortage.usable = refused != 0 ? client->super->committed : pm_heap_granules(client);
 	if (refused != 0)
 		return refused;
 	uint64_t largest = pm_heap_largest(&client->super->heap, client->nodes);
@@ -285,8 +285,8 @@ static int32_t make_space(pm_client *client, uint32_t granules, uint32_t align, 
 }
 
 static int32_t over_quota(pm_client *client, uint32_t granules) {
-	client->wanted = granules;
-	client->reach = pm_heap_granules(client);
+	client->shortage.wanted = granules;
+	client->shortage.usable = pm_heap_granules(client);
 	uint32_t charged = pm_charged(&client->records[client->slot]);
 	return pm_fail(
 			PLASMID_E_STORE_FULL,
@@ -335,7 +335,7 @@ static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32
 			return 0;
 		r = ensure_slot(client, locked);
 		if (r != 0) {
-			client->wanted = PM_WANTED_SLOT;
+			client->shortage.wanted = PM_WANTED_SLOT;
 			return r;
 		}
 		if (!pm_quota_allows(client, granules))

@@ -10,7 +10,7 @@
 
 uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *code) {
 	const pm_client *client = store->client;
-	const pm_token *at = token != 0 && token < client->token_high ? pm_token_at(client, token) : NULL;
+	const pm_token *at = token != 0 && token < client->tokens.high ? pm_token_at(client, token) : NULL;
 	if (at == NULL || at->kind != PM_TOKEN_LEASE || at->slot == 0) {
 		*code = pm_fail(PLASMID_E_INVALID, "%u is not the token of a structure", token);
 		return 0;

@@ -19,29 +19,29 @@
 #define CHUNK_BYTES (PM_TOKEN_CHUNK * sizeof(pm_token))
 
 uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t store) {
-	uint32_t token = client->token_free;
+	uint32_t token = client->tokens.free;
 	if (token != 0) {
-		client->token_free = pm_token_at(client, token)->next;
+		client->tokens.free = pm_token_at(client, token)->next;
 		/* The collector releases thousands of tokens at once, so the free ones have left the cache. */
-		if (client->token_free != 0)
-			pm_prefetch_write(pm_token_at(client, client->token_free));
+		if (client->tokens.free != 0)
+			pm_prefetch_write(pm_token_at(client, client->tokens.free));
 	} else {
-		token = client->token_high;
+		token = client->tokens.high;
 		uint32_t chunk = token / PM_TOKEN_CHUNK;
 		if (chunk >= PM_TOKEN_CHUNKS)
 			return 0;
-		if (client->chunks[chunk] == NULL) {
+		if (client->tokens.chunks[chunk] == NULL) {
 			/* After the first free, calloc would memset a block of this size and make all of it resident. */
 			pm_token *fresh = pm_memory_alloc(CHUNK_BYTES, false);
 			if (fresh == NULL)
 				return 0;
-			pm_store(&client->chunks[chunk], fresh);
+			pm_store(&client->tokens.chunks[chunk], fresh);
 		}
-		pm_store_relaxed(&client->token_high, token + 1); /* api/draft.c reads it without the lock */
+		pm_store_relaxed(&client->tokens.high, token + 1); /* api/draft.c reads it without the lock */
 	}
 	pm_token *at = pm_token_at(client, token);
 	*at = (pm_token){.slot = slot, .store = store, .kind = kind};
-	pm_store_relaxed(&client->tokens, client->tokens + 1);
+	pm_store_relaxed(&client->tokens.live, client->tokens.live + 1);
 	return token;
 }
 
@@ -59,7 +59,7 @@ void pm_token_retire(pm_client *client, uint32_t token) {
 	pm_token *at = pm_token_at(client, token);
 	at->slot = 0;
 	if (at->viewed == 0)
-		pm_store_relaxed(&client->tokens, client->tokens - 1); /* a close reads it without the lock */
+		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1); /* a close reads it without the lock */
 }
 
 void pm_token_keep_view(pm_client *client, uint32_t token) {
@@ -96,7 +96,7 @@ static void end_view(pm_client *client, uint32_t token) {
 	bool is_protected = pm_load(&client->refused) == 0 && pm_token_protect(client, token) == 0;
 	at->viewed = 0;
 	if (at->slot == 0)
-		pm_store_relaxed(&client->tokens, client->tokens - 1);
+		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1);
 	if (is_protected) /* otherwise the view could write to the next object there, so the lease stays */
 		drop_lease(client, slot, at->count);
 }
@@ -115,15 +115,15 @@ static void prefetch_drop(const pm_client *client, uint32_t slot) {
 	pm_prefetch_write(entry);
 	pm_prefetch_write(entry + 64);
 	pm_prefetch_write(pm_handles_at(client, slot));
-	pm_prefetch_write(&client->handle_count[slot]);
+	pm_prefetch_write(&client->held.handles[slot]);
 }
 
 /* Only dropping this process's last handle on an object touches more than the count, so prefetch only for those. */
 static void drop_group(pm_client *client, const uint32_t *slots, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++)
-		pm_prefetch_write(&client->handle_count[slots[i]]);
+		pm_prefetch_write(&client->held.handles[slots[i]]);
 	for (uint32_t i = 0; i < count; i++)
-		if (client->handle_count[slots[i]] == 1)
+		if (client->held.handles[slots[i]] == 1)
 			prefetch_drop(client, slots[i]);
 	for (uint32_t i = 0; i < count; i++)
 		drop_handle(client, slots[i]);
@@ -172,8 +172,8 @@ void pm_token_recycle(pm_client *client, uint32_t token) {
 	pm_token *at = pm_token_at(client, token);
 	PM_ASSERT(at->slot == 0 && at->viewed == 0 && at->kind != PM_TOKEN_FREE);
 	at->kind = PM_TOKEN_FREE;
-	at->next = client->token_free;
-	client->token_free = token;
+	at->next = client->tokens.free;
+	client->tokens.free = token;
 }
 
 void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
@@ -197,7 +197,7 @@ static void prefetch_end(const pm_client *client, uint32_t token) {
 /* Detaches the whole stack atomically and reverses it, so that the token released first becomes the least recently
  * used. */
 static uint32_t take_released(pm_client *client) {
-	uint32_t token = pm_exchange(&client->released, 0), reversed = 0;
+	uint32_t token = pm_exchange(&client->tokens.released, 0), reversed = 0;
 	while (token != 0) {
 		pm_token *at = pm_token_at(client, token);
 		uint32_t next = at->next;
@@ -218,22 +218,22 @@ static uint32_t end_released(pm_client *client, uint32_t token) {
 }
 
 uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
-	uint32_t done = 0, ahead = client->draining;
+	uint32_t done = 0, ahead = client->tokens.draining;
 	for (uint32_t i = 0; i < DRAIN_AHEAD && ahead != 0; i++, ahead = pm_token_at(client, ahead)->next)
 		prefetch_end(client, ahead);
 	while (done < budget) {
-		if (client->draining == 0) {
-			if (pm_load_relaxed(&client->released) == 0)
+		if (client->tokens.draining == 0) {
+			if (pm_load_relaxed(&client->tokens.released) == 0)
 				break;
-			pm_store_relaxed(&client->draining, take_released(client));
-			ahead = client->draining;
+			pm_store_relaxed(&client->tokens.draining, take_released(client));
+			ahead = client->tokens.draining;
 		}
 		if (ahead != 0) {
 			prefetch_end(client, ahead);
 			ahead = pm_token_at(client, ahead)->next;
 		}
-		uint32_t token = client->draining;
-		pm_store_relaxed(&client->draining, pm_token_at(client, token)->next);
+		uint32_t token = client->tokens.draining;
+		pm_store_relaxed(&client->tokens.draining, pm_token_at(client, token)->next);
 		done += end_released(client, token);
 	}
 	return done;
@@ -245,26 +245,26 @@ uint32_t pm_detached_objects(pm_client *client) {
 		return 0;
 	uint32_t used = pm_slots_used(client), objects = 0;
 	uint32_t *detached = calloc((size_t)used + 1, sizeof *detached);
-	for (uint32_t token = 1; detached != NULL && token < client->token_high; token++) {
+	for (uint32_t token = 1; detached != NULL && token < client->tokens.high; token++) {
 		const pm_token *at = pm_token_at(client, token);
 		uint32_t slot = at->kind == PM_TOKEN_LEASE ? at->slot : at->kind == PM_TOKEN_DRAFT ? at->viewed : 0;
 		if (slot != 0 && slot <= used && pm_load_relaxed(&at->shared) == PM_TOKEN_DETACHED)
-			objects += ++detached[slot] == client->lease_count[slot];
+			objects += ++detached[slot] == client->held.leases[slot];
 	}
 	free(detached);
 	return objects;
 }
 
 bool pm_tokens_free(pm_client *client) {
-	for (uint32_t token = 1; token < client->token_high; token++)
+	for (uint32_t token = 1; token < client->tokens.high; token++)
 		if (pm_token_at(client, token)->kind != PM_TOKEN_FREE)
 			return false;
-	client->token_high = 1;
-	client->token_free = 0;
+	client->tokens.high = 1;
+	client->tokens.free = 0;
 	for (uint32_t i = 0; i < PM_TOKEN_CHUNKS; i++) {
-		if (client->chunks[i] != NULL)
-			pm_memory_free(client->chunks[i], CHUNK_BYTES);
-		client->chunks[i] = NULL;
+		if (client->tokens.chunks[i] != NULL)
+			pm_memory_free(client->tokens.chunks[i], CHUNK_BYTES);
+		client->tokens.chunks[i] = NULL;
 	}
 	return true;
 }

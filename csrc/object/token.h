@@ -45,10 +45,10 @@ void pm_token_drop(pm_client *client, uint32_t token, bool locked);
 
 /* Marks a token as released. Deallocators call this, so it takes no lock. `at` is the token with that number. */
 static inline void pm_token_push_released(pm_client *client, uint32_t token, pm_token *at) {
-	uint32_t head = pm_load_relaxed(&client->released);
+	uint32_t head = pm_load_relaxed(&client->tokens.released);
 	do
 		pm_store_relaxed(&at->next, head);
-	while (!pm_cas(&client->released, &head, token));
+	while (!pm_cas(&client->tokens.released, &head, token));
 }
 static inline void pm_token_released(pm_client *client, uint32_t token) {
 	pm_token_push_released(client, token, pm_token_at(client, token));

@@ -20,11 +20,12 @@
 
 static int32_t allocate_counts(pm_client *client) {
 	uint64_t bytes = ((uint64_t)client->plan.max_objects + 1) * sizeof(uint32_t);
-	client->count_bytes = bytes;
-	client->held_shift = 0;
-	while (client->plan.max_objects >> client->held_shift >= PM_HELD_BLOCKS)
-		client->held_shift++;
-	uint32_t **all[] = {&client->lease_count, &client->handle_count, &client->fixed_count, &client->cow_states};
+	client->held.array_bytes = bytes;
+	client->held.block_shift = 0;
+	while (client->plan.max_objects >> client->held.block_shift >= PM_HELD_BLOCKS)
+		client->held.block_shift++;
+	uint32_t **all[] = {&client->held.leases, &client->held.handles, &client->held.fixed_leases,
+	                    &client->views.cow_states};
 	for (int i = 0; i < 4; i++) {
 		void *at = pm_memory_alloc(bytes, false);
 		if (at == NULL)
@@ -37,7 +38,7 @@ static int32_t allocate_counts(pm_client *client) {
 /* Acquires the first free client slot. Returns 1 on success, 0 if all are in use, SYSTEM or NO_MEMORY. */
 static int32_t try_slots(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		if (pm_bytelock_take(client->lock_file, PM_LOCK_BYTES_AT + i) == 0) {
+		if (pm_bytelock_take(client->file.lock_fd, PM_LOCK_BYTES_AT + i) == 0) {
 			client->slot = i;
 			int32_t r = pm_lock_file_keep(client);
 			return r == 0 ? 1 : r;
@@ -103,11 +104,11 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		pm_store_relaxed(&record->loop_waiting, 0);
 		pm_store_relaxed(&record->wake_socket, 0);
 		pm_store_relaxed(&record->wake_key, key);
-		client->wake_key = key;
+		client->notifier.wake_key = key;
 		pm_store_relaxed(&record->pid, client->process.pid);
 		pm_store_relaxed(&record->pid_namespace, client->process.space);
 		pm_store_relaxed(&record->started, client->process.started);
-		pm_store_relaxed(&record->file, (uint32_t)client->inode);
+		pm_store_relaxed(&record->file, (uint32_t)client->file.inode);
 		record->opened_ms = pm_unix_ms();
 		record->collect = pm_load(&client->super->collect);
 		record->quota = client->quota;
@@ -115,7 +116,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->oldest = 0;
 		record->subscriptions = 0;
 		record->serves = 0;
-		record->mapped = (uint32_t)(client->heap_mapped / PM_GRANULE);
+		record->mapped = (uint32_t)(client->size.heap_mapped / PM_GRANULE);
 		pm_store_relaxed(&record->preallocated, 0);
 		pm_store_relaxed(&record->notifying, 0);
 		pm_store(&record->awaited_groups, 0);
@@ -145,7 +146,7 @@ static int32_t repair(pm_client *client) {
 static bool was_copied_in_use(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		uint32_t file = pm_load_relaxed(&client->records[i].file);
-		if (pm_load(&client->records[i].state) != PM_CLIENT_FREE && file != 0 && file != (uint32_t)client->inode)
+		if (pm_load(&client->records[i].state) != PM_CLIENT_FREE && file != 0 && file != (uint32_t)client->file.inode)
 			return true;
 	}
 	return false;
@@ -156,7 +157,7 @@ int32_t pm_attach(pm_client *client) {
 	int32_t r = allocate_counts(client);
 	if (r == 0 && (pm_random(client->random, sizeof client->random) != 0 || pm_random(&key, sizeof key) != 0))
 		r = pm_fail_errno("reading random bytes");
-	if (r == 0 && (client->wake_sender = pm_file_identify(pm_wake_sender_open(), &client->wake_sender_id)) < 0)
+	if (r == 0 && (client->file.wake_sender = pm_file_identify(pm_wake_sender_open(), &client->file.wake_sender_id)) < 0)
 		r = pm_fail_errno("creating a socket");
 	if (r == 0)
 		r = acquire_slot(client);
@@ -183,22 +184,22 @@ int32_t pm_attach(pm_client *client) {
 }
 
 void pm_detach(pm_client *client) {
-	uint64_t bytes = client->count_bytes;
+	uint64_t bytes = client->held.array_bytes;
 	bool reaped = pm_reaped_alive(client);
 	client->enlisted = false;
 	/* If this client was reaped, its record may belong to another client by now. */
 	if (!reaped && client->lock_word != 0)
 		pm_store(&client->records[client->slot].state, PM_CLIENT_FREE);
 	pm_lock_file_drop(client);
-	if (client->lease_count != NULL)
-		pm_memory_free(client->lease_count, bytes);
-	if (client->handle_count != NULL)
-		pm_memory_free(client->handle_count, bytes);
-	if (client->fixed_count != NULL)
-		pm_memory_free(client->fixed_count, bytes);
-	if (client->cow_states != NULL)
-		pm_memory_free(client->cow_states, bytes);
-	client->lease_count = client->handle_count = client->fixed_count = client->cow_states = NULL;
+	if (client->held.leases != NULL)
+		pm_memory_free(client->held.leases, bytes);
+	if (client->held.handles != NULL)
+		pm_memory_free(client->held.handles, bytes);
+	if (client->held.fixed_leases != NULL)
+		pm_memory_free(client->held.fixed_leases, bytes);
+	if (client->views.cow_states != NULL)
+		pm_memory_free(client->views.cow_states, bytes);
+	client->held.leases = client->held.handles = client->held.fixed_leases = client->views.cow_states = NULL;
 }
 
 static void destroy_if_last(pm_client *client, uint64_t timeout_ns) {

@@ -38,7 +38,7 @@ static void free_store(plasmid_store *store) {
 		closed = store->next;
 	if (store->next != NULL)
 		store->next->previous = store->previous;
-	store->client->named--;
+	store->client->registration.refs--;
 	free(store);
 }
 
@@ -56,22 +56,22 @@ void pm_store_release(plasmid_store *store) {
 /* Returns whether a detached client can be reused. Its tokens are released, but their deallocators may not have run
  * yet. Reads only process-local memory. */
 static bool is_unused(pm_client *client) {
-	if (client->token_high > 1)
+	if (client->tokens.high > 1)
 		pm_drain_released(client, UINT32_MAX);
-	return pm_tokens_free(client) && client->named == 0;
+	return pm_tokens_free(client) && client->registration.refs == 0;
 }
 
 static void free_clients(void) {
 	for (pm_client **at = &detached; *at != NULL;) {
 		pm_client *client = *at;
 		if (!is_unused(client)) {
-			at = &client->next;
+			at = &client->registration.next;
 			continue;
 		}
-		*at = client->next;
-		free(client->path);
-		client->path = NULL;
-		client->next = spare;
+		*at = client->registration.next;
+		free(client->file.path);
+		client->file.path = NULL;
+		client->registration.next = spare;
 		spare = client;
 	}
 }
@@ -91,18 +91,18 @@ pm_client *pm_client_new(void) {
 	pm_client *client = spare;
 	if (client == NULL)
 		return calloc(1, sizeof *client);
-	spare = client->next;
+	spare = client->registration.next;
 	uint32_t index = client->index;
 	memset(client, 0, offsetof(pm_client, late));
 	client->index = index;
-	client->hidden = 1;
+	client->registration.hidden = 1;
 	pm_store(&client->late, 0);
 	pm_store(&client->closing, 0);
 	return client;
 }
 
 void pm_client_recycle(pm_client *client) {
-	client->next = detached;
+	client->registration.next = detached;
 	detached = client;
 	free_clients();
 }

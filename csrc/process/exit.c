@@ -14,7 +14,7 @@ static bool exiting;
 /* Marks the client as cleanly closed, so that other processes don't report it as dead. This may destroy a last-close
  * store. */
 static void close_client(pm_client *client) {
-	if (pm_load(&client->refused) != 0 || pm_load(&client->store_count) == 0 || pm_lock_held_here(client))
+	if (pm_load(&client->refused) != 0 || pm_load(&client->stores.count) == 0 || pm_lock_held_here(client))
 		return;
 	pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
 }

@@ -46,7 +46,7 @@ static void report_write(const pm_client *client, uint32_t slot, const char *rea
 		print_text("\")");
 	}
 	print_text(" in ");
-	print_text(client->path);
+	print_text(client->file.path);
 	print_text(reason);
 	print_text(". Sealed objects are immutable: copy the data with .slice() and write to the copy.\n");
 }
@@ -64,7 +64,7 @@ static uint32_t leased_at(const pm_client *client, uint32_t granule) {
 	/* Don't use `entries_used`: it is briefly 0 while the tables are rebuilt. */
 	uint32_t last = pm_load_relaxed(&client->super->entries_reserved);
 	for (uint32_t slot = 1; slot <= last && slot <= client->plan.max_objects; slot++)
-		if (pm_load_relaxed(&client->lease_count[slot]) != 0 && covers(client, slot, granule))
+		if (pm_load_relaxed(&client->held.leases[slot]) != 0 && covers(client, slot, granule))
 			return slot;
 	return 0;
 }
@@ -81,7 +81,7 @@ static uint32_t written_slot(const pm_mapping *mapping, uintptr_t address) {
 /* Returns true if the fault was handled: the instruction can be retried, or the process is about to terminate. */
 static bool on_write(const pm_mapping *mapping, const pm_fault *fault) {
 	pm_client *client = mapping->client;
-	if (mapping->kind == PM_MAPPING_FILE || mapping->kind == PM_MAPPING_PEEK || client->lease_count == NULL)
+	if (mapping->kind == PM_MAPPING_FILE || mapping->kind == PM_MAPPING_PEEK || client->held.leases == NULL)
 		return false;
 	bool disk = mapping->kind >= PM_MAPPING_DISK;
 	uint64_t page = page_in_file(mapping, fault->address);
@@ -92,7 +92,7 @@ static bool on_write(const pm_mapping *mapping, const pm_fault *fault) {
 	if (slot == 0)
 		return false;
 	const char *reason = "";
-	if (pm_load(&client->trap) == 0) {
+	if (pm_load(&client->write_faults.trap) == 0) {
 		bool has_own_pages = disk || pm_mapping_owns_pages(client, slot);
 		if (has_own_pages && pm_mapping_copy_on_write(mapping, slot) == 0) {
 			if (pm_write_fault_note(client, slot))
@@ -151,14 +151,14 @@ static void on_missing_page(const pm_fault *fault) {
 	bool unwinds = unwind != NULL;
 	if (ours && !done && !unwinds) {
 		print_text("plasmid: ");
-		print_text(mapping.client->path);
+		print_text(mapping.client->file.path);
 		print_text(" was truncated externally, and a thread has not released the store's lock; terminating.\n");
 		pm_signal_terminate(fault);
 		done = true;
 	}
 	if (unwinds)
 		pm_lock_abandon(mapping.client);
-	if ((done || unwinds) && pm_load(&mapping.client->refused) != 0 && mapping.client->notifier_runs)
+	if ((done || unwinds) && pm_load(&mapping.client->refused) != 0 && mapping.client->notifier.running)
 		pm_notifier_wake(mapping.client);
 	errno = error;
 	if (unwinds)

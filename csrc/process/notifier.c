@@ -28,13 +28,13 @@
 static void notify_store(plasmid_store *store, uint32_t events) {
 	__atomic_fetch_or(&store->events, events, __ATOMIC_SEQ_CST);
 	if (pm_exchange(&store->wake_sent, 1) == 0)
-		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->wake_key);
+		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->notifier.wake_key);
 }
 
 /* Returns whether any event loop is armed. A loop that was just woken is not, until it has rechecked its object and
  * armed again. The caller holds the registry mutex. */
 static bool loop_waits(const pm_client *client) {
-	for (const plasmid_store *store = client->stores; store != NULL; store = store->next)
+	for (const plasmid_store *store = client->stores.first; store != NULL; store = store->next)
 		if (pm_load(&store->armed) != 0)
 			return true;
 	return false;
@@ -59,7 +59,7 @@ static void notify_stores(pm_client *client, bool woken) {
 	if (collect_requested)
 		record->collect = collect;
 	pm_mutex_lock(&pm_registry_mutex);
-	for (plasmid_store *store = client->stores; store != NULL; store = store->next) {
+	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		uint32_t events = collect_requested ? PLASMID_EVENT_COLLECT : 0;
 		/* Set the event before clearing `armed`: a thread with neither would appear not to be waiting. */
 		if (woken && pm_load(&store->armed) != 0) {
@@ -86,13 +86,13 @@ static void drain(pm_client *client) {
 		return;
 	}
 	do {
-		if ((pm_load(&client->released) == 0 && pm_load(&client->draining) == 0) || pm_lock(client) != 0)
+		if ((pm_load(&client->tokens.released) == 0 && pm_load(&client->tokens.draining) == 0) || pm_lock(client) != 0)
 			return;
 		drained = pm_drain_released(client, PM_DRAIN_BATCH);
 		/* This may have released the last view of an object on disk, and there may be no later API call to trigger
 		 * compaction. */
 		if (client->spill != NULL && pm_load_relaxed(&client->spill->needs_compaction) != 0)
-			pm_store(&client->compaction_requested, 1);
+			pm_store(&client->notifier.compaction_requested, 1);
 		pm_unlock(client);
 	} while (drained > 0);
 }
@@ -117,13 +117,14 @@ static void stop_waiting(pm_client *client) {
 /* Hands a requested compaction to the I/O thread after a delay, so that threads that free or evict objects never wait
  * for it. Returns true while the delay is running. */
 static bool compact(pm_client *client, uint64_t *since) {
-	if (pm_load(&client->compaction_requested) == 0 || pm_load(&client->refused) != 0 || pm_load(&client->closing) != 0)
+	if (pm_load(&client->notifier.compaction_requested) == 0 || pm_load(&client->refused) != 0 ||
+	    pm_load(&client->closing) != 0)
 		return false;
 	*since = *since != 0 ? *since : pm_monotonic_ns();
 	if (pm_monotonic_ns() - *since < COMPACT_DELAY_NS)
 		return true;
 	*since = 0;
-	pm_store(&client->compaction_requested, 0);
+	pm_store(&client->notifier.compaction_requested, 0);
 	pm_io_thread_compact(client);
 	return false;
 }
@@ -139,10 +140,10 @@ typedef struct range {
  * again. */
 static bool prefault_step(pm_client *client, range *ahead) {
 	if (ahead->from >= ahead->to) {
-		uint64_t bytes = pm_exchange(&client->ahead_bytes, 0);
-		ahead->from = pm_load(&client->ahead_at) & ~(pm_page_bytes() - 1);
+		uint64_t bytes = pm_exchange(&client->prefault.bytes, 0);
+		ahead->from = pm_load(&client->prefault.at) & ~(pm_page_bytes() - 1);
 		ahead->to = ahead->from + bytes;
-		ahead->heap = pm_load(&client->ahead_mapping) == PM_AHEAD_WRITE ? client->heap_writable : client->heap;
+		ahead->heap = pm_load(&client->prefault.mapping) == PM_AHEAD_WRITE ? client->heap_writable : client->heap;
 		if (bytes == 0)
 			return false;
 	}
@@ -160,9 +161,9 @@ static bool prefault_step(pm_client *client, range *ahead) {
 }
 
 void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t bytes) {
-	pm_store(&client->ahead_mapping, mapping);
-	pm_store(&client->ahead_at, at);
-	pm_store(&client->ahead_bytes, bytes);
+	pm_store(&client->prefault.mapping, mapping);
+	pm_store(&client->prefault.at, at);
+	pm_store(&client->prefault.bytes, bytes);
 	pm_notifier_wake(client);
 }
 
@@ -182,7 +183,7 @@ static void *run(void *argument) {
 	uint32_t *notifier_seq = &record->notifier_seq, last_wake_seq = 0;
 	range ahead = {0};
 	uint64_t compaction_since = 0;
-	while (pm_load(&client->stop) == 0) {
+	while (pm_load(&client->notifier.stop) == 0) {
 		uint32_t seen = pm_load(notifier_seq), notifier_wakes = pm_load(&client->notifier_wakes),
 						 wake_seq = pm_load(&record->wake_seq);
 		pm_truncation_check(client);
@@ -198,11 +199,11 @@ static void *run(void *argument) {
 		if (prefault_step(client, &ahead))
 			continue;
 		if (pm_load(&client->late) != 0) {
-			client->end_late(client);
+			client->notifier.end_late(client);
 			sleep_ns = sleep_ns < LINGER_NS ? sleep_ns : LINGER_NS;
 		}
 		if (finished) {
-			if (pm_load(&client->closing) != 0 && client->detach_unused(client))
+			if (pm_load(&client->closing) != 0 && client->notifier.detach_unused(client))
 				return NULL;
 			pm_futex_wait(&client->notifier_wakes, notifier_wakes, LINGER_NS);
 			continue;
@@ -218,9 +219,9 @@ static void *run(void *argument) {
 int32_t pm_notifier_start(pm_client *client) {
 	/* Reset this here rather than in the thread, which may start only after the first wake-up. */
 	pm_store(&client->records[client->slot].wake_seq, 0);
-	if (pm_thread_start(&client->notifier, "plasmid", run, client) != 0)
+	if (pm_thread_start(&client->notifier.thread, "plasmid", run, client) != 0)
 		return pm_fail_errno("starting the notifier thread");
-	client->notifier_runs = true;
+	client->notifier.running = true;
 	return 0;
 }
 
@@ -235,12 +236,12 @@ void pm_notifier_wake(pm_client *client) {
 void pm_notify_sockets_changed(pm_client *client) {
 	uint64_t only = 0;
 	bool unique = true;
-	for (const plasmid_store *store = client->stores; store != NULL; store = store->next) {
+	for (const plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		uint64_t name = store->wake_socket_name;
 		unique = unique && (name == 0 || only == 0 || name == only);
 		only = name != 0 ? name : only;
 	}
-	pm_store(&client->only_socket, unique ? only : 0);
+	pm_store(&client->stores.only_socket, unique ? only : 0);
 }
 
 void pm_notify_arm(plasmid_store *store) {
@@ -248,14 +249,14 @@ void pm_notify_arm(plasmid_store *store) {
 	pm_client_record *record = &client->records[client->slot];
 	/* If there is only one event loop, other processes wake it directly, bypassing the notifier thread. A second loop
 	 * disables this before it checks for its object. */
-	uint64_t wake_socket = pm_load(&store->wake_socket_name) != 0 ? pm_load(&client->only_socket) : 0;
+	uint64_t wake_socket = pm_load(&store->wake_socket_name) != 0 ? pm_load(&client->stores.only_socket) : 0;
 	pm_store(&store->armed, 1);
 	if (pm_load_relaxed(&record->wake_socket) != wake_socket)
 		pm_store(&record->wake_socket, wake_socket);
 	pm_fence();
 	/* Another thread has just opened the store. If it is already waiting, its wake-up may have gone to this loop's
 	 * socket, so wake it to recheck. */
-	if (wake_socket != 0 && pm_load(&client->only_socket) != wake_socket) {
+	if (wake_socket != 0 && pm_load(&client->stores.only_socket) != wake_socket) {
 		pm_store(&record->wake_socket, 0);
 		pm_wake_own(client);
 	}
@@ -266,10 +267,10 @@ void pm_notify_arm(plasmid_store *store) {
 }
 
 void pm_notifier_stop(pm_client *client) {
-	if (!client->notifier_runs)
+	if (!client->notifier.running)
 		return;
-	pm_store(&client->stop, 1);
+	pm_store(&client->notifier.stop, 1);
 	pm_notifier_wake(client);
-	pm_thread_join(client->notifier);
-	client->notifier_runs = false;
+	pm_thread_join(client->notifier.thread);
+	client->notifier.running = false;
 }

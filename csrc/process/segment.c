@@ -50,14 +50,14 @@ static void bind_pointers(pm_client *client) {
 	client->spill_files = plan->files_at == 0 ? NULL : (pm_spill_file *)(client->base + plan->files_at);
 	client->locations = plan->locations_at == 0 ? NULL : (pm_disk_location *)(client->base + plan->locations_at);
 	client->heap_writable = client->base + plan->heap_at;
-	client->last_table_byte = client->base + pm_plan_tables_end(plan) - 1;
+	client->truncation.last_table_byte = client->base + pm_plan_tables_end(plan) - 1;
 }
 
 static void unmap(pm_client *client) {
 	if (client->heap != NULL)
-		pm_memory_free((void *)(uintptr_t)client->heap, client->heap_mapped);
+		pm_memory_free((void *)(uintptr_t)client->heap, client->size.heap_mapped);
 	if (client->heap_peek != NULL)
-		pm_memory_free((void *)(uintptr_t)client->heap_peek, client->heap_mapped);
+		pm_memory_free((void *)(uintptr_t)client->heap_peek, client->size.heap_mapped);
 	if (client->base != NULL)
 		pm_memory_free(client->base, pm_file_mapped(client));
 	client->heap = client->heap_peek = NULL;
@@ -67,13 +67,13 @@ static void unmap(pm_client *client) {
 /* Maps the file, reserving address space for a heap of `capacity` bytes. */
 static int32_t map_for(pm_client *client, uint64_t capacity) {
 	const pm_plan *plan = &client->plan;
-	client->heap_mapped = capacity;
-	client->base = pm_memory_map(client->file, 0, pm_file_mapped(client), PM_ACCESS_WRITE, PM_SHARED);
+	client->size.heap_mapped = capacity;
+	client->base = pm_memory_map(client->file.fd, 0, pm_file_mapped(client), PM_ACCESS_WRITE, PM_SHARED);
 	if (client->base == NULL)
 		return pm_fail_errno("mapping the store's file");
-	client->heap = pm_memory_map(client->file, plan->heap_at, capacity, PM_ACCESS_READ, PM_SHARED);
+	client->heap = pm_memory_map(client->file.fd, plan->heap_at, capacity, PM_ACCESS_READ, PM_SHARED);
 	if (client->heap != NULL)
-		client->heap_peek = pm_memory_map(client->file, plan->heap_at, capacity, PM_ACCESS_READ, PM_SHARED);
+		client->heap_peek = pm_memory_map(client->file.fd, plan->heap_at, capacity, PM_ACCESS_READ, PM_SHARED);
 	return client->heap_peek != NULL ? 0 : pm_fail_errno("mapping the store's heap");
 }
 
@@ -90,7 +90,7 @@ static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 	if (r != 0)
 		return r;
 	client->super = (pm_superblock *)client->base;
-	client->truncated_at = UINT64_MAX;
+	client->truncation.at = UINT64_MAX;
 	bind_pointers(client);
 	if (!pm_map_for_write_open(client))
 		return pm_fail_errno("allocating memory for a store's state");
@@ -108,11 +108,11 @@ void pm_segment_close(pm_client *client) {
 bool pm_segment_destroy_if_unused(pm_client *client) {
 	uint32_t count = client->plan.max_clients;
 	if (client->base == NULL || client->records == NULL || (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) == 0 ||
-	    pm_bytelock_take_all(client->file, PM_LOCK_BYTES_AT, count) != 0)
+	    pm_bytelock_take_all(client->file.fd, PM_LOCK_BYTES_AT, count) != 0)
 		return false;
 	/* No process has the store open, and any that is opening it will find it destroyed. */
 	pm_segment_destroy(client);
-	pm_bytelock_drop_all(client->file, PM_LOCK_BYTES_AT, count);
+	pm_bytelock_drop_all(client->file.fd, PM_LOCK_BYTES_AT, count);
 	return true;
 }
 
@@ -127,11 +127,11 @@ int32_t pm_segment_abort_open(pm_client *client, int32_t error) {
 /* Records the identity of the client's file, which was just opened or created. */
 static int32_t identify(pm_client *client) {
 	pm_file_id id;
-	client->file = pm_file_identify(client->file, &id);
-	if (client->file < 0)
+	client->file.fd = pm_file_identify(client->file.fd, &id);
+	if (client->file.fd < 0)
 		return pm_fail_errno("checking the store's file");
-	client->device = id.device;
-	client->inode = id.inode;
+	client->file.device = id.device;
+	client->file.inode = id.inode;
 	return 0;
 }
 
@@ -144,16 +144,16 @@ static int32_t too_large(const pm_plan *plan, uint64_t total, const char *direct
 
 /* Initializes a new, empty store. The file is not linked into the directory yet. */
 static int32_t initialize(pm_client *client, const plasmid_options *options, const pm_plan *plan) {
-	if (pm_file_resize(client->file, plan->file_bytes) != 0)
+	if (pm_file_resize(client->file.fd, plan->file_bytes) != 0)
 		return pm_fail_errno("sizing the store's file");
 	uint32_t entries = plan->first_objects < PM_FIRST_SLOTS ? plan->first_objects : PM_FIRST_SLOTS;
 	uint32_t nodes = pm_max_nodes(plan->max_objects) < PM_FIRST_SLOTS ? pm_max_nodes(plan->max_objects) : PM_FIRST_SLOTS;
 	uint64_t end = pm_plan_tables_end(plan);
-	if (pm_file_reserve(client->file, 0, plan->names_at) != 0 ||
-	    pm_file_reserve(client->file, end - PM_PAGE, end) != 0 || /* see pm_lock */
-	    pm_file_write(client->file, plan, sizeof *plan, 0) != 0)
+	if (pm_file_reserve(client->file.fd, 0, plan->names_at) != 0 ||
+	    pm_file_reserve(client->file.fd, end - PM_PAGE, end) != 0 || /* see pm_lock */
+	    pm_file_write(client->file.fd, plan, sizeof *plan, 0) != 0)
 		return pm_fail_errno("reserving space for the store");
-	if (plan->spill_at != 0 && pm_file_reserve(client->file, plan->spill_at, plan->locations_at) != 0)
+	if (plan->spill_at != 0 && pm_file_reserve(client->file.fd, plan->spill_at, plan->locations_at) != 0)
 		return pm_fail_errno("reserving space for the store");
 	int32_t r = map(client, plan, plan->capacity);
 	if (r == 0 && client->spill != NULL)
@@ -179,25 +179,25 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 static int32_t create_file(int dir_fd, pm_client *client, char *temporary, size_t size) {
 	uint64_t nonce;
 	temporary[0] = 0;
-	client->file = pm_file_open(dir_fd, ".", PM_OPEN_TEMPORARY | PM_OPEN_WRITE);
-	if (client->file < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL)) {
+	client->file.fd = pm_file_open(dir_fd, ".", PM_OPEN_TEMPORARY | PM_OPEN_WRITE);
+	if (client->file.fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR || errno == EINVAL)) {
 		if (pm_random(&nonce, sizeof nonce) != 0)
 			return pm_fail_errno("reading random bytes");
 		snprintf(temporary, size, ".making-%016llx", (unsigned long long)nonce);
-		client->file =
+		client->file.fd =
 				pm_file_open(dir_fd, temporary, PM_OPEN_WRITE | PM_OPEN_CREATE | PM_OPEN_EXCLUSIVE | PM_OPEN_NOFOLLOW);
 	}
-	if (client->file < 0)
+	if (client->file.fd < 0)
 		return pm_fail_errno("creating the store's file");
 	int32_t r = identify(client);
 	if (r != 0)
 		return r;
-	return pm_file_make_private(client->file) != 0 ? pm_fail_errno("setting the file's mode") : 0;
+	return pm_file_make_private(client->file.fd) != 0 ? pm_fail_errno("setting the file's mode") : 0;
 }
 
 static int link_file(int dir_fd, const pm_client *client, const char *temporary) {
 	const char *name = pm_store_file_name(client);
-	return temporary[0] != 0 ? pm_file_link(dir_fd, temporary, name) : pm_file_link_open(client->file, dir_fd, name);
+	return temporary[0] != 0 ? pm_file_link(dir_fd, temporary, name) : pm_file_link_open(client->file.fd, dir_fd, name);
 }
 
 void pm_segment_clean_spill(pm_client *client, bool recreate) {
@@ -273,16 +273,16 @@ static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
 	pm_store_directory locked;
 	if (pm_page_bytes() > PM_PAGE)
 		return pm_pages_too_large(PM_PAGE);
-	pm_fd_close(client->file);
-	client->file = -1;
+	pm_fd_close(client->file.fd);
+	client->file.fd = -1;
 	int32_t r = pm_store_directory_lock(client, &locked);
 	if (r != 0)
 		return r;
-	client->file = open_named(dir_fd, client);
-	if (client->file >= 0)
+	client->file.fd = open_named(dir_fd, client);
+	if (client->file.fd >= 0)
 		r = identify(client);
-	if (client->file >= 0 && r == 0)
-		r = pm_migrate(client->file, client->path, client->lock_timeout_ns);
+	if (client->file.fd >= 0 && r == 0)
+		r = pm_migrate(client->file.fd, client->file.path, client->lock_timeout_ns);
 	*retry = r == 0;
 	pm_store_directory_unlock(&locked);
 	return r;
@@ -293,7 +293,7 @@ static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *re
 	pm_superblock super;
 	int32_t r = identify(client);
 	if (r == 0)
-		r = pm_superblock_read(client->file, &super);
+		r = pm_superblock_read(client->file.fd, &super);
 	if (r == PLASMID_E_VERSION && pm_migrate_supports(&super.plan))
 		return as_is ? pm_fail(r, "the store was created by an older version and has not been converted yet")
 		             : convert(client, dir_fd, retry);
@@ -321,39 +321,39 @@ static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *re
  * destroyed it. */
 static int32_t open_once(const char *directory, int dir_fd, const plasmid_options *options, pm_client *client,
                          bool *retry) {
-	client->file = open_named(dir_fd, client);
-	if (client->file >= 0)
+	client->file.fd = open_named(dir_fd, client);
+	if (client->file.fd >= 0)
 		return open_existing(client, dir_fd, (options->flags & PLASMID_OPEN_AS_IS) != 0, retry);
 	if (errno == ELOOP)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a symbolic link", client->path);
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a symbolic link", client->file.path);
 	if (errno == EISDIR)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a directory", client->path);
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a directory", client->file.path);
 	if (errno == ENAMETOOLONG)
 		return pm_fail(PLASMID_E_BAD_NAME, "the file system of %s does not allow a name of %zu bytes: use a shorter one",
 		               directory, strlen(pm_store_file_name(client)));
 	if (errno != ENOENT)
 		return pm_fail_errno("opening the store's file");
 	if ((options->flags & PLASMID_OPEN_EXISTING) != 0)
-		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist", client->path);
+		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist", client->file.path);
 	if (options->capacity == 0)
 		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist, and no capacity was given to create it",
-		               client->path);
+		               client->file.path);
 	return create(directory, dir_fd, options, client, retry);
 }
 
 /* Opens two more descriptions of the file, for byte locks (see platform/bytelock.h). */
 static int32_t open_lock_files(int dir_fd, pm_client *client) {
 	pm_file_id id = pm_client_file_id(client);
-	client->lock_file = open_named(dir_fd, client);
-	client->probe_file = open_named(dir_fd, client);
-	if (client->lock_file < 0 || client->probe_file < 0)
+	client->file.lock_fd = open_named(dir_fd, client);
+	client->file.probe_fd = open_named(dir_fd, client);
+	if (client->file.lock_fd < 0 || client->file.probe_fd < 0)
 		return pm_fail_errno("opening the store's file for its locks");
-	if (pm_file_is(client->lock_file, id) && pm_file_is(client->probe_file, id))
+	if (pm_file_is(client->file.lock_fd, id) && pm_file_is(client->file.probe_fd, id))
 		return 0;
 	/* The name now refers to a different store, so pm_segment_close would not close these descriptors. */
-	pm_fd_close(client->lock_file);
-	pm_fd_close(client->probe_file);
-	client->lock_file = client->probe_file = -1;
+	pm_fd_close(client->file.lock_fd);
+	pm_fd_close(client->file.probe_fd);
+	client->file.lock_fd = client->file.probe_fd = -1;
 	errno = ENOENT;
 	return pm_fail_errno("opening the store, which was replaced at the same time,");
 }
@@ -380,16 +380,16 @@ static int32_t cannot_use(const char *directory) {
 }
 
 int32_t pm_segment_open(const char *directory, const char *name, const plasmid_options *options, pm_client *client) {
-	client->file = client->lock_file = client->probe_file = client->wake_sender = -1;
+	client->file.fd = client->file.lock_fd = client->file.probe_fd = client->file.wake_sender = -1;
 	client->lock_timeout_ns =
 			(uint64_t)(options->lock_timeout_ms != 0 ? options->lock_timeout_ms : LOCK_TIMEOUT_MS) * 1000000u;
-	int32_t r = pm_segment_path(directory, name, &client->path);
+	int32_t r = pm_segment_path(directory, name, &client->file.path);
 	if (r != 0)
 		return r;
 	bool may_create = options->capacity != 0 && (options->flags & PLASMID_OPEN_EXISTING) == 0;
 	int dir_fd = pm_file_directory(directory, may_create);
 	if (dir_fd < 0 && errno == ENOENT && !may_create)
-		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist, and neither does its directory", client->path);
+		return pm_fail(PLASMID_E_NO_STORE, "the file %s does not exist, and neither does its directory", client->file.path);
 	if (dir_fd < 0)
 		return cannot_use(directory);
 	for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -402,7 +402,8 @@ int32_t pm_segment_open(const char *directory, const char *name, const plasmid_o
 		if (!retry)
 			break;
 		pm_segment_close(client);
-		r = pm_fail(PLASMID_E_SYSTEM, "%s was repeatedly created and destroyed while it was being opened", client->path);
+		r = pm_fail(PLASMID_E_SYSTEM, "%s was repeatedly created and destroyed while it was being opened",
+		            client->file.path);
 	}
 	pm_fd_close(dir_fd);
 	return r == 0 ? 0 : pm_segment_abort_open(client, r);
@@ -439,7 +440,7 @@ int32_t pm_segment_remove(pm_client *client) {
 	if (pm_file_stat_at(at.dir_fd, pm_store_file_name(client), &info) != 0)
 		r = pm_fail_errno("checking the store's file");
 	else if (info.user != pm_user_id() || info.type == PM_TYPE_DIRECTORY)
-		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s is not a file owned by this user", client->path);
+		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s is not a file owned by this user", client->file.path);
 	if (r == 0 && info.type == PM_TYPE_FILE)
 		destroy_old_layout(client, at.dir_fd);
 	if (r == 0 && pm_file_remove(at.dir_fd, pm_store_file_name(client)) != 0)

@@ -9,7 +9,7 @@
 #include "segment/descriptors.h"
 
 const char *pm_store_file_name(const pm_client *client) {
-	return strrchr(client->path, '/') + 1;
+	return strrchr(client->file.path, '/') + 1;
 }
 
 void pm_store_directory_unlock(const pm_store_directory *at) {
@@ -19,7 +19,7 @@ void pm_store_directory_unlock(const pm_store_directory *at) {
 
 /* Opens the parent directory of the store's file. */
 static int open_directory(const pm_client *client) {
-	char *name = strndup(client->path, (size_t)(strrchr(client->path, '/') - client->path));
+	char *name = strndup(client->file.path, (size_t)(strrchr(client->file.path, '/') - client->file.path));
 	int dir_fd = name == NULL ? -1 : pm_file_open(PM_WORKING_DIRECTORY, name, PM_OPEN_DIRECTORY);
 	free(name);
 	return dir_fd;

@@ -49,7 +49,7 @@ static enum condition check_store(int dir_fd, const char *file) {
 
 /* Removes a store with an older layout, holding all client slots so that no process can open it meanwhile. */
 static bool remove_old_layout(pm_client *client) {
-	int fd = pm_file_open(PM_WORKING_DIRECTORY, client->path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
+	int fd = pm_file_open(PM_WORKING_DIRECTORY, client->file.path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
 	if (fd < 0)
 		return false;
 	bool ended = pm_bytelock_take_all(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 0 && pm_segment_remove(client) == 0;
@@ -82,7 +82,7 @@ static int32_t sweep_store(const char *directory, const char *name, enum conditi
 	} else if (condition == ENDED_OLD_LAYOUT && r == PLASMID_E_VERSION) {
 		result = remove_old_layout(client);
 	}
-	free(client->path);
+	free(client->file.path);
 	free(client);
 	return result;
 }

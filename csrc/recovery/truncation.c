@@ -22,7 +22,7 @@ static bool stat_file(const pm_client *client, pm_file_info *info) {
 	for (uint32_t i = 0; i < MAX_STAT_ATTEMPTS; i++) {
 		if (pm_file_stat(pm_store_fd(client), info) != 0)
 			return false;
-		if (info->id.device == client->device && info->id.inode == client->inode)
+		if (info->id.device == client->file.device && info->id.inode == client->file.inode)
 			return true;
 	}
 	return false;
@@ -44,24 +44,24 @@ static bool wait_for_release(const pm_client *client) {
  * read `committed`. */
 static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	pm_client *client = mapping->client;
-	pm_store(&client->hole_seen, 1);
-	pm_add(&client->hole_faults, 1);
+	pm_store(&client->truncation.hole_seen, 1);
+	pm_add(&client->truncation.hole_faults, 1);
 	pm_fence_after_update();
 	bool hole = at - mapping->at >= (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
 	uintptr_t page = (mapping->address + (at - mapping->at)) & ~(uintptr_t)(pm_page_bytes() - 1);
 	if (hole)
 		hole = pm_memory_zero_at((void *)page, pm_page_bytes(), PM_ACCESS_READ) == 0;
-	pm_add(&client->hole_faults, UINT32_MAX);
+	pm_add(&client->truncation.hole_faults, UINT32_MAX);
 	return hole;
 }
 
-/* Maps zero pages over the truncated range. Only the thread that lowers `truncated_at` does the mapping. */
+/* Maps zero pages over the truncated range. Only the thread that lowers `truncation.at` does the mapping. */
 static bool map_truncated(pm_client *client, uint64_t from, uint64_t tables_end) {
 	if (from < tables_end && !wait_for_release(client))
 		return false;
-	uint64_t to = pm_load(&client->truncated_at);
+	uint64_t to = pm_load(&client->truncation.at);
 	while (from < to)
-		if (pm_cas(&client->truncated_at, &to, from))
+		if (pm_cas(&client->truncation.at, &to, from))
 			return pm_mappings_zero(client, from, to < pm_file_length(client) ? to : pm_file_length(client));
 	return true; /* another thread is mapping them */
 }
@@ -79,8 +79,8 @@ bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address) {
 	if (!truncated && (mapping->kind == PM_MAPPING_HEAP || mapping->kind == PM_MAPPING_PEEK) && map_hole(mapping, at))
 		return true;
 	/* Retry if the page exists again or soon will: the file may have grown, or another thread is mapping zeros there. */
-	bool transient = !truncated || page >= pm_load(&client->truncated_at);
-	if (transient && pm_add(&client->truncation_faults, 1) < MAX_FAULTS) {
+	bool transient = !truncated || page >= pm_load(&client->truncation.at);
+	if (transient && pm_add(&client->truncation.faults, 1) < MAX_FAULTS) {
 		pm_thread_yield();
 		return true;
 	}
@@ -98,7 +98,8 @@ bool pm_truncation_handle_fault(const pm_mapping *mapping, uintptr_t address) {
 /* Returns whether the path no longer refers to the store's file. Always false for a relative path, because the working
  * directory may have changed. */
 static bool was_moved(const pm_client *client) {
-	return client->path[0] == '/' && pm_file_is_at(pm_client_file_id(client), PM_WORKING_DIRECTORY, client->path) == 0;
+	return client->file.path[0] == '/' &&
+	       pm_file_is_at(pm_client_file_id(client), PM_WORKING_DIRECTORY, client->file.path) == 0;
 }
 
 void pm_truncation_check(pm_client *client) {

@@ -53,10 +53,10 @@ void pm_awaited_lookup_begin(plasmid_store *store) {
 /* Returns true if every waiting thread of this process has retried its lookups in generation `now`. */
 static bool all_have_seen(const pm_client *client, uint32_t now) {
 	bool all = true;
-	if (pm_load_relaxed(&client->store_count) == 1)
+	if (pm_load_relaxed(&client->stores.count) == 1)
 		return true;
 	pm_mutex_lock(&pm_registry_mutex);
-	for (const plasmid_store *store = client->stores; store != NULL && all; store = store->next)
+	for (const plasmid_store *store = client->stores.first; store != NULL && all; store = store->next)
 		all = pm_load(&store->waits) == 0 || pm_load(&store->seen) == now;
 	pm_mutex_unlock(&pm_registry_mutex);
 	return all;

@@ -17,9 +17,9 @@ static uint32_t objects_for(const pm_plan *plan, uint64_t capacity) {
 }
 
 void pm_capacity_set(pm_client *client, uint64_t bytes) {
-	pm_store_relaxed(&client->most_objects, objects_for(&client->plan, bytes));
-	pm_store_relaxed(&client->capacity, bytes);
-	pm_store_relaxed(&client->capacity_word, pm_capacity_word(bytes));
+	pm_store_relaxed(&client->size.max_objects, objects_for(&client->plan, bytes));
+	pm_store_relaxed(&client->size.capacity, bytes);
+	pm_store_relaxed(&client->size.capacity_word, pm_capacity_word(bytes));
 }
 
 int32_t pm_capacity_update(pm_client *client) {
@@ -30,8 +30,8 @@ int32_t pm_capacity_update(pm_client *client) {
 		bytes = bytes > known ? bytes : known;
 		pm_store(&super->capacity, pm_capacity_word(bytes));
 	}
-	if (bytes > client->heap_mapped)
-		return pm_fail(PLASMID_E_DESTROYED, "%s grew while it was being opened", client->path);
+	if (bytes > client->size.heap_mapped)
+		return pm_fail(PLASMID_E_DESTROYED, "%s grew while it was being opened", client->file.path);
 	pm_capacity_set(client, bytes);
 	return 0;
 }
@@ -43,5 +43,5 @@ uint64_t pm_file_length(const pm_client *client) {
 
 uint64_t pm_file_mapped(const pm_client *client) {
 	const pm_plan *plan = &client->plan;
-	return pm_heap_is_last(plan) ? plan->heap_at + client->heap_mapped : plan->file_bytes;
+	return pm_heap_is_last(plan) ? plan->heap_at + client->size.heap_mapped : plan->file_bytes;
 }

@@ -94,7 +94,111 @@ typedef struct pm_write_fault {
 
 #define PM_HELD_BLOCKS 4096u
 
-#define PM_WANTED_SLOT UINT32_MAX /* pm_client.space.wanted: the last allocation failed for lack of a slot */
+#define PM_WANTED_SLOT UINT32_MAX /* pm_client.shortage.wanted: the last allocation failed for lack of a slot */
+
+struct pm_client;
+
+/* The heap's current size, as last seen by this process; see segment/capacity.h. */
+typedef struct pm_client_size {
+	uint64_t capacity;      /* in bytes */
+	uint64_t capacity_word; /* the same, encoded as in the superblock */
+	uint32_t max_objects;   /* object limit at this capacity */
+	uint64_t heap_mapped;   /* length of the `heap`, `heap_peek` and `heap_writable` mappings; may exceed the heap */
+} pm_client_size;
+
+/* The last allocation that failed, which determines what to spill or move. */
+typedef struct pm_client_shortage {
+	uint32_t wanted;     /* granules that exceeded the heap or the quota; or PM_WANTED_SLOT */
+	uint32_t usable;     /* heap granules usable for that allocation; below the capacity if the file system is full */
+	uint64_t file_bytes; /* size of the last spill file requested */
+} pm_client_shortage;
+
+/* The segment's file and this client's descriptors; see segment/descriptors.h. */
+typedef struct pm_client_file {
+	uint64_t device, inode;
+	char *path;
+	int fd;          /* used to grow and map the file */
+	int lock_fd;     /* holds the lock on this client's byte; never used to probe locks */
+	int probe_fd;    /* probes the locks of other clients */
+	int wake_sender; /* sends to wake sockets */
+	pm_file_id wake_sender_id;
+	void *lock_page; /* a mapping of lock_fd, which keeps the lock alive if the application closes the descriptor */
+} pm_client_file;
+
+/* This process's lease and handle counts, indexed by slot; see object/holder_bits.h. Under the store's lock. */
+typedef struct pm_client_held {
+	uint32_t *leases, *handles;
+	uint32_t *fixed_leases;         /* leases that use the core's own mapping, and therefore cannot be moved */
+	uint64_t array_bytes;           /* size of each array */
+	uint8_t blocks[PM_HELD_BLOCKS]; /* by slot >> block_shift: this process may have leases or handles there */
+	uint32_t block_shift;
+} pm_client_held;
+
+/* Views that no longer show the shared pages; see segment/view_mapping.h. */
+typedef struct pm_client_views {
+	uint32_t *cow_states;   /* by slot */
+	uint32_t cow_count;     /* number of times that an object became copy-on-write */
+	uint32_t covers;        /* PRIVATE mappings over the heap; this and private_bytes are under the store's lock */
+	uint64_t private_bytes; /* total size of the PRIVATE mappings */
+} pm_client_views;
+
+/* Writes through views; see segment/write_fault.h. */
+typedef struct pm_client_write_faults {
+	uint32_t trap; /* a write fault kills the process */
+	uint32_t noted, reported, unrecorded;
+	pm_write_fault records[PM_WRITE_FAULTS];
+} pm_client_write_faults;
+
+/* State for surviving a truncation of the file; see recovery/truncation.h. */
+typedef struct pm_client_truncation {
+	const uint8_t *last_table_byte;
+	uint64_t at;          /* zeros are mapped in place of the file from this offset */
+	uint32_t hole_seen;   /* `heap` may contain zero pages, so lock-free reads must not use it */
+	uint32_t hole_faults; /* threads that may be mapping those zeros */
+	uint32_t faults;      /* faults that retrying the instruction should have resolved */
+} pm_client_truncation;
+
+/* The token table; see object/token.h. Under the store's lock, except `released`. */
+typedef struct pm_client_tokens {
+	pm_token *chunks[PM_TOKEN_CHUNKS];
+	uint32_t high;     /* the lowest number that was never used */
+	uint32_t free;     /* head of the free list */
+	uint32_t live;     /* tokens that are not ended yet */
+	uint32_t draining; /* tokens popped from `released` but not yet ended */
+	uint32_t released; /* stack of tokens whose deallocator has run; any thread pushes without a lock */
+} pm_client_tokens;
+
+/* This process's open stores on the segment. Under the registry's mutex. */
+typedef struct pm_client_stores {
+	struct plasmid_store *first;
+	uint64_t only_socket; /* the wake socket if these stores have exactly one among them, else 0 */
+	uint32_t count;
+	uint32_t last_index;
+} pm_client_stores;
+
+/* The range that the notifier thread should prefault; see pm_prefault. */
+typedef struct pm_client_prefault {
+	uint64_t at, bytes;
+	uint32_t mapping; /* enum pm_ahead */
+} pm_client_prefault;
+
+/* The notifier thread. plasmid_open sets the callbacks. */
+typedef struct pm_client_notifier {
+	pm_thread thread;
+	bool running;
+	bool (*detach_unused)(struct pm_client *client); /* detaches the client if it has no stores or tokens */
+	void (*end_late)(struct pm_client *client);      /* finishes deferred closes and closes dropped stores */
+	uint32_t compaction_requested;                   /* the thread should check the spill files */
+	uint32_t stop;
+	uint64_t wake_key; /* copied from this client's record, which a truncation may destroy */
+} pm_client_notifier;
+
+/* The client's entry in this process's registry; see process/closed_stores.h. Under the registry's mutex. */
+typedef struct pm_client_registration {
+	struct pm_client *next;
+	uint32_t refs;   /* number of plasmid_stores, open or closed, that refer to the client */
+	uint32_t hidden; /* skipped by registry lookups */
+} pm_client_registration;
 
 typedef struct pm_client {
 	/* the mappings */
@@ -105,11 +209,9 @@ typedef struct pm_client {
 	uint8_t *mapped_windows; /* parts of heap_writable that this process has mapped: see segment/map_for_write.h */
 	pm_superblock *super;
 	pm_plan plan; /* copied at open */
-	/* see segment/capacity.h */
-	uint64_t capacity;      /* heap size in bytes, as last seen by this process */
-	uint64_t capacity_word; /* the same, encoded as in the superblock */
-	uint32_t most_objects;  /* object limit at this capacity */
-	uint64_t heap_mapped;   /* length of the `heap`, `heap_peek` and `heap_writable` mappings; may exceed the heap */
+	pm_client_size size;
+
+	/* the tables, at their offsets from `base` */
 	pm_client_record *records;
 	uint64_t *waits;
 	uint32_t *names;
@@ -124,18 +226,10 @@ typedef struct pm_client {
 	pm_spill spill_settings; /* directories and limits copied at open; the other fields are unused */
 	pm_disk_location *locations;
 	pm_spill_file *spill_files;
-	uint32_t wanted;   /* granules of the last allocation that exceeded the heap or the quota; or PM_WANTED_SLOT */
-	uint32_t reach;    /* heap granules usable for that allocation; below the capacity if the file system is full */
-	uint64_t short_of; /* size of the last spill file requested */
+
+	pm_client_shortage shortage;
 	void *spill_attached[PM_SPILL_DIRECTORIES]; /* see spill/orphan_directories.h */
-	uint64_t device, inode;
-	char *path;
-	int file;        /* used to grow the file; see segment/descriptors.h */
-	int lock_file;   /* holds the lock on this client's byte; never used to probe locks */
-	int probe_file;  /* probes the locks of other clients */
-	int wake_sender; /* sends to wake sockets */
-	pm_file_id wake_sender_id;
-	void *lock_page; /* a mapping of lock_file, which keeps the lock alive if the application closes the descriptor */
+	pm_client_file file;
 
 	/* this process */
 	pm_process process;
@@ -154,47 +248,16 @@ typedef struct pm_client {
 	 * because segment/lock.c is in a lower layer than recovery/rebuild.c. */
 	int32_t (*repair)(struct pm_client *client);
 
-	/* leases and handles of this process, by slot; under the store's lock */
-	uint32_t *lease_count, *handle_count;
-	uint32_t *fixed_count;               /* leases that use the core's own mapping, and therefore cannot be moved */
-	uint64_t count_bytes;                /* size of each array */
-	uint8_t held_blocks[PM_HELD_BLOCKS]; /* by slot >> held_shift: this process may have leases or handles there */
-	uint32_t held_shift;
+	pm_client_held held;
+	pm_client_views views;
+	pm_client_write_faults write_faults;
+	pm_client_truncation truncation;
+	pm_client_tokens tokens;
+	uint64_t random[4]; /* state of the id generator */
+	pm_client_stores stores;
 
-	/* writes through views; see segment/view_mapping.h and segment/write_fault.h */
-	uint32_t *cow_states;   /* by slot */
-	uint32_t cow_count;     /* number of times that an object became copy-on-write */
-	uint32_t covers;        /* PRIVATE mappings over the heap; this and private_bytes are under the store's lock */
-	uint64_t private_bytes; /* total size of the PRIVATE mappings */
-	uint32_t trap;          /* a write fault kills the process */
-	uint32_t write_faults_noted, write_faults_reported, write_faults_unrecorded;
-	pm_write_fault write_faults[PM_WRITE_FAULTS];
-
-	/* truncation of the file; see recovery/truncation.h */
-	const uint8_t *last_table_byte; /* the last byte of the tables */
-	uint64_t truncated_at;          /* zeros are mapped in place of the file from this offset */
-	uint32_t hole_seen;             /* `heap` may contain zero pages, so lock-free reads must not use it */
-	uint32_t hole_faults;           /* threads that may be mapping those zeros */
-	uint32_t truncation_faults;     /* faults that retrying the instruction should have resolved */
-
+	uint32_t spin_ns;   /* how long a blocking thread spins before sleeping; see api/wait_calls.c */
 	uint32_t unchecked; /* debug builds: calls since the last check of all tables */
-
-	/* tokens; under the store's lock, except `released` */
-	pm_token *chunks[PM_TOKEN_CHUNKS];
-	uint32_t token_high, token_free, tokens;
-	uint32_t draining; /* tokens popped from `released` but not yet ended */
-	uint32_t released; /* stack of tokens whose deallocator has run; any thread pushes without a lock */
-
-	/* state of the id generator */
-	uint64_t random[4];
-
-	/* the stores of this process on this segment; under the registry's mutex */
-	struct plasmid_store *stores;
-	uint64_t only_socket; /* the wake socket if these stores have exactly one among them, else 0 */
-	uint32_t store_count;
-	uint32_t store_indexes;
-
-	uint32_t spin_ns; /* how long a blocking thread spins before sleeping; see api/wait_calls.c */
 
 	uint64_t reaped_ns; /* when a thread of this process last checked for dead clients; see pm_reap_when_due */
 	struct {
@@ -203,26 +266,10 @@ typedef struct pm_client {
 	} server_seen;       /* see pm_server_fetches; under the lock */
 	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/claims.h */
 
-	/* the range that the notifier thread should prefault; see pm_prefault */
-	uint64_t ahead_at, ahead_bytes;
-	uint32_t ahead_mapping; /* enum pm_ahead */
-
-	/* the notifier thread */
-	pm_thread notifier;
-	bool notifier_runs;
-	/* detaches the client if it has no stores or tokens; set by plasmid_open */
-	bool (*detach_unused)(struct pm_client *client);
-	/* finishes deferred closes and closes dropped stores; set by plasmid_open */
-	void (*end_late)(struct pm_client *client);
-	uint32_t compaction_requested;  /* the notifier thread should check the spill files */
+	pm_client_prefault prefault;
+	pm_client_notifier notifier;
 	struct pm_io_thread *io_thread; /* performs blocking disk I/O; NULL until needed */
-	uint32_t stop;
-	uint64_t wake_key; /* copied from this client's record, which a truncation may destroy */
-
-	/* under the registry's mutex; see process/closed_stores.h */
-	struct pm_client *next;
-	uint32_t named;  /* number of plasmid_stores that refer to it */
-	uint32_t hidden; /* skipped by registry lookups */
+	pm_client_registration registration;
 
 	/* These come last because a late deallocator may still read or increment them after the struct is reused, which is
 	 * harmless. */
@@ -342,16 +389,16 @@ static inline uint64_t *pm_handles_at(const pm_client *client, uint32_t slot) {
 	return pm_leases_at(client, slot) + client->plan.holder_words;
 }
 static inline pm_token *pm_token_at(const pm_client *client, uint32_t token) {
-	return &client->chunks[token / PM_TOKEN_CHUNK][token % PM_TOKEN_CHUNK];
+	return &client->tokens.chunks[token / PM_TOKEN_CHUNK][token % PM_TOKEN_CHUNK];
 }
 static inline uint64_t pm_capacity(const pm_client *client) {
-	return pm_load_relaxed(&client->capacity);
+	return pm_load_relaxed(&client->size.capacity);
 }
 static inline uint32_t pm_heap_granules(const pm_client *client) {
 	return (uint32_t)(pm_capacity(client) / PM_GRANULE);
 }
 static inline uint32_t pm_max_objects(const pm_client *client) {
-	return pm_load_relaxed(&client->most_objects);
+	return pm_load_relaxed(&client->size.max_objects);
 }
 /* Returns true if the object was larger than the whole heap when it was created. Its payload is then always in a
  * dedicated file; see spill/oversize.h. */

@@ -46,7 +46,7 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	}
 	/* Increment first: once the range is remapped, another thread can write without faulting, and its next get must see
 	 * the new count. */
-	pm_add(&seen->client->cow_count, 1);
+	pm_add(&seen->client->views.cow_count, 1);
 	uint64_t at = seen->at + (address - seen->address);
 	int file = pm_store_fd(seen->client);
 	int error = pm_memory_map_at((void *)address, file, at, bytes, PM_ACCESS_WRITE, PM_PRIVATE) != 0 ? errno : 0;
@@ -59,7 +59,7 @@ static int map_private(const pm_mapping *seen) {
 	uint32_t *word = &pm_mapping_table[seen->index].cow_state;
 	if (!claim(word))
 		return 0;
-	pm_add(&seen->client->cow_count, 1);
+	pm_add(&seen->client->views.cow_count, 1);
 	int error = pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) != 0 ? errno : 0;
 	pm_cow_set(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
 	return error;
@@ -72,7 +72,7 @@ int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot) {
 	if (seen->kind == PM_MAPPING_OBJECT)
 		return map_range_private(&pm_mapping_table[seen->index].cow_state, seen, seen->address, seen->bytes);
 	pm_heap_range of = pm_heap_range_of(client, slot);
-	return map_range_private(&client->cow_states[slot], seen, seen->address + of.at, of.bytes);
+	return map_range_private(&client->views.cow_states[slot], seen, seen->address + of.at, of.bytes);
 }
 
 bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address) {
@@ -82,11 +82,11 @@ bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address) {
 		return false;
 	pm_cow_set(&pm_mapping_table[seen->index].cow_state, PM_COW_PRIVATE);
 	if (pm_state_of(pm_entry_at(client, seen->slot)) == PLASMID_CREATED)
-		pm_cow_set(&client->cow_states[seen->slot], PM_COW_PRIVATE);
-	pm_add(&client->cow_count, 1);
+		pm_cow_set(&client->views.cow_states[seen->slot], PM_COW_PRIVATE);
+	pm_add(&client->views.cow_count, 1);
 	return true;
 }
 
 bool pm_mapping_was_zeroed(const pm_client *client, uint32_t slot) {
-	return (pm_load(&client->cow_states[slot]) & PM_COW_BITS) == PM_COW_PRIVATE;
+	return (pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_PRIVATE;
 }

@@ -13,7 +13,7 @@
 #include "platform/file.h"
 
 static inline pm_file_id pm_client_file_id(const pm_client *client) {
-	return (pm_file_id){.device = client->device, .inode = client->inode};
+	return (pm_file_id){.device = client->file.device, .inode = client->file.inode};
 }
 
 /* Returns a descriptor for resizing, allocating and mapping the store's file. Returns -1 with EBADF if the

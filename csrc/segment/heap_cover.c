@@ -24,7 +24,7 @@ static bool drop_private_pages(const pm_client *client, uint32_t slot) {
 }
 
 uint32_t pm_cover_of(const pm_client *client, uint32_t slot) {
-	uint32_t end = client->covers == 0 ? 0 : pm_load(&pm_mapping_end);
+	uint32_t end = client->views.covers == 0 ? 0 : pm_load(&pm_mapping_end);
 	for (uint32_t i = PM_MAPPINGS_OF_STORES; i < end; i++)
 		if (pm_mapping_table[i].slot == slot && pm_mapping_table[i].client == client &&
 		    pm_mapping_is_cover(&pm_mapping_table[i]))
@@ -38,14 +38,14 @@ static void remove_cover(pm_client *client, uint32_t cover) {
 	void *at = (void *)pm_mapping_table[cover].address;
 	uint64_t bytes = pm_mapping_table[cover].bytes;
 	if (pm_mapping_table[cover].slot != 0)
-		client->private_bytes -= bytes;
+		client->views.private_bytes -= bytes;
 	if (pm_memory_map_at(at, pm_store_fd(client), pm_mapping_table[cover].at, bytes, PM_ACCESS_READ, PM_SHARED) != 0) {
 		pm_memory_discard(at, bytes);
 		pm_mapping_table[cover].slot = 0;
 		return;
 	}
 	pm_mapping_clear(cover);
-	client->covers--;
+	client->views.covers--;
 }
 
 void pm_covers_remove_empty(pm_client *client) {
@@ -62,14 +62,14 @@ bool pm_heap_show_file(pm_client *client, uint32_t slot) {
 		remove_cover(client, cover);
 	else if (!map_file_again(client, slot) && !drop_private_pages(client, slot))
 		return false;
-	pm_cow_set(&client->cow_states[slot], PM_COW_SHARED);
+	pm_cow_set(&client->views.cow_states[slot], PM_COW_SHARED);
 	return true;
 }
 
 bool pm_heap_clear_holes(const pm_client *client, uint32_t slot) {
-	if (client->lease_count[slot] != 0)
+	if (client->held.leases[slot] != 0)
 		return true;
-	while (pm_load(&client->hole_faults) != 0)
+	while (pm_load(&client->truncation.hole_faults) != 0)
 		pm_cow_wait();
 	return map_file_again(client, slot);
 }
@@ -77,7 +77,7 @@ bool pm_heap_clear_holes(const pm_client *client, uint32_t slot) {
 bool pm_heap_is_covered(const pm_client *client, uint32_t slot) {
 	pm_heap_range of = pm_heap_range_of(client, slot);
 	uintptr_t from = (uintptr_t)client->heap + of.at, to = from + of.bytes;
-	uint32_t end = client->covers == 0 ? 0 : pm_load(&pm_mapping_end);
+	uint32_t end = client->views.covers == 0 ? 0 : pm_load(&pm_mapping_end);
 	for (uint32_t i = PM_MAPPINGS_OF_STORES; i < end; i++)
 		if (pm_mapping_table[i].client == client && pm_mapping_table[i].address < to &&
 		    from < pm_mapping_table[i].address + pm_mapping_table[i].bytes && pm_mapping_is_cover(&pm_mapping_table[i]))

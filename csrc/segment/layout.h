@@ -365,7 +365,7 @@ typedef struct pm_queue {
 } pm_queue;
 
 /* ---- the superblock ------------------------------------------------------------------------------
- * entries_used <= entries_reserved <= client.most_objects <= max_objects; heap.limit == committed granules */
+ * entries_used <= entries_reserved <= client.size.max_objects <= max_objects; heap.limit == committed granules */
 typedef struct pm_superblock {
 	pm_plan plan; /* immutable after creation */
 

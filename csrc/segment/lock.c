@@ -51,7 +51,7 @@ bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch) {
 void pm_refuse(pm_client *client) {
 	uint32_t none = 0;
 	pm_cas(&client->refused, &none, PM_REFUSED_TRUNCATED);
-	pm_store(&client->hole_seen, 1);
+	pm_store(&client->truncation.hole_seen, 1);
 	pm_barrier_everywhere();
 }
 
@@ -86,7 +86,7 @@ int32_t pm_unwound(pm_client *client) {
 		return pm_refusal(client);
 	pm_store(&client->super->damaged, 1);
 	pm_lock_release(client);
-	return pm_fail(PLASMID_E_CORRUPT, "a table in %s was damaged; the next call rebuilds it", client->path);
+	return pm_fail(PLASMID_E_CORRUPT, "a table in %s was damaged; the next call rebuilds it", client->file.path);
 }
 
 static int32_t repair_if_damaged(pm_client *client) {
@@ -111,7 +111,7 @@ static int32_t finish_acquire(pm_client *client) {
 		pm_lock_release(client);
 		return pm_refusal(client);
 	}
-	if (__builtin_expect(pm_load_relaxed(&client->super->capacity) != pm_load_relaxed(&client->capacity_word), 0))
+	if (__builtin_expect(pm_load_relaxed(&client->super->capacity) != pm_load_relaxed(&client->size.capacity_word), 0))
 		return update_capacity(client);
 	return repair_if_damaged(client);
 }
@@ -124,18 +124,18 @@ int32_t pm_refusal(const pm_client *client) {
 				PLASMID_E_CLOSED,
 				"other processes considered this process dead and released its leases and pins, because something in it "
 				"closed the descriptors of %s. Open the store again",
-				client->path);
+				client->file.path);
 	return pm_fail(
 			PLASMID_E_DESTROYED,
 			"%s was truncated by another program, or cannot be read. The bytes that were last read from it may be zeros",
-			client->path);
+			client->file.path);
 }
 
 /* Takes the lock if it is free. It first reads the last byte of the tables, which raises SIGBUS if the file was
  * truncated, before any table is in use. `bits` is 0 or PM_LOCK_WAITERS. */
 static bool take_free(pm_client *client, uint32_t bits) {
 	uint32_t expected = 0;
-	(void)*(const volatile uint8_t *)client->last_table_byte;
+	(void)*(const volatile uint8_t *)client->truncation.last_table_byte;
 	return pm_cas(&client->super->lock, &expected, client->lock_word | bits);
 }
 

@@ -4,7 +4,7 @@
 #include "platform/memory.h"
 
 static uint64_t windows_bytes(const pm_client *client) {
-	return pm_window_of(client, client->heap_mapped) + 1;
+	return pm_window_of(client, client->size.heap_mapped) + 1;
 }
 
 bool pm_map_for_write_open(pm_client *client) {

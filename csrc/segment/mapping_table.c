@@ -52,7 +52,7 @@ int32_t pm_mappings_open(pm_client *client) {
 			.kind = PM_MAPPING_FILE, .address = (uintptr_t)client->base, .bytes = pm_file_mapped(client), .client = client};
 	const pm_mapping heap = {.kind = PM_MAPPING_HEAP,
 	                         .address = (uintptr_t)client->heap,
-	                         .bytes = client->heap_mapped,
+	                         .bytes = client->size.heap_mapped,
 	                         .at = client->plan.heap_at,
 	                         .client = client};
 	pm_mapping peek = heap;
@@ -67,7 +67,7 @@ int32_t pm_mappings_open(pm_client *client) {
 bool pm_mapping_is_cover(const pm_mapping_row *row) {
 	const pm_client *client = pm_load_relaxed(&row->client);
 	return pm_load(&row->kind) == PM_MAPPING_PRIVATE &&
-	       pm_load_relaxed(&row->address) - (uintptr_t)client->heap < client->heap_mapped;
+	       pm_load_relaxed(&row->address) - (uintptr_t)client->heap < client->size.heap_mapped;
 }
 
 void pm_mappings_close(pm_client *client) {

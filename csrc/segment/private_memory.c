@@ -14,7 +14,7 @@ static uint8_t *part_at(const pm_client *client, const pm_privatizing *it, const
 }
 
 static uint32_t *cow_state_of(const pm_client *client, uint32_t slot, uint32_t mapping) {
-	return mapping == 0 ? &client->cow_states[slot] : &pm_mapping_table[mapping].cow_state;
+	return mapping == 0 ? &client->views.cow_states[slot] : &pm_mapping_table[mapping].cow_state;
 }
 
 /* Like `claim` in copy_on_write.c, but also claims a mapping that is copy-on-write, and then sets *was_private. */
@@ -50,7 +50,7 @@ bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it) {
 			return false;
 		mappings[count++] = i;
 	}
-	bool in_heap = client->lease_count[slot] > pm_mapping_leases(client, slot) && pm_cover_of(client, slot) == 0;
+	bool in_heap = client->held.leases[slot] > pm_mapping_leases(client, slot) && pm_cover_of(client, slot) == 0;
 	if (in_heap && (cover = pm_mapping_reserve(PM_MAPPINGS_OF_STORES)) == 0)
 		return false;
 	*it = (pm_privatizing){.slot = slot, .offset = of.at, .bytes = of.bytes};
@@ -82,7 +82,7 @@ static bool replace(pm_client *client, const pm_privatizing *it, pm_private_part
 	if (pm_memory_move(at, part->copy, it->bytes) != 0)
 		return false;
 	part->copy = NULL;
-	client->private_bytes += it->bytes;
+	client->views.private_bytes += it->bytes;
 	if (part->mapping != 0) {
 		pm_store(&pm_mapping_table[part->mapping].kind, PM_MAPPING_PRIVATE);
 		return true;
@@ -97,7 +97,7 @@ static bool replace(pm_client *client, const pm_privatizing *it, pm_private_part
 	pm_mapping_set(part->cover, &cover);
 	pm_cow_set(&pm_mapping_table[part->cover].cow_state, part->was_private ? PM_COW_PRIVATE : PM_COW_SHARED);
 	part->cover = 0;
-	client->covers++;
+	client->views.covers++;
 	return true;
 }
 

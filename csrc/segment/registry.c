@@ -17,15 +17,15 @@ uint32_t pm_registry_last(void) {
 
 pm_client *pm_registry_find(uint64_t device, uint64_t inode) {
 	for (uint32_t i = 1; i <= last; i++)
-		if (clients[i] != NULL && clients[i]->hidden == 0 && pm_load(&clients[i]->refused) == 0 &&
-		    clients[i]->device == device && clients[i]->inode == inode)
+		if (clients[i] != NULL && clients[i]->registration.hidden == 0 && pm_load(&clients[i]->refused) == 0 &&
+		    clients[i]->file.device == device && clients[i]->file.inode == inode)
 			return clients[i];
 	return NULL;
 }
 
 /* Index 0 stays unused, so that a deallocator's context is never 0. */
 int32_t pm_registry_add(pm_client *client) {
-	client->hidden = 0;
+	client->registration.hidden = 0;
 	if (client->index != 0)
 		return 0;
 	if (last + 1 >= PM_REGISTRY_SIZE)
@@ -36,11 +36,11 @@ int32_t pm_registry_add(pm_client *client) {
 }
 
 void pm_registry_hide(pm_client *client) {
-	client->hidden = 1;
+	client->registration.hidden = 1;
 }
 
 void pm_registry_each(void (*visit)(pm_client *)) {
 	for (uint32_t i = 1; i <= last; i++)
-		if (pm_load(&clients[i]) != NULL && clients[i]->hidden == 0)
+		if (pm_load(&clients[i]) != NULL && clients[i]->registration.hidden == 0)
 			visit(clients[i]);
 }

@@ -40,12 +40,13 @@ static uint32_t open_mapping(pm_client *client, uint32_t slot) {
 }
 
 const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *mapping) {
-	bool covered = __builtin_expect(client->covers != 0, 0) && pm_heap_is_covered(client, slot);
+	bool covered = __builtin_expect(client->views.covers != 0, 0) && pm_heap_is_covered(client, slot);
 	*mapping = 0;
-	if (!covered && __builtin_expect(pm_load(&client->hole_seen) != 0, 0) && !pm_heap_clear_holes(client, slot))
+	if (!covered && __builtin_expect(pm_load(&client->truncation.hole_seen) != 0, 0) &&
+	    !pm_heap_clear_holes(client, slot))
 		return NULL;
-	if (!covered && (__builtin_expect(pm_load(&client->cow_count) == 0, 1) ||
-	                 (pm_load(&client->cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED))
+	if (!covered && (__builtin_expect(pm_load(&client->views.cow_count) == 0, 1) ||
+	                 (pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED))
 		return client->heap + (uint64_t)pm_entry_at(client, slot)->start * PM_GRANULE;
 	*mapping = find_shared(client, slot);
 	if (*mapping == 0)
@@ -66,7 +67,7 @@ uint32_t pm_mapping_add(pm_client *client, uint32_t slot, void *address, uint64_
 	pm_mapping_set(index, &mapping);
 	if (draft) {
 		pm_cow_set(&pm_mapping_table[index].cow_state, PM_COW_PRIVATE);
-		pm_cow_set(&client->cow_states[slot], PM_COW_SHARED);
+		pm_cow_set(&client->views.cow_states[slot], PM_COW_SHARED);
 	}
 	return index;
 }
@@ -93,22 +94,22 @@ const uint8_t *pm_mapping_retain(uint32_t mapping) {
 
 bool pm_mapping_release(pm_client *client, uint32_t slot, uint32_t mapping) {
 	if (mapping == PM_MAPPING_FIXED) {
-		client->fixed_count[slot]--;
+		client->held.fixed_leases[slot]--;
 		return true;
 	}
-	if (mapping == 0 && pm_load(&client->cow_count) == 0 && client->covers == 0)
+	if (mapping == 0 && pm_load(&client->views.cow_count) == 0 && client->views.covers == 0)
 		return true;
 	if (mapping != 0 && --pm_mapping_table[mapping].leases == 0) {
 		void *address = (void *)pm_mapping_table[mapping].address;
 		uint64_t bytes = pm_mapping_table[mapping].bytes;
 		if (pm_mapping_table[mapping].kind == PM_MAPPING_PRIVATE)
-			client->private_bytes -= bytes;
+			client->views.private_bytes -= bytes;
 		pm_mapping_clear(mapping);
 		pm_memory_free(address, bytes);
 	}
-	if ((pm_load(&client->cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED ||
+	if ((pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED ||
 	    pm_oversize(client, pm_entry_at(client, slot)) ||
-	    client->lease_count[slot] - 1 > pm_mapping_leases(client, slot) + client->fixed_count[slot])
+	    client->held.leases[slot] - 1 > pm_mapping_leases(client, slot) + client->held.fixed_leases[slot])
 		return true;
 	return pm_heap_show_file(client, slot);
 }

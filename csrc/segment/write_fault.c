@@ -8,7 +8,7 @@
 
 /* Returns true to the first caller for this object. The stored version is never 0. */
 static bool first_time(pm_client *client, uint32_t slot) {
-	uint32_t *word = &client->cow_states[slot], seen = pm_load(word);
+	uint32_t *word = &client->views.cow_states[slot], seen = pm_load(word);
 	uint32_t version = ((pm_word_version(pm_load(&pm_entry_at(client, slot)->word)) + 1) << VERSION_SHIFT);
 	do
 		if (seen >> VERSION_SHIFT == version >> VERSION_SHIFT)
@@ -20,13 +20,13 @@ static bool first_time(pm_client *client, uint32_t slot) {
 bool pm_write_fault_note(pm_client *client, uint32_t slot) {
 	if (!first_time(client, slot))
 		return false;
-	uint32_t number = pm_load(&client->write_faults_noted);
+	uint32_t number = pm_load(&client->write_faults.noted);
 	do
-		if (number - pm_load(&client->write_faults_reported) >= PM_WRITE_FAULTS)
-			return pm_add(&client->write_faults_unrecorded, 1) == 0;
-	while (!pm_cas(&client->write_faults_noted, &number, number + 1));
+		if (number - pm_load(&client->write_faults.reported) >= PM_WRITE_FAULTS)
+			return pm_add(&client->write_faults.unrecorded, 1) == 0;
+	while (!pm_cas(&client->write_faults.noted, &number, number + 1));
 	const pm_entry *entry = pm_entry_at(client, slot);
-	pm_write_fault *write_fault = &client->write_faults[number % PM_WRITE_FAULTS];
+	pm_write_fault *write_fault = &client->write_faults.records[number % PM_WRITE_FAULTS];
 	memcpy(write_fault->id, entry->id, sizeof write_fault->id);
 	uint32_t bytes;
 	const uint8_t *name = pm_name_unlocked(client, entry, &bytes);
@@ -41,21 +41,21 @@ bool pm_write_fault_note(pm_client *client, uint32_t slot) {
 }
 
 bool pm_write_fault_pending(const pm_client *client) {
-	return pm_load(&client->write_faults_noted) != pm_load(&client->write_faults_reported) ||
-	       pm_load(&client->write_faults_unrecorded) != 0;
+	return pm_load(&client->write_faults.noted) != pm_load(&client->write_faults.reported) ||
+	       pm_load(&client->write_faults.unrecorded) != 0;
 }
 
 bool pm_write_fault_next(pm_client *client, pm_write_fault *write_fault) {
-	uint32_t number = pm_load(&client->write_faults_reported);
+	uint32_t number = pm_load(&client->write_faults.reported);
 	do {
-		if (number == pm_load(&client->write_faults_noted)) {
-			*write_fault = (pm_write_fault){.more = pm_exchange(&client->write_faults_unrecorded, 0)};
+		if (number == pm_load(&client->write_faults.noted)) {
+			*write_fault = (pm_write_fault){.more = pm_exchange(&client->write_faults.unrecorded, 0)};
 			return write_fault->more != 0;
 		}
 		/* A signal handler is still writing this record, so the next call reports it. */
-		if (pm_load(&client->write_faults[number % PM_WRITE_FAULTS].number) != number + 1)
+		if (pm_load(&client->write_faults.records[number % PM_WRITE_FAULTS].number) != number + 1)
 			return false;
-		*write_fault = client->write_faults[number % PM_WRITE_FAULTS];
-	} while (!pm_cas(&client->write_faults_reported, &number, number + 1));
+		*write_fault = client->write_faults.records[number % PM_WRITE_FAULTS];
+	} while (!pm_cas(&client->write_faults.reported, &number, number + 1));
 	return true;
 }

@@ -109,7 +109,7 @@ int32_t pm_directories_match(const pm_client *client, const plasmid_options *opt
 
 /* Formats the subdirectory name prefix, "NAME.HASH-". */
 static void prefix_of(const pm_client *client, char to[PREFIX_BYTES]) {
-	const char *name = strrchr(client->path, '/') + 1;
+	const char *name = strrchr(client->file.path, '/') + 1;
 	/* The local copy is 0 if the store was still being created when this process opened it. */
 	uint32_t hash = client->spill_settings.path_hash;
 	snprintf(to, PREFIX_BYTES, "%.*s.%08x-", MAX_NAME_BYTES, name, hash != 0 ? hash : client->spill->path_hash);
@@ -138,7 +138,7 @@ int32_t pm_directories_failed(const pm_client *client, uint64_t number, const ch
 	int error = errno;
 	pm_directories_file_path(client, number, true, path);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
-		return pm_fail(PLASMID_E_DESTROYED, "%s was destroyed", client->path);
+		return pm_fail(PLASMID_E_DESTROYED, "%s was destroyed", client->file.path);
 	return pm_fail(PLASMID_E_SPILL, "%s %s: %s", what, path, strerror(error));
 }
 
@@ -208,7 +208,7 @@ void pm_directories_remove_stale(const pm_client *client) {
 
 int32_t pm_directories_create(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
-	uint64_t hash = fold_text(4, client->path);
+	uint64_t hash = fold_text(4, client->file.path);
 	client->spill->path_hash = (uint32_t)(hash ^ hash >> 32);
 	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
 		const char *directory = client->spill_settings.directories[i];

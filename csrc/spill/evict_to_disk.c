@@ -230,7 +230,7 @@ int32_t pm_spill_drop_copies(pm_client *client) {
 		pm_unlock(client);
 	} while (slot <= used);
 	r = pm_file_table_remove_dead(client);
-	return r < 0 ? r : pm_spill_compact_for_space(client, pm_load_relaxed(&client->short_of));
+	return r < 0 ? r : pm_spill_compact_for_space(client, pm_load_relaxed(&client->shortage.file_bytes));
 }
 
 /* Writes the victims without a copy on disk to one file, and publishes them. */

@@ -85,7 +85,7 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	pm_spill_file *file = &client->spill_files[index];
 	uint64_t others = bytes_of_others(client, index), max_bytes = usable_limit(client, compacting);
 	if (!compacting)
-		pm_store_relaxed(&client->short_of, bytes);
+		pm_store_relaxed(&client->shortage.file_bytes, bytes);
 	if (others + bytes > max_bytes)
 		return pm_fail(PLASMID_E_SPILL_LIMIT,
 		               "%llu more bytes would exceed the limit on disk use: %llu bytes, %llu of them reserved for "

@@ -121,7 +121,7 @@ static void process(pm_client *client, pm_io_thread *io_thread, order *it) {
 	pm_condition_broadcast(&io_thread->ended);
 	/* A lost object may leave a dead file. */
 	if (pm_load_relaxed(&client->spill->needs_compaction) != 0)
-		pm_store(&client->compaction_requested, 1);
+		pm_store(&client->notifier.compaction_requested, 1);
 	pm_wake_own(client);
 }
 

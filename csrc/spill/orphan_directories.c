@@ -15,7 +15,7 @@
 void pm_directories_attach(pm_client *client, bool created) {
 	char path[PM_SPILL_PATH_MAX], text[PATH_MAX];
 	bool last_close = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0;
-	snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->path);
+	snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->file.path);
 	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++) {
 		pm_directories_store_path(client, i, path);
 		if (client->spill_attached[i] == NULL)

@@ -118,7 +118,7 @@ static void closing_one_store_ends_nothing_of_another(void) {
 	plasmid_item item = named();
 	int32_t draft = plasmid_create(store, &item);
 	WELL(draft);
-	store->client->store_indexes += 65535;
+	store->client->stores.last_index += 65535;
 	WELL(plasmid_close(open_store(name)));
 	WELL(plasmid_seal(store, (uint32_t)draft));
 	end(store, name);

@@ -82,7 +82,7 @@ static void each_number_comes_to_mean_another_file(void) {
 	for (int which = 0; which < 5; which++) {
 		plasmid_store *store = open_store();
 		const pm_client *client = store->client;
-		const int numbers[] = {client->file, client->lock_file, client->probe_file, client->wake_sender};
+		const int numbers[] = {client->file.fd, client->file.lock_fd, client->file.probe_fd, client->file.wake_sender};
 		int victim = make_victim();
 		use(store, 1);
 		for (int i = 0; i < 4; i++)
@@ -132,7 +132,7 @@ static void no_wake_goes_through_a_strangers_socket(void) {
 	int pair[2];
 	char byte;
 	CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) == 0);
-	CHECK(dup2(pair[0], store->client->wake_sender) >= 0);
+	CHECK(dup2(pair[0], store->client->file.wake_sender) >= 0);
 	int bell = plasmid_wake_fd(store);
 	WELL(bell);
 	memcpy(plasmid_exchange_of(store)->name, "n", 1);
@@ -160,8 +160,8 @@ static bool a_store_that_was_moved_away_is_an_error(void) {
 	plasmid_store *store = open_store();
 	WELL(plasmid_put_small(store, 64)); /* the store has space for more of these */
 	const pm_client *client = store->client;
-	int victim = make_victim(), numbers[] = {client->file, client->lock_file, client->probe_file};
-	snprintf(path, sizeof path, "%s", client->path);
+	int victim = make_victim(), numbers[] = {client->file.fd, client->file.lock_fd, client->file.probe_fd};
+	snprintf(path, sizeof path, "%s", client->file.path);
 	snprintf(away, sizeof away, "%s.away", path);
 	CHECK(rename(path, away) == 0);
 	int other = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0600);
@@ -203,7 +203,7 @@ static void await(int from) {
 static void hold_the_lock_without_descriptors(void) {
 	plasmid_store *store = open_store();
 	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-	const int numbers[] = {store->client->file, store->client->lock_file, store->client->probe_file};
+	const int numbers[] = {store->client->file.fd, store->client->file.lock_fd, store->client->file.probe_fd};
 	for (int i = 0; i < 3; i++)
 		CHECK(dup2(null, numbers[i]) >= 0);
 	CHECK(write(said[1], "", 1) == 1);

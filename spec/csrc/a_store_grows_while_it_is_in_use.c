@@ -207,7 +207,7 @@ static void a_limited_process_prevents_growth(void) {
 		limit.rlim_cur = 1ull << 46; /* no call fails because of it */
 		CHECK(setrlimit(RLIMIT_AS, &limit) == 0);
 		plasmid_store *own = open_store(name, 0);
-		CHECK(own->client->heap_mapped == 2 * MIB);
+		CHECK(own->client->size.heap_mapped == 2 * MIB);
 		memcpy(plasmid_exchange_of(own)->name, "n/1", 3);
 		CHECK(plasmid_peek_name(own, 3) == PLASMID_E_LARGE);
 		all_equal(lease(own, plasmid_exchange_of(own)->ref), MIB, 1);

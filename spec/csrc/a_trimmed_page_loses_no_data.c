@@ -66,7 +66,7 @@ int main(void) {
 	uint64_t hole = (uint64_t)client->super->committed * PM_GRANULE;
 	for (uint64_t at = hole; at < hole + LARGE; at += PM_PAGE)
 		CHECK(((const volatile uint8_t *)client->heap)[at] == 0);
-	CHECK(client->hole_seen == 1 && client->refused == 0);
+	CHECK(client->truncation.hole_seen == 1 && client->refused == 0);
 	exchange->data[0] = 0;
 	CHECK(plasmid_peek(store, REF(small)) == 6 && strcmp((char *)exchange->data, "small") == 0);
 	CHECK(ftruncate(file, 0) == 0);

@@ -240,7 +240,7 @@ static void wake_ups_do_not_wait_for_pages(const char *name, plasmid_store *stor
 
 static uint64_t real_bytes(const pm_client *client) {
 	struct stat info;
-	CHECK(fstat(client->file, &info) == 0);
+	CHECK(fstat(client->file.fd, &info) == 0);
 	return (uint64_t)info.st_blocks * 512;
 }
 
@@ -251,7 +251,7 @@ static void pages_given_back_stay_away(plasmid_store *store) {
 	uint64_t before = real_bytes(client);
 	uint64_t committed = (uint64_t)pm_load(&client->super->committed) * PM_GRANULE;
 	pm_prefault(client, PM_AHEAD_READ, committed, 64u << 20);
-	for (uint32_t i = 0; i < 5000 && pm_load(&client->ahead_bytes) != 0; i++)
+	for (uint32_t i = 0; i < 5000 && pm_load(&client->prefault.bytes) != 0; i++)
 		wait_ms(1);
 	wait_ms(200);
 	CHECK(real_bytes(client) <= before + (1u << 20));

@@ -48,7 +48,7 @@ static void a_late_unlink_takes_no_new_store(void) {
 	plasmid_store *fresh = open_store(name);
 	CHECK(waitpid(destroyer, NULL, 0) == destroyer);
 	struct stat named;
-	CHECK(stat(fresh->client->path, &named) == 0 && named.st_ino == fresh->client->inode);
+	CHECK(stat(fresh->client->file.path, &named) == 0 && named.st_ino == fresh->client->file.inode);
 	WELL(plasmid_close(old));
 	end(fresh, name);
 }

@@ -360,8 +360,8 @@ static void lose_descriptors(void) {
 	for (int fd = 3; fd < 256; fd++)
 		if (fd != said[0] && fd != said[1] && fd != gate[0])
 			close(fd);
-	CHECK(munmap(store->client->lock_page, PM_PAGE) == 0);
-	store->client->lock_page = NULL;
+	CHECK(munmap(store->client->file.lock_page, PM_PAGE) == 0);
+	store->client->file.lock_page = NULL;
 	char byte;
 	say();
 	CHECK(read(gate[0], &byte, 1) == 1);

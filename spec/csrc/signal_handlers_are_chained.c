@@ -68,14 +68,14 @@ __attribute__((unused)) static void cut_under_the_lock(void) {
 		plasmid_store *store = open_store();
 		int32_t r = pm_lock(store->client);
 		if (r == 0) {
-			CHECK(ftruncate(store->client->file, 4096) == 0);
+			CHECK(ftruncate(store->client->file.fd, 4096) == 0);
 			store->client->entries[1].stamp = 1;
 			CHECK(!"the write did not fault");
 		}
 		CHECK(r == PLASMID_E_DESTROYED);
 		check_mask();
 		char path[512];
-		snprintf(path, sizeof path, "%s", store->client->path);
+		snprintf(path, sizeof path, "%s", store->client->file.path);
 		plasmid_close(store);
 		unlink(path); /* a file that was cut short is no store that could be destroyed */
 	}

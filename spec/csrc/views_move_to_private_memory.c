@@ -81,7 +81,7 @@ static void nothing_is_left(plasmid_store *store) {
 	WELL(plasmid_drain(store));
 	WELL(plasmid_check(store));
 	WELL(plasmid_stats_of(store, &stats));
-	CHECK(stats.leases == 0 && store->client->covers == 0 && store->client->private_bytes == 0);
+	CHECK(stats.leases == 0 && store->client->views.covers == 0 && store->client->views.private_bytes == 0);
 	plasmid_span span = {.bytes = (1u << 20) - 4096};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
 	WELL(plasmid_create(store, &item));
@@ -272,7 +272,7 @@ static void freed_ones_go_within_the_limit(void) {
 			WELL(plasmid_forget(store, (uint32_t)token));
 	}
 	CHECK(put(store, 9, NULL, 0, &more) == PLASMID_E_STORE_FULL);
-	CHECK(plasmid_privatize(store, BYTES) == PLASMID_E_NO_MEMORY && store->client->private_bytes == 0);
+	CHECK(plasmid_privatize(store, BYTES) == PLASMID_E_NO_MEMORY && store->client->views.private_bytes == 0);
 	CHECK(plasmid_privatize(store, 2 * BYTES) == 1);
 	WELL(put(store, 9, NULL, 0, &more));
 	CHECK(put(store, 9, NULL, 0, &more) == PLASMID_E_STORE_FULL);
@@ -284,7 +284,7 @@ static void freed_ones_go_within_the_limit(void) {
 	}
 	WELL(plasmid_drain(store));
 	WELL(plasmid_check(store));
-	CHECK(store->client->private_bytes == 0 && store->client->covers == 0);
+	CHECK(store->client->views.private_bytes == 0 && store->client->views.covers == 0);
 	WELL(plasmid_close(store));
 	WELL(plasmid_destroy(DIRECTORY, name));
 }

@@ -93,7 +93,7 @@ static void prefetch_next(const pm_client *client, uint32_t slot) {
 	const pm_entry *next = pm_entry_linked(client, first);
 	pm_prefetch_write(&client->nodes[next->node]);
 	pm_prefetch_write(pm_leases_at(client, first));
-	pm_prefetch_write(&client->handle_count[first]);
+	pm_prefetch_write(&client->held.handles[first]);
 	pm_prefetch_write(client->heap_writable + (uint64_t)next->start * PM_GRANULE);
 	if (next->list_prev == 0)
 		return;

@@ -64,7 +64,8 @@ uint32_t pm_weak_pins_end(pm_client *client, uint32_t shortage) {
 		return ended != 0 ? ended : end_oldest(client, &slots, any);
 	}
 	const batch space = {.size = pm_heap_granules(client) / BATCH_SHARE,
-	                     .own = client->wanted != PM_WANTED_SLOT && !pm_quota_allows(client, client->wanted)};
+	                     .own = client->shortage.wanted != PM_WANTED_SLOT &&
+	                            !pm_quota_allows(client, client->shortage.wanted)};
 	if (shortage == PLASMID_SHORT_OF_DISK)
 		return end_oldest(client, &space, frees_disk);
 	uint32_t ended = end_oldest(client, &space, frees_memory);
