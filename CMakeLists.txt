@@ -21,25 +21,25 @@ set(CMAKE_C_FLAGS_DEBUG "-O1 -g -fno-omit-frame-pointer")
 find_package(Threads REQUIRED)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wvla -Werror -fno-plt)
-# What a landing loses is not looked at any more: see PM_UNWIND_POINT in csrc/segment/lock.h.
+# Locals that an unwind clobbers are never read afterwards: see PM_UNWIND_POINT in csrc/segment/lock.h.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-Wno-clobbered>)
 add_compile_definitions(_GNU_SOURCE)
 if(PLASMID_DEBUG_CHECK)
   add_compile_definitions(PLASMID_DEBUG_CHECK=1)
 endif()
 if(PLASMID_SANITIZE)
-  # Their reports need only the lines, which take much less time to compile.
+  # Sanitizer reports need only line tables, which compile much faster than full debug information.
   add_compile_options(-fsanitize=${PLASMID_SANITIZE} -fno-sanitize-recover=all -g1)
   add_link_options(-fsanitize=${PLASMID_SANITIZE})
-  # GCC warns of every fence, for its thread sanitizer does not see them: it sees the atomics alone.
+  # GCC warns about every fence, because its thread sanitizer models only atomics.
   if(PLASMID_SANITIZE STREQUAL "thread" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-tsan)
   endif()
 endif()
 
-# A file added to csrc/, spec/csrc/ or perf/native/programs/ joins the next build by itself.
+# A file added to csrc/, spec/csrc/ or perf/native/programs/ is picked up automatically.
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/csrc/*.c)
-# They take the place of the other files of platform/ in the core for stores within one process: see scripts/build/memory-core.ts.
+# These replace the rest of platform/ in the WebAssembly build: see scripts/build/memory-core.ts.
 list(FILTER core_sources EXCLUDE REGEX "/csrc/platform/wasm/")
 file(GLOB test_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/spec/csrc/*.c)
 file(GLOB perf_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/perf/native/programs/*.c)
@@ -48,9 +48,8 @@ if(NOT core_sources)
   return()
 endif()
 
-# One set of objects for the library and for the tests: hiding is a matter of the dynamic symbol
-# table, so a test that links the objects themselves still reaches every pm_ function, and takes no
-# more of them than its noun stands on.
+# The library and the tests share one set of objects. Hidden visibility affects only the dynamic symbol
+# table, so a test that links the archive can call any pm_ function, and pulls in only what it uses.
 add_library(plasmid_core STATIC ${core_sources})
 target_include_directories(plasmid_core PUBLIC csrc csrc/include)
 target_link_libraries(plasmid_core PUBLIC Threads::Threads)
@@ -98,7 +97,7 @@ set_tests_properties(death_at_every_instruction_is_recovered PROPERTIES COST 600
 set_tests_properties(death_at_every_instruction_of_spilling_is_recovered PROPERTIES COST 300 TIMEOUT 1200)
 set_tests_properties(one_flipped_bit_does_no_harm a_flipped_bit_in_an_open_store_does_no_harm PROPERTIES COST 20)
 
-# Calls that a test lets fail: see spec/csrc/injector.h.
+# Calls into which tests inject failures: see spec/csrc/injector.h.
 set(injected open openat fcntl ftruncate fallocate mmap fstat fstatvfs fchmod mkdir linkat rename flock pread pwrite pwritev pm_random
     socket bind setsockopt pthread_create malloc calloc aligned_alloc)
 list(TRANSFORM injected PREPEND "-Wl,--wrap=")
@@ -111,7 +110,7 @@ target_link_options(test_a_structure_on_its_way_to_disk_may_change PRIVATE -Wl,-
 add_dependencies(test_fault_handler_allocates_nothing plasmid)
 target_compile_definitions(test_fault_handler_allocates_nothing PRIVATE PLASMID_LIBRARY="$<TARGET_FILE:plasmid>")
 target_link_libraries(test_fault_handler_allocates_nothing PRIVATE ${CMAKE_DL_LIBS})
-# A case of the fuzzer follows from its seed.
+# Makes each fuzzer case reproducible from its seed.
 target_link_options(test_fuzz_segments PRIVATE -Wl,--wrap=pm_random)
 
 # It counts the steps of each critical section.
@@ -124,7 +123,7 @@ foreach(name death_while_converting_is_recovered pages_may_be_large)
 endforeach()
 target_link_options(test_death_while_converting_is_recovered PRIVATE -Wl,--wrap=pwrite -Wl,--wrap=ftruncate -Wl,--wrap=fallocate)
 
-# Tests once more as on a system with pages of 64 KiB: see spec/csrc/large_pages.h.
+# Repeats some tests with simulated 64 KiB pages: see spec/csrc/large_pages.h.
 set(paged getpagesize mmap munmap mprotect madvise)
 list(TRANSFORM paged PREPEND "-Wl,--wrap=")
 target_link_options(test_pages_may_be_large PRIVATE ${paged})
@@ -134,11 +133,11 @@ foreach(name a_write_through_a_view_stays_private a_draft_view_keeps_its_bytes)
   target_link_options(test_${name}_64k PRIVATE ${paged})
 endforeach()
 
-# What is measured, and stepped through, is what is shipped.
+# Benchmarks and single-stepping use the release build, because that is what ships.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # The stepper must fail on a core with two steps in the wrong order. This copy of create.c, the only user of PM_ORDERED, takes the place of
   # the one in the archive.
-  add_executable(test_planted_bug EXCLUDE_FROM_ALL csrc/object/create.c spec/csrc/death_at_every_instruction_is_recovered.c)
+  add_executable(test_planted_bug EXCLUDE_FROM_ALL csrc/object/lifecycle/create.c spec/csrc/death_at_every_instruction_is_recovered.c)
   add_dependencies(stepper_tests test_planted_bug)
   target_compile_definitions(test_planted_bug PRIVATE PLASMID_PLANTED_BUG=1)
   target_link_libraries(test_planted_bug PRIVATE plasmid_core)
@@ -161,17 +160,17 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
     target_link_libraries(perf_${name} PRIVATE plasmid_core m)
     set_target_properties(perf_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
   endforeach()
-  # A core that is slower on purpose, which `bun perf self-test` has to notice: built when it asks.
+  # A deliberately slowed core that `bun perf self-test` must detect. Built on demand.
   add_library(plasmid_slowed SHARED EXCLUDE_FROM_ALL ${core_sources} perf/native/slowed.c)
   target_compile_definitions(plasmid_slowed PRIVATE plasmid_peek=plasmid_peek_unslowed)
   target_include_directories(plasmid_slowed PRIVATE csrc csrc/include)
   target_link_libraries(plasmid_slowed PRIVATE Threads::Threads)
   set_target_properties(plasmid_slowed PROPERTIES C_VISIBILITY_PRESET hidden
                         LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
-  # What rows are held against, called through FFI.
+  # Hardware baselines that benchmark results are compared with, called through FFI.
   add_library(perf_limits SHARED EXCLUDE_FROM_ALL perf/native/limits.c perf/native/barrier.c perf/native/ping_pong.c)
   target_link_libraries(perf_limits PRIVATE Threads::Threads)
-  # What tells Callgrind which part to count.
+  # Marks the region for Callgrind to count.
   add_library(perf_counting SHARED EXCLUDE_FROM_ALL perf/native/counting.c)
   set_target_properties(perf_limits perf_counting PROPERTIES C_VISIBILITY_PRESET hidden
                         LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)

@@ -6,10 +6,10 @@
 #include "base/error.h"
 #include "object/channel.h"
 #include "object/channel_prefetch.h"
-#include "object/create.h"
-#include "object/lookup.h"
+#include "object/lifecycle/create.h"
+#include "object/table/lookup.h"
 #include "object/session.h"
-#include "object/space.h"
+#include "object/space/space.h"
 
 /* Arranges for this thread to be woken when it can send or receive. */
 static void await_change(plasmid_store *store, const pm_channel *channel) {

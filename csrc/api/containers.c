@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "api/store.h"
-#include "object/lookup.h"
-#include "object/object_table.h"
+#include "object/table/lookup.h"
+#include "object/table/object_table.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
 

@@ -3,7 +3,7 @@
 
 #include "api/store.h"
 #include "base/checksum.h"
-#include "object/lookup.h"
+#include "object/table/lookup.h"
 #include "spill/directories.h"
 
 _Static_assert(sizeof(((plasmid_disk_place *)0)->path) == PM_SPILL_PATH_MAX, "path");

@@ -1,14 +1,14 @@
 /* export.c - creates the pins that retain objects whose refs are exported as strings, and lets readers adopt them. */
 #include "segment/entry.h"
 #include "base/error.h"
-#include "object/lifecycle.h"
-#include "object/holder_bits.h"
-#include "object/lookup.h"
-#include "object/pin.h"
-#include "object/space.h"
-#include "object/object_table.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/holder_bits.h"
+#include "object/table/lookup.h"
+#include "object/holders/pin.h"
+#include "object/space/space.h"
+#include "object/table/object_table.h"
 #include "api/store.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 
 /* Creates a pin record. The lock may be released to find a free slot, so the object is looked up again after that. */
 static int32_t create_pin(pm_client *client, const plasmid_ref *ref, pm_pin_options *terms, uint32_t *record,

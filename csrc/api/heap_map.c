@@ -1,7 +1,7 @@
 /* heap_map.c - reports where objects lie in the heap, for visualizing fragmentation. */
 #include "api/store.h"
 #include "object/eviction/list.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
 

@@ -3,11 +3,11 @@
 
 #include "object/eviction/policy.h"
 #include "segment/entry.h"
-#include "object/holder_bits.h"
+#include "object/holders/holder_bits.h"
 #include "segment/lock.h"
-#include "object/lookup.h"
-#include "object/object_table.h"
-#include "object/pin.h"
+#include "object/table/lookup.h"
+#include "object/table/object_table.h"
+#include "object/holders/pin.h"
 #include "api/store.h"
 
 #define LIST_STEP 512u /* slots per critical section */

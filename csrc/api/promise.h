@@ -2,7 +2,7 @@
 #ifndef PM_API_PROMISE_H
 #define PM_API_PROMISE_H
 
-#include "object/lookup.h"
+#include "object/table/lookup.h"
 #include "segment/client.h"
 
 /* Requests a promised object from the server on behalf of a waiter. Returns 1 if the caller should wait, 0 if it

@@ -3,12 +3,12 @@
 
 #include "base/error.h"
 #include "segment/lock.h"
-#include "object/lookup.h"
-#include "object/name_index.h"
-#include "object/spill_location.h"
-#include "object/token.h"
+#include "object/table/lookup.h"
+#include "object/table/name_index.h"
+#include "object/table/spill_location.h"
+#include "object/holders/token.h"
 #include "base/racy.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "api/store.h"
 
 static bool needs_lease(const pm_snapshot *snapshot) {

@@ -1,18 +1,18 @@
 /* retain.c - the public functions for handles, pins, recency, freeing objects and releasing tokens. */
 #include "base/error.h"
-#include "object/lifecycle.h"
-#include "object/holder_bits.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/holder_bits.h"
 #include "segment/lock.h"
-#include "object/lookup.h"
+#include "object/table/lookup.h"
 #include "object/eviction/expiry.h"
 #include "object/eviction/policy.h"
 #include "platform/atomic.h"
 #include "platform/clock.h"
 #include "platform/futex.h"
 #include "segment/registry.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "api/store.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 #include "segment/waiters.h"
 
 #define CHILDREN_PER_SECTION 1024

@@ -5,11 +5,11 @@
 
 #include "recovery/verify.h"
 #include "recovery/truncation.h"
-#include "object/lifecycle.h"
+#include "object/lifecycle/lifecycle.h"
 #include "process/notifier.h"
 #include "segment/lock.h"
 #include "object/eviction/policy.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 
 #define REFS_PER_CALL 64u  /* refs of removed containers released per call */
 #define SLOTS_PER_CALL 16u /* debug builds: the full check runs about once per (slots in use / n) calls */

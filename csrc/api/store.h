@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "segment/lock.h"
 #include "object/eviction/policy.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 #include "platform/atomic.h"
 
 /* Returns 0 if the store can be used, otherwise CLOSED, FORKED or DESTROYED. */

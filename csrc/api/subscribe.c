@@ -9,18 +9,18 @@
 
 #include "segment/descriptors.h"
 #include "base/error.h"
-#include "object/event_log.h"
-#include "object/lifecycle.h"
+#include "object/lifecycle/event_log.h"
+#include "object/lifecycle/lifecycle.h"
 #include "process/notifier.h"
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 #include "segment/lock.h"
 #include "platform/clock.h"
 #include "platform/file.h"
 #include "platform/futex.h"
 #include "recovery/reap.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "api/store.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 #include "segment/waiters.h"
 
 #define MAX_SUBSCRIPTIONS 1024u /* per store */

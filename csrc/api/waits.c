@@ -1,6 +1,6 @@
 /* waits.c - lists what the processes of a store wait for. */
 #include "api/store.h"
-#include "object/space_queue.h"
+#include "object/space/space_queue.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
 

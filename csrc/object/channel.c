@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "base/failpoint.h"
 #include "object/channel_prefetch.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "object/session.h"
 #include "object/structure.h"
 #include "platform/atomic.h"

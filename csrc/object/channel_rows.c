@@ -2,7 +2,7 @@
 
 #include "base/failpoint.h"
 #include "base/unwind.h"
-#include "object/lifecycle.h"
+#include "object/lifecycle/lifecycle.h"
 #include "object/structure.h"
 #include "platform/atomic.h"
 #include "segment/entry.h"

@@ -4,8 +4,8 @@
 
 #include "base/error.h"
 #include "base/failpoint.h"
-#include "object/lifecycle.h"
-#include "object/lookup.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/table/lookup.h"
 #include "platform/atomic.h"
 
 uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *code) {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "platform/atomic.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 
 /* Lock-free stack of stores that the garbage collector has finalized. Any thread may push. */
 static plasmid_store *dropped;

@@ -7,7 +7,7 @@
 #include "segment/client.h"
 #include "recovery/truncation.h"
 #include "process/notifier.h"
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 #include "segment/lock.h"
 #include "platform/atomic.h"
 #include "platform/barrier.h"

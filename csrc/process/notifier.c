@@ -14,10 +14,10 @@
 #include "platform/thread.h"
 #include "recovery/reap.h"
 #include "segment/registry.h"
-#include "object/space.h"
+#include "object/space/space.h"
 #include "spill/io_thread.h"
 #include "segment/write_fault.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 #include "segment/waiters.h"
 
 #define IDLE_NS 250000000ull /* interval for checking the file and signal handlers while no event loop waits */

@@ -7,18 +7,18 @@
 #include "segment/entry.h"
 #include "base/failpoint.h"
 #include "base/error.h"
-#include "object/event_log.h"
-#include "object/lifecycle.h"
-#include "object/holder_bits.h"
-#include "object/name_index.h"
+#include "object/lifecycle/event_log.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/holder_bits.h"
+#include "object/table/name_index.h"
 #include "segment/lock.h"
 #include "object/eviction/policy.h"
-#include "object/pin.h"
-#include "object/promise.h"
-#include "object/spill_location.h"
+#include "object/holders/pin.h"
+#include "object/lifecycle/promise.h"
+#include "object/table/spill_location.h"
 #include "platform/atomic.h"
-#include "object/quota.h"
-#include "object/object_table.h"
+#include "object/space/quota.h"
+#include "object/table/object_table.h"
 #include "segment/waiters.h"
 
 /* The new state of each slot:
@@ -26,7 +26,7 @@
  *   found                                          becomes
  *   ABSENT                                         ABSENT, holder bits cleared
  *   CREATED, creator alive                         CREATED; the creator may seal a reserved entry at any time
- *                                                  (object/reservation.h)
+ *                                                  (object/space/reservation.h)
  *   CREATED, oversize, its file is reserved        CREATED, with the extent of its trailer
  *   CREATED, creator dead                          GONE if a handle exists, else ABSENT
  *   SEALED, fields and checksum valid              SEALED
@@ -37,7 +37,7 @@
  *   FREED or GONE, leased, oversize                unchanged, without an extent; its file is retained
  *   FREED or GONE, with a handle or a restore      unchanged, without an extent
  *   FREED or GONE, otherwise                       ABSENT
- *   a pin, unowned or with a live owner, on an     unchanged; see object/pin.h
+ *   a pin, unowned or with a live owner, on an     unchanged; see object/holders/pin.h
  *   object that can be retained
  *   a promised object that is PROMISED, or would   PROMISED if still referenced, else ABSENT
  *   become GONE or ABSENT above

@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "platform/atomic.h"
 #include "recovery/rebuild.h"
-#include "object/space.h"
+#include "object/space/space.h"
 
 /* Raises the reserved table sizes to cover the slots in use. A size that is too low would hide entries; one that is too
  * high only wastes pages. */

@@ -5,16 +5,16 @@
 
 #include "segment/entry.h"
 #include "base/error.h"
-#include "object/event_log.h"
+#include "object/lifecycle/event_log.h"
 #include "object/eviction/policy.h"
-#include "object/holder_bits.h"
-#include "object/name_index.h"
+#include "object/holders/holder_bits.h"
+#include "object/table/name_index.h"
 #include "platform/atomic.h"
-#include "object/pin.h"
-#include "object/promise.h"
-#include "object/spill_location.h"
-#include "object/quota.h"
-#include "object/object_table.h"
+#include "object/holders/pin.h"
+#include "object/lifecycle/promise.h"
+#include "object/table/spill_location.h"
+#include "object/space/quota.h"
+#include "object/table/object_table.h"
 
 #define FAULT(...) return pm_fail(PLASMID_E_CORRUPT, __VA_ARGS__)
 

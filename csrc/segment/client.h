@@ -125,7 +125,7 @@ typedef struct pm_client_file {
 	void *lock_page; /* a mapping of lock_fd, which keeps the lock alive if the application closes the descriptor */
 } pm_client_file;
 
-/* This process's lease and handle counts, indexed by slot; see object/holder_bits.h. Under the store's lock. */
+/* This process's lease and handle counts, indexed by slot; see object/holders/holder_bits.h. Under the store's lock. */
 typedef struct pm_client_held {
 	uint32_t *leases, *handles;
 	uint32_t *fixed_leases;         /* leases that use the core's own mapping, and therefore cannot be moved */
@@ -158,7 +158,7 @@ typedef struct pm_client_truncation {
 	uint32_t faults;      /* faults that retrying the instruction should have resolved */
 } pm_client_truncation;
 
-/* The token table; see object/token.h. Under the store's lock, except `released`. */
+/* The token table; see object/holders/token.h. Under the store's lock, except `released`. */
 typedef struct pm_client_tokens {
 	pm_token *chunks[PM_TOKEN_CHUNKS];
 	uint32_t high;     /* the lowest number that was never used */
@@ -281,7 +281,7 @@ typedef struct pm_client {
 #define PM_PREALLOCATION_SIZES 8u  /* objects of up to this many granules are preallocated */
 #define PM_PREALLOCATION_SLOTS 32u /* entries that one critical section reserves */
 
-/* Reserved entries of one size for later puts; see object/reservation.h. */
+/* Reserved entries of one size for later puts; see object/space/reservation.h. */
 typedef struct pm_preallocation {
 	uint32_t count, puts;
 	uint32_t summed; /* replaces `count` in a store with checksums, so puts in other stores need no extra check */
@@ -360,8 +360,8 @@ struct plasmid_store {
 static inline pm_entry *pm_entry_at(const pm_client *client, uint32_t slot) {
 	return &client->entries[slot];
 }
-/* Returns an entry's state. Puts into reserved entries publish without the lock (object/reservation.h), so the word
- * is always read atomically. The acquire load pairs with the writer's release store, making its earlier writes
+/* Returns an entry's state. Puts into reserved entries publish without the lock (object/space/reservation.h), so the
+ * word is always read atomically. The acquire load pairs with the writer's release store, making its earlier writes
  * visible. */
 static inline uint32_t pm_state_of(const pm_entry *entry) {
 	return pm_word_state(pm_load(&entry->word));

@@ -9,11 +9,11 @@
  *   nodes_at         pm_extent[2 * max_objects + 8]: the heap's tags       /
  *   events_at        pm_event[PM_EVENT_CELLS]: the ring of events, which the first subscriber reserves
  *   promises_at      pm_promise[max_objects + 1]: rows of promised objects     \ reserved by the first promise; see
- *   promise_heads_at u32[]: heads of the index of promised objects by id       / object/promise.h
+ *   promise_heads_at u32[]: heads of the index of promised objects by id       / object/lifecycle/promise.h
  *   sums_at          u64[max_objects + 1]: checksums of the payloads in memory, which the first process that asks for
- *                    them reserves; see object/payload_sum.h
+ *                    them reserves; see object/table/payload_sum.h
  *   spill_at         pm_spill, pm_spill_file[PM_SPILL_FILES], pm_disk_location[max_objects + 1]: only in stores that
- *                    spill; see object/spill_location.h
+ *                    spill; see object/table/spill_location.h
  *   heap_at          the payload, at a multiple of 64 KiB; it grows at the end of the file
  *
  * The plan has the offset of each table. A store that was converted from an older layout keeps its heap in place,
@@ -59,7 +59,7 @@
 #define PM_FIRST_SLOTS 1024u /* entries and nodes that a new store reserves, unless its maximum is lower */
 #define PM_MIN_CAPACITY (1u << 20)
 #define PM_MAX_CAPACITY (1ull << 37) /* 2^31 granules */
-#define PM_NO_OLDEST UINT32_MAX      /* see object/quota.h */
+#define PM_NO_OLDEST UINT32_MAX      /* see object/space/quota.h */
 #define PM_DESTROYED 0x64616564u     /* a value that no single flipped bit produces */
 #define PM_SPILL_DIRECTORIES 8u
 #define PM_SPILL_PATH 256u                  /* bytes of a directory's path, including the terminator */
@@ -82,7 +82,7 @@ typedef struct pm_client_record {
 	uint32_t pid;   /* for diagnostics; liveness is determined by the OFD lock */
 	uint32_t file;  /* low bits of the inode it has open; differs in a copy of the file */
 	uint64_t opened_ms;
-	uint64_t charge;        /* derived: granules of its objects, packed with its epoch; see object/quota.h */
+	uint64_t charge;        /* derived: granules of its objects, packed with its epoch; see object/space/quota.h */
 	uint32_t quota;         /* maximum granules of its objects; 0: no limit */
 	uint32_t oldest;        /* derived: a hint for its oldest evictable object */
 	uint32_t subscriptions; /* number of its stores' subscriptions; super.subscribers is the sum */
@@ -130,14 +130,14 @@ enum pm_client_state {
  *                           \--abort, or its creator died--> GONE (while a handle exists) --last handle--> (absent)
  *
  *   SEALED <--spill, restore--> SPILLED --free, or nothing keeps it--> as from SEALED
- *   CREATED --seal, larger than the heap--> SPILLED, for ever; see spill/oversize.h
+ *   CREATED --seal, larger than the heap--> SPILLED, permanently; see spill/oversize.h
  *
  *   (absent) --promise--> PROMISED --create--> CREATED --seal--> SEALED
  *                            ^-- abort, or its creator died --/    /
- *                            ^-- its space is needed -------------/     see object/promise.h
+ *                            ^-- its space is needed -------------/     see object/lifecycle/promise.h
  *
  * A CREATED entry may be reserved: its creator preallocated it for a put, which will seal it without the lock; see
- * object/reservation.h.
+ * object/space/reservation.h.
  *
  *   slot in use       <=>  the state is not ABSENT
  *   holder bits != 0   =>  slot in use
@@ -175,12 +175,12 @@ typedef struct pm_entry {
 	uint16_t name_bytes;    /* the name follows the references; 0: none, or unbound */
 	uint16_t name_capacity; /* bytes of name written at creation (immutable) */
 	uint32_t made_s;        /* Unix time */
-	/* derived from here on */
+	/* the remaining fields are derived */
 	uint32_t contained; /* number of linked containers with a ref to it */
 	uint32_t node;      /* heap node of the extent, 0: none */
 	union {
 		uint32_t free_next;   /* ABSENT: the free list */
-		uint32_t pin_records; /* otherwise: the first record that pins the object; see object/pin.h */
+		uint32_t pin_records; /* otherwise: the first record that pins the object; see object/holders/pin.h */
 	};
 	uint32_t name_next;
 	uint32_t list_prev,
@@ -212,7 +212,7 @@ typedef struct pm_buffer {
 	uint64_t bytes;
 } pm_buffer;
 
-/* A record in the ring of events (64 bytes); see object/event_log.h. */
+/* A record in the ring of events (64 bytes); see object/lifecycle/event_log.h. */
 typedef struct pm_event {
 	uint64_t number;
 	uint64_t at_ms; /* Unix time */
@@ -231,7 +231,7 @@ typedef struct pm_promise {
 	uint64_t node;  /* the object's home; 0: a local process will create it */
 	uint32_t slot;  /* its slot at the home; without a home, 1 + the slot of the responsible client */
 	uint32_t check; /* 0: the row is free */
-	/* derived from here on */
+	/* the remaining fields are derived */
 	uint32_t next; /* in the index by id */
 	uint32_t list_next, list_prev;
 	uint32_t server;    /* superblock.servers at the last request */
@@ -269,7 +269,7 @@ typedef struct pm_disk_location {
 	uint64_t target;   /* in use while `restorer` lives */
 	uint32_t restorer; /* lock word of the client that restores it, or 0 */
 	uint32_t check;    /* of the sum and the immutable fields of the entry */
-	/* derived from here on, or a hint */
+	/* the remaining fields are derived, or hints */
 	uint32_t target_node;
 	uint32_t used_version; /* the version of the object to which `used` belongs */
 	uint64_t used;         /* superblock.clock at its last use, as of the previous pass: see spill/victims.h */
@@ -341,7 +341,7 @@ typedef struct pm_plan {
 	uint64_t seal;
 } pm_plan;
 
-/* A thread that waits for space; see object/space_queue.h. */
+/* A thread that waits for space; see object/space/space_queue.h. */
 typedef struct pm_waiter {
 	uint32_t ticket; /* ticket of the thread's oldest waiter; 0: the row is free */
 	uint32_t owner;  /* lock word */
@@ -378,7 +378,7 @@ typedef struct pm_superblock {
 	uint32_t damaged;     /* a thread unwound, or died, during a change: see base/unwind.h */
 	uint32_t recovered;   /* statistics that a rebuild keeps */
 	uint32_t reaped, quarantined;
-	uint32_t pin_records;        /* derived, as the next two: number of pin records; see object/pin.h */
+	uint32_t pin_records;        /* derived, as the next two: number of pin records; see object/holders/pin.h */
 	uint32_t timed_pins;         /* head of the list of pins with a deadline, which every locked call checks */
 	uint64_t pins_due_ms;        /* monotonic clock: no pin expires earlier */
 	uint32_t awaited_groups_any; /* groups of names for which clients were woken: see segment/awaited_names.h */
@@ -390,7 +390,7 @@ typedef struct pm_superblock {
 	uint32_t tombstone_cursor;
 	uint32_t collect_ms;       /* monotonic time of the last request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* pause before the next request */
-	/* Derived: replaces pins_due_ms while that is PM_PINS_WEAK; see object/pin.h. Padding in release c123aaf0. */
+	/* Derived: replaces pins_due_ms while that is PM_PINS_WEAK; see object/holders/pin.h. Padding in release c123aaf0. */
 	uint64_t strong_pins_due_ms;
 
 	/* high-water marks: primary data about the file, lowered only by a trim */
@@ -399,9 +399,9 @@ typedef struct pm_superblock {
 	uint32_t committed; /* heap granules that are backed by memory */
 	uint32_t touched;   /* hint: granules below this have been written, so their pages are warm */
 	uint32_t trims;     /* incremented by each trim, so that a concurrent growth restarts */
-	uint32_t queued;    /* some thread waits for space: see object/space_queue.h */
-	/* Derived: the number of name buckets in use; see object/name_index.c. Every lookup by name reads it, so it is kept
-	 * off the cache line that every put writes. */
+	uint32_t queued;    /* some thread waits for space: see object/space/space_queue.h */
+	/* Derived: the number of name buckets in use; see object/table/name_index.c. Every lookup by name reads it, so it
+	 * is kept off the cache line that every put writes. */
 	uint32_t name_buckets;
 
 	/* These words are derived, and change under the lock. A put into a full store writes only their first cache line. */
@@ -420,11 +420,11 @@ typedef struct pm_superblock {
 	uint32_t expiry_next;                        /* no object expires earlier */
 	uint32_t drop_head, drop_tail;               /* containers whose references are being released, a few per call */
 	uint64_t hand_returned;                      /* evicted_total when the hand was last at the old end */
-	uint64_t event_head, event_tail, event_next; /* see object/event_log.h */
+	uint64_t event_head, event_tail, event_next; /* see object/lifecycle/event_log.h */
 	uint64_t freed_total;
 	pm_heap heap;
 
-	/* promised objects; see object/promise.h */
+	/* promised objects; see object/lifecycle/promise.h */
 	uint32_t promises __attribute__((aligned(64))); /* PM_PROMISES or 0 */
 	uint32_t node;                                  /* PM_NODE or 0 */
 	uint32_t servers;         /* incremented when a server joins or leaves, to invalidate earlier requests */
@@ -447,8 +447,8 @@ _Static_assert(sizeof(pm_promise) == 40, "promise");
 _Static_assert(sizeof(pm_disk_location) == 64, "place");
 _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 
-/* The state of a slot with a pin record instead of an object (object/pin.h). It differs in several bits from the states
- * of objects. */
+/* The state of a slot with a pin record instead of an object (object/holders/pin.h). It differs in several bits from
+ * the states of objects. */
 #define PM_PIN 0x78u
 
 /* `start` of an object that was larger than the heap when it was created, and stays on disk when the heap grows. */

@@ -6,7 +6,7 @@
 #include "base/failpoint.h"
 #include "base/error.h"
 #include "segment/lock.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 #include "platform/atomic.h"
 #include "platform/file.h"
 #include "base/checksum.h"

@@ -2,7 +2,7 @@
  *
  * Victims are SEALED objects that are referenced but not leased, least recently used first. Referenced objects are not
  * in a recency list, because every get would need the lock to update it. Instead, a get records its time in the disk
- * location at most once per pass (object/spill_location.h), and the pass sorts by that.
+ * location at most once per pass (object/table/spill_location.h), and the pass sorts by that.
  *
  * A pass selects victims under the lock and writes their bytes without it. It need not mark them: if the entry's word
  * is unchanged, so are the object, its extent and its bytes. The pass then reacquires the lock in batches and switches

@@ -5,14 +5,14 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "object/holder_bits.h"
+#include "object/holders/holder_bits.h"
 #include "segment/lock.h"
-#include "object/lookup.h"
+#include "object/table/lookup.h"
 #include "platform/thread.h"
 #include "spill/restore.h"
 #include "spill/oversize.h"
 #include "spill/compaction.h"
-#include "object/token.h"
+#include "object/holders/token.h"
 #include "segment/waiters.h"
 #include "segment/view_mapping.h"
 

@@ -4,7 +4,7 @@
  *                       with the disk location
  *   write    unlocked   creates and preallocates NUMBER.making; writes the parts, or maps it for a draft's view
  *   close    unlocked   computes the checksum, writes the header, renames the file to NUMBER.spill
- *   commit   locked     publishes SPILLED with one atomic write (object/create.h)
+ *   commit   locked     publishes SPILLED with one atomic write (object/lifecycle/create.h)
  *   map      unlocked   verifies the header and checksum, then maps the bytes read-only and private for as long as
  *                       this process holds a lease (segment/view_mapping.h)
  *

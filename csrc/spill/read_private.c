@@ -2,10 +2,10 @@
 
 #include "base/failpoint.h"
 #include "base/error.h"
-#include "object/lifecycle.h"
+#include "object/lifecycle/lifecycle.h"
 #include "segment/lock.h"
-#include "object/lookup.h"
-#include "object/spill_location.h"
+#include "object/table/lookup.h"
+#include "object/table/spill_location.h"
 #include "spill/payload_reader.h"
 
 /* Checks the result `r` of a read, with the lock reacquired. The object's bytes cannot have changed, but it may be

@@ -7,7 +7,7 @@
 #define PM_SPILL_READ_PRIVATE_H
 
 #include "segment/client.h"
-#include "object/private_copy.h"
+#include "object/space/private_copy.h"
 
 /* Copies the SPILLED object in `slot`; the copy starts with a view count of 1. Called with the lock held, but releases
  * it during I/O; *locked reports whether it was reacquired. Errors: SPILLED (the object changed; look it up again),

@@ -5,14 +5,14 @@
 #include "object/eviction/policy.h"
 #include "segment/awaited_names.h"
 #include "segment/entry.h"
-#include "object/lifecycle.h"
-#include "object/holder_bits.h"
-#include "object/payload_sum.h"
-#include "object/promise.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/holder_bits.h"
+#include "object/table/payload_sum.h"
+#include "object/lifecycle/promise.h"
 #include "segment/lock.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 #include "platform/atomic.h"
-#include "object/quota.h"
+#include "object/space/quota.h"
 
 #define SCAN_BATCH 1024u /* slots per critical section */
 

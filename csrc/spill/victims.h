@@ -10,7 +10,7 @@ typedef struct pm_victim {
 	uint64_t age; /* time of last use */
 	uint64_t word, bytes, sum;
 	uint64_t at;    /* offset of its payload in the file */
-	uint64_t known; /* its in-memory checksum word, or 0; see object/payload_sum.h */
+	uint64_t known; /* its in-memory checksum word, or 0; see object/table/payload_sum.h */
 	uint32_t slot, start, granules;
 	bool clean; /* its copy on disk still exists */
 } pm_victim;

@@ -1,7 +1,7 @@
 /* An object counts as bound exactly while its name leads to it. Two names with one hash are both read without the lock. */
 #include "support.h"
 
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 #include "segment/lock.h"
 
 #define TRIED (1u << 19) /* names; about 32 pairs of them have one hash */

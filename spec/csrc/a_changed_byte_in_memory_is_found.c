@@ -2,7 +2,7 @@
  * quarantine the object, unless its bytes are also on disk or on another node. Shared structures may change. */
 #include <fcntl.h>
 
-#include "object/payload_sum.h"
+#include "object/table/payload_sum.h"
 #include "spilling.h"
 #include "worker.h"
 

@@ -8,10 +8,10 @@
 #include "segment/client.h"
 #include "segment/entry.h"
 #include "segment/lock.h"
-#include "object/holder_bits.h"
+#include "object/holders/holder_bits.h"
 #include "object/channel_rows.h"
 #include "object/claims.h"
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 #include "object/structure.h"
 
 #define MOST 160

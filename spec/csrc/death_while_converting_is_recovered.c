@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 
 #include "segment/entry.h"
-#include "object/holder_bits.h"
+#include "object/holders/holder_bits.h"
 #include "process/migrate/layout5.h"
 #include "api/store.h"
 #include "support.h"

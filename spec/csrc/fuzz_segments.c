@@ -20,7 +20,7 @@
 #include "segment/client.h"
 #include "segment/entry.h"
 #include "segment/fingerprint.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 #include "platform/clock.h"
 #include "base/checksum.h"
 #include "spill/directories.h"

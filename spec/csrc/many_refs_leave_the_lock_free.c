@@ -3,8 +3,8 @@
  * After each long section, the test acts as a woken thread, for which the caller must wait. */
 #include <pthread.h>
 
-#include "object/holder_bits.h"
-#include "object/lifecycle.h"
+#include "object/holders/holder_bits.h"
+#include "object/lifecycle/lifecycle.h"
 #include "segment/lock.h"
 #include "promised.h"
 

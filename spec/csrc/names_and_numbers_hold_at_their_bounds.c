@@ -4,7 +4,7 @@
 #include "support.h"
 
 #include "segment/client.h"
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 
 static plasmid_store *store;
 

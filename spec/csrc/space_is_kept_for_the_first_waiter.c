@@ -4,7 +4,7 @@
 
 #include "segment/client.h"
 #include "platform/clock.h"
-#include "object/space_queue.h"
+#include "object/space/space_queue.h"
 
 #define CAPACITY (4u << 20)
 #define OBJECTS 256u

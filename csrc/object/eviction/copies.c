@@ -1,9 +1,9 @@
 #include "object/eviction/copies.h"
 
-#include "object/holder_bits.h"
-#include "object/lifecycle.h"
-#include "object/promise.h"
-#include "object/quota.h"
+#include "object/holders/holder_bits.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/lifecycle/promise.h"
+#include "object/space/quota.h"
 
 #define MAX_STEPS 4096u /* copies that one call checks, because each may cost a cache miss under the lock */
 

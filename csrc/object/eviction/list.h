@@ -18,7 +18,7 @@ static inline bool pm_evictable(const pm_entry *entry) {
 }
 
 /* Advances the recency clock and returns the new stamp. The clock is read without the lock
- * (object/spill_location.h). */
+ * (object/table/spill_location.h). */
 static inline uint64_t pm_recency_tick(pm_client *client) {
 	uint64_t now = client->super->clock + 1;
 	pm_store_relaxed(&client->super->clock, now);

@@ -1,9 +1,9 @@
 #include "object/eviction/weak_pins.h"
 
-#include "object/holder_bits.h"
-#include "object/lifecycle.h"
-#include "object/pin.h"
-#include "object/quota.h"
+#include "object/holders/holder_bits.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/pin.h"
+#include "object/space/quota.h"
 
 #define BATCH_SHARE 16u /* each call walks the whole list, so it releases 1/n of the heap or the table */
 

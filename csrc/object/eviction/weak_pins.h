@@ -1,5 +1,5 @@
-/* weak_pins.h - chooses which weak pins (object/pin.h) to release when nothing else can be evicted or spilled. All
- * functions require the lock. */
+/* weak_pins.h - chooses which weak pins (object/holders/pin.h) to release when nothing else can be evicted or
+ * spilled. All functions require the lock. */
 #ifndef PM_OBJECT_EVICTION_WEAK_PINS_H
 #define PM_OBJECT_EVICTION_WEAK_PINS_H
 

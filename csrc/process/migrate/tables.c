@@ -9,10 +9,10 @@
 #include "segment/fingerprint.h"
 #include "process/migrate/released.h"
 #include "process/segment_plan.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 #include "segment/table_offsets.h"
 #include "platform/file.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 #include "spill/directories.h"
 
 #define BATCH 512u /* records converted at a time, to bound memory use */

@@ -6,7 +6,7 @@
  *   containment     (may be spilled)       their refs report FREED, not LOST
  *   nothing         evictable              bytes and slot are released
  *
- * An unfulfilled promise (object/promise.h) is removed when nothing retains it.
+ * An unfulfilled promise (object/lifecycle/promise.h) is removed when nothing retains it.
  *
  * All functions require the lock. */
 #ifndef PM_OBJECT_LIFECYCLE_H

@@ -1,5 +1,5 @@
 #include "heap/heap.h"
-#include "object/spill_location.h"
+#include "object/table/spill_location.h"
 
 #include "base/failpoint.h"
 #include "segment/entry.h"

@@ -14,7 +14,7 @@
 #include "segment/client.h"
 #include "segment/object_layout.h"
 
-/* `file_offset`: the location of its payload on disk (object/spill_location.h); 0: in the heap. */
+/* `file_offset`: the location of its payload on disk (object/table/spill_location.h); 0: in the heap. */
 int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                         uint64_t file_offset, uint32_t *slot, bool *locked);
 

@@ -1,11 +1,11 @@
-#include "object/promise.h"
+#include "object/lifecycle/promise.h"
 
 #include <string.h>
 
 #include "base/failpoint.h"
 #include "base/mix.h"
 #include "object/eviction/list.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "platform/clock.h"
 #include "segment/waiters.h"
 

@@ -1,22 +1,22 @@
-#include "object/reservation.h"
+#include "object/space/reservation.h"
 
 #include <string.h>
 
 #include "segment/entry.h"
 #include "base/failpoint.h"
-#include "object/create.h"
+#include "object/lifecycle/create.h"
 #include "base/error.h"
-#include "object/event_log.h"
-#include "object/lifecycle.h"
-#include "object/holder_bits.h"
+#include "object/lifecycle/event_log.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/holder_bits.h"
 #include "object/eviction/policy.h"
-#include "object/payload_sum.h"
+#include "object/table/payload_sum.h"
 #include "platform/atomic.h"
 #include "platform/clock.h"
-#include "object/quota.h"
-#include "object/space.h"
-#include "object/object_table.h"
-#include "object/token.h"
+#include "object/space/quota.h"
+#include "object/space/space.h"
+#include "object/table/object_table.h"
+#include "object/holders/token.h"
 
 /* A reservation uses at most 1/n of the table and the heap, so that a search for the last free slot or byte finds it
  * quickly. */

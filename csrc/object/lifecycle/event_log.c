@@ -1,10 +1,10 @@
-#include "object/event_log.h"
+#include "object/lifecycle/event_log.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 #include "segment/lock.h"
 #include "platform/clock.h"
 #include "segment/waiters.h"

@@ -1,12 +1,12 @@
-#include "object/lookup.h"
+#include "object/table/lookup.h"
 
 #include "segment/entry.h"
 #include "base/error.h"
-#include "object/name_index.h"
-#include "object/promise.h"
+#include "object/table/name_index.h"
+#include "object/lifecycle/promise.h"
 #include "segment/lock.h"
 #include "platform/atomic.h"
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 
 int32_t pm_state_code(uint32_t state) {
 	switch (state) {

@@ -1,4 +1,4 @@
-#include "object/holder_bits.h"
+#include "object/holders/holder_bits.h"
 
 #include "base/failpoint.h"
 #include "platform/atomic.h"

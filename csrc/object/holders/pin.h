@@ -12,7 +12,7 @@
  *
  * Both lists are derived. A pin is created or removed by a single store to the record's word, so a crash never
  * leaves a partial pin. All functions require the lock. After a change, call pm_update_retention
- * (object/lifecycle.h). */
+ * (object/lifecycle/lifecycle.h). */
 #ifndef PM_OBJECT_PIN_H
 #define PM_OBJECT_PIN_H
 

@@ -1,15 +1,15 @@
-#include "object/token.h"
+#include "object/holders/token.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "object/private_copy.h"
+#include "object/space/private_copy.h"
 #include "base/failpoint.h"
 #include "base/error.h"
-#include "object/event_log.h"
-#include "object/lifecycle.h"
-#include "object/holder_bits.h"
-#include "object/object_table.h"
+#include "object/lifecycle/event_log.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/holders/holder_bits.h"
+#include "object/table/object_table.h"
 #include "platform/atomic.h"
 #include "platform/memory.h"
 #include "platform/prefetch.h"

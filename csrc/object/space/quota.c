@@ -1,4 +1,4 @@
-#include "object/quota.h"
+#include "object/space/quota.h"
 
 #include "base/failpoint.h"
 #include "object/eviction/policy.h"

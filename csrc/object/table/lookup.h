@@ -6,7 +6,7 @@
 #ifndef PM_OBJECT_LOOKUP_H
 #define PM_OBJECT_LOOKUP_H
 
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 #include "platform/atomic.h"
 #include "segment/client.h"
 #include "segment/entry.h"

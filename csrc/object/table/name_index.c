@@ -1,4 +1,4 @@
-#include "object/name_index.h"
+#include "object/table/name_index.h"
 
 #include <string.h>
 

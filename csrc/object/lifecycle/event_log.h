@@ -11,7 +11,7 @@
  * record can be wrong. No process has read it, because readers take the lock, and the rebuild removes it. A slow reader
  * finds that its position was overwritten. It continues at the tail, and the numbers tell how many events it missed.
  *
- * Puts without the lock (object/reservation.h) cannot add records, so there are no reservations while there are
+ * Puts without the lock (object/space/reservation.h) cannot add records, so there are no reservations while there are
  * subscribers. */
 #ifndef PM_OBJECT_EVENT_LOG_H
 #define PM_OBJECT_EVENT_LOG_H

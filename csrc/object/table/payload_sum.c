@@ -1,4 +1,4 @@
-#include "object/payload_sum.h"
+#include "object/table/payload_sum.h"
 
 #include "base/checksum.h"
 #include "segment/map_for_write.h"

@@ -1,4 +1,4 @@
-#include "object/object_table.h"
+#include "object/table/object_table.h"
 
 #include <string.h>
 

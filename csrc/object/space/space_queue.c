@@ -1,5 +1,5 @@
 #include "heap/heap.h"
-#include "object/space_queue.h"
+#include "object/space/space_queue.h"
 
 #include "segment/entry.h"
 #include "platform/atomic.h"

@@ -1,4 +1,4 @@
-#include "object/pin.h"
+#include "object/holders/pin.h"
 
 #include <string.h>
 
@@ -6,8 +6,8 @@
 #include "segment/entry.h"
 #include "platform/clock.h"
 #include "base/mix.h"
-#include "object/object_table.h"
-#include "object/promise.h"
+#include "object/table/object_table.h"
+#include "object/lifecycle/promise.h"
 
 #define PINS_PER_MS 4096u /* the next scan is delayed by 1 ms per this many timed pins */
 #define WEAK_TTL_MS 1u

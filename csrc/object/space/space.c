@@ -1,5 +1,5 @@
 #include "heap/heap.h"
-#include "object/space.h"
+#include "object/space/space.h"
 
 #include <errno.h>
 
@@ -9,15 +9,15 @@
 #include "base/error.h"
 #include "object/eviction/copies.h"
 #include "object/eviction/evict.h"
-#include "object/lifecycle.h"
-#include "object/payload_sum.h"
-#include "object/promise.h"
+#include "object/lifecycle/lifecycle.h"
+#include "object/table/payload_sum.h"
+#include "object/lifecycle/promise.h"
 #include "segment/lock.h"
 #include "platform/atomic.h"
 #include "platform/file.h"
-#include "object/space_queue.h"
-#include "object/quota.h"
-#include "object/object_table.h"
+#include "object/space/space_queue.h"
+#include "object/space/quota.h"
+#include "object/table/object_table.h"
 
 #define ENTRIES_STEP_MAX 32768u
 #define CHILDREN_PER_STEP 1024u

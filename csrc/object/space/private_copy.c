@@ -1,4 +1,4 @@
-#include "object/private_copy.h"
+#include "object/space/private_copy.h"
 
 #include <stdlib.h>
 

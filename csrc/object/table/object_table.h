@@ -42,7 +42,7 @@ static inline bool pm_slot_is_object(uint64_t word) {
 	return pm_word_state(word) != PLASMID_ABSENT && pm_word_state(word) != PM_PIN && !pm_word_preallocated(word);
 }
 
-/* Returns the total number of reserved entries (object/reservation.h), which superblock.objects includes. */
+/* Returns the total number of reserved entries (object/space/reservation.h), which superblock.objects includes. */
 uint32_t pm_slots_preallocated(const pm_client *client);
 
 /* Removes `count` reserved entries of a client from the counts of objects. Requires the lock. */
