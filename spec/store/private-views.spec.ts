@@ -72,7 +72,7 @@ test("views move to private memory up to the limit, even while native code reads
   }
   expect(views.length).toBe(5); // three moved, two in the store
   expect(error).toBeInstanceOf(StoreFullError);
-  expect((error as Error).message).toContain("may have 3000000 bytes of private memory");
+  expect((error as Error).message).toContain("private memory are limited to 3000000 bytes");
   expect((error as Error).message).toContain("privateViews");
   expect(await Promise.all(readings)).toEqual([0, 0, 0, 0, 0]);
   for (const [i, view] of views.entries()) expect(view.every(byte => byte === i)).toBe(true);

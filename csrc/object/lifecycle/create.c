@@ -177,8 +177,8 @@ static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t byte
 static int32_t name_taken(const pm_client *client, uint32_t owner, const uint8_t *name, uint32_t bytes) {
 	uint64_t word = pm_load(&pm_entry_at(client, owner)->word);
 	if (pm_word_state(word) == PLASMID_CREATED)
-		return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is reserved by an unsealed draft of process %u", (int)bytes,
-		               (const char *)name, pm_creator_of(client, word)->pid);
+		return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is reserved by a draft of process %u until it is sealed",
+		               (int)bytes, (const char *)name, pm_creator_of(client, word)->pid);
 	return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is taken", (int)bytes, (const char *)name);
 }
 
