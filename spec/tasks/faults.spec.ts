@@ -171,7 +171,7 @@ test("a closing pool waits for the last calls of an actor that is already stoppi
 test("a task whose module never finishes loading can be cancelled", async () => {
   const late = unreached.with({ timeoutMs: 100 }).submit();
   const error = await pool.get(late).catch(error => error);
-  expect([TaskCancelledError, WorkerDiedError]).toContain(error.constructor);
+  expect(error).toBeInstanceOf(TaskCancelledError);
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
 }, 60_000);
 

@@ -559,7 +559,7 @@ export class Scheduler {
   #replace(worker: WorkerProcess): void {
     if (this.#isClosed) return;
     const { importing } = worker;
-    if (importing !== undefined) this.#failModuleJobs(importing, worker);
+    if (importing !== undefined && !worker.wasKilled) this.#failModuleJobs(importing, worker);
     // Requeue in reverse, so the jobs end up at the front in their original order.
     for (const job of [...worker.jobs.values()].reverse()) this.#recover(job, worker);
     if (this.#workers.replace(worker)) {

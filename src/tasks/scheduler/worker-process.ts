@@ -34,6 +34,8 @@ export class WorkerProcess {
   isFull = false;
   /** The job with special needs, such as several CPUs, that has reserved this worker. */
   reservedFor: Job | undefined;
+  /** The scheduler killed it to cancel a job. */
+  wasKilled = false;
   /** The worker gets no new tasks and exits after its current ones. */
   isRetiring = false;
   /** How many more tasks the worker may be assigned before it is replaced. */
@@ -198,6 +200,7 @@ export class WorkerProcess {
   }
 
   kill(): void {
+    this.wasKilled = true;
     this.#child.kill();
   }
 
