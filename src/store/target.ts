@@ -73,6 +73,6 @@ function remoteLossError(segment: Segment, ref: ObjectRef): ObjectLostError | un
   const origin = known?.isHere ? parsedOriginOf(ref) : known;
   if (origin === undefined || (known!.isHere && origin.node === known!.node)) return undefined;
   const object = `plasmid:${idText(ref)}@${origin.slot}/${origin.node}`;
-  const what = "the object's node has stopped or no longer has it, and no other node has a copy";
+  const what = "the object's node is gone or no longer has it, and no other node has a copy";
   return new ObjectLostError(what, { store: segment.name, object });
 }

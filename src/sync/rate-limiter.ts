@@ -28,9 +28,9 @@ const MAX_UNHASHED_KEY_LENGTH = 170;
  * @example `const options: RateLimiterOptions = { limit: 100, window: "1m" };`
  */
 export interface RateLimiterOptions {
-  /** Maximum uses of each key in any window, from 1 to 1,000,000,000. Required. */
+  /** Maximum uses of each key in any window, from 1 to 1,000,000,000. No default. */
   limit: number;
-  /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. Required. */
+  /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. No default. */
   window: Duration;
   /** The expected number of distinct keys per window, up to 65,536. Each takes 256 bytes. Default: 8,192. */
   keys?: number;

@@ -16,7 +16,7 @@ import { PermitQueue } from "./permit-queue.ts";
  */
 export interface SemaphoreOptions {
   /**
-   * The number of permits, from 1 to 1,000,000,000. Required. Each process enforces its own value, so all should pass
+   * The number of permits, from 1 to 1,000,000,000. No default. Each process enforces its own value, so all should pass
    * the same one.
    */
   permits: number;

@@ -12,7 +12,7 @@ import { Cache, type CacheOptions } from "../cache/index.ts";
  * @example `const options: PlasmidDriverOptions = { name: "pages", capacity: "16MiB" };`
  */
 export interface PlasmidDriverOptions extends CacheOptions {
-  /** The name of the cache, as for `Cache.open`. Required. */
+  /** The name of the cache, as for `Cache.open`. No default. */
   name: string;
 }
 
