@@ -74,7 +74,7 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     expect(ms).toBeLessThan(5000 + BUSY_MS);
     // A ref inside another value fails for the same reason, and still names the node, which may return.
     const [inside] = await c.store.get(box);
-    await expect(c.store.get(inside!)).rejects.toThrow(/^The object's node has stopped/);
+    await expect(c.store.get(inside!)).rejects.toThrow(/^The object's node is gone/);
     expect(String(inside)).toBe(String(alone));
     await a.start();
     await until(async () => (await c.connection.nodes()).length === 3);

@@ -48,7 +48,7 @@ export function parseBunFlags(words: readonly string[]): BunFlags {
   const positionals: string[] = [];
   for (let i = 0; i < words.length; i++) {
     const word = words[i]!;
-    const [, name, attached] = /^(--[^=]+|-[^-])(?:=?(.+)|=)?$/s.exec(word) ?? [];
+    const [, name, attached] = /^(--[^=]+|-[^-])=?(.+)?/s.exec(word) ?? [];
     if (name === undefined) {
       positionals.push(word);
       continue;
