@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { hasOffsets, hasValidity, parseFormat, Type } from "./format.ts";
-import { describe, type Library, type LibraryField, type LibraryType } from "./library.ts";
+import { describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
 import {
   type Elements,
   type ElementsConstructor,
@@ -96,9 +96,9 @@ export class Apache implements Library {
     return new Table(loaded[0]?.schema ?? schema, loaded) as object;
   }
 
-  #create(name: string, ...args: unknown[]): LibraryType {
+  #create<T = LibraryType>(name: string, ...args: unknown[]): T {
     const type = (this.#arrow as unknown as Constructors)[name];
-    if (type !== undefined) return new type(...args) as LibraryType;
+    if (type !== undefined) return new type(...args) as T;
     throw new InvalidArgumentError(
       `this version of apache-arrow has no type ${name}`,
       {},
@@ -107,13 +107,7 @@ export class Apache implements Library {
   }
 
   #field(field: StoredField): LibraryField {
-    return this.#create(
-      "Field",
-      field.name,
-      this.#type(field),
-      field.nullable,
-      field.metadata,
-    ) as unknown as LibraryField;
+    return this.#create("Field", field.name, this.#type(field), field.nullable, field.metadata);
   }
 
   #type(field: StoredField): LibraryType {
@@ -125,37 +119,25 @@ export class Apache implements Library {
       return this.#create("Dictionary", this.#type(field.dictionary), indexes, null, field.ordered);
     }
     const children = (field.children ?? []).map(child => this.#field(child));
-    const [name] = Object.entries(Type).find(([, id]) => id === typeId)!;
     const [child] = children;
-    switch (typeId) {
-      case Type.Int:
-        return this.#create("Int", signed, bitWidth);
-      case Type.Float:
-        return this.#create("Float", precision);
-      case Type.Decimal:
-        return this.#create("Decimal", scale, precision, bitWidth);
-      case Type.Date:
-        return this.#create("Date_", unit);
-      case Type.Time:
-        return this.#create("Time", unit, bitWidth);
-      case Type.Timestamp:
-        return this.#create("Timestamp", unit, timezone);
-      case Type.FixedSizeBinary:
-        return this.#create("FixedSizeBinary", stride);
-      case Type.FixedSizeList:
-        return this.#create("FixedSizeList", stride, child);
-      case Type.Map:
-        return this.#create("Map_", child, field.keysSorted);
-      case Type.Union:
-        return this.#create("Union", mode, typeIds, children);
-      case Type.Struct:
-        return this.#create("Struct", children);
-      case Type.Interval:
-      case Type.Duration:
-        return this.#create(name, unit);
-      default:
-        return child === undefined ? this.#create(name) : this.#create(name, child);
-    }
+    // The other constructors take only the child, if there is one.
+    const args: Record<number, unknown[]> = {
+      [Type.Int]: [signed, bitWidth],
+      [Type.Float]: [precision],
+      [Type.Decimal]: [scale, precision, bitWidth],
+      [Type.Date]: [unit],
+      [Type.Time]: [unit, bitWidth],
+      [Type.Timestamp]: [unit, timezone],
+      [Type.Interval]: [unit],
+      [Type.Duration]: [unit],
+      [Type.FixedSizeBinary]: [stride],
+      [Type.FixedSizeList]: [stride, child],
+      [Type.Map]: [child, field.keysSorted],
+      [Type.Union]: [mode, typeIds, children],
+      [Type.Struct]: [children],
+    };
+    const suffix = typeId === Type.Date || typeId === Type.Map ? "_" : "";
+    return this.#create(`${TYPE_NAMES.get(typeId)}${suffix}`, ...(args[typeId] ?? children.slice(0, 1)));
   }
 
   #data(
@@ -173,16 +155,14 @@ export class Apache implements Library {
     const childData = children.map((child, i) =>
       this.#data(type.children![i]!.type, field.children![i]!, child, dictionaries),
     );
-    let vector: object | undefined;
-    if (dictionary !== undefined) {
-      vector = dictionaries.get(dictionary);
-      vector ??= new this.#arrow.Vector(
-        (dictionary.length > 0 ? dictionary : [emptyArray(field.dictionary!)]).map(part =>
-          this.#data(type.dictionary!, field.dictionary!, part, dictionaries),
-        ),
-      ) as object;
-      dictionaries.set(dictionary, vector);
-    }
+    const vector =
+      dictionary &&
+      dictionaries.getOrInsertComputed(dictionary, () => {
+        const chunks = dictionary.length > 0 ? dictionary : [emptyArray(field.dictionary!)];
+        return new this.#arrow.Vector(
+          chunks.map(part => this.#data(type.dictionary!, field.dictionary!, part, dictionaries)),
+        );
+      });
     const parts = [
       offsets && viewAs(OffsetArrayType!, offsets),
       values && viewAs(ArrayType!, values),

@@ -9,7 +9,7 @@ export function bitsOf(bitmap: Uint8Array, start: number, length: number): Uint8
   return moved;
 }
 
-export const hasBit = (bitmap: Uint8Array, index: number) => (bitmap[index >> 3]! & (1 << (index % 8))) !== 0;
+export const hasBit = (bitmap: Uint8Array, index: number) => (bitmap[index >>> 3]! & (1 << (index & 7))) !== 0;
 
 /** Returns how many of the first `length` bits are 0. */
 export function countZeros(bitmap: Uint8Array, length: number): number {

@@ -1,5 +1,17 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { elementBytes, hasValidity, isBinary, offsetBytes, parseFormat, Type, type TypeInfo } from "./format.ts";
+import { VIEW_BYTES } from "./binary-views.ts";
+import {
+  elementBytes,
+  hasOffsets,
+  hasValidity,
+  isBinary,
+  isListView,
+  isView,
+  offsetBytes,
+  parseFormat,
+  Type,
+  type TypeInfo,
+} from "./format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "./stored.ts";
 
 /**
@@ -53,32 +65,13 @@ function lastOffset(type: TypeInfo, { length, buffers }: StoredArray): number {
 
 /** The minimum size of each buffer after the validity bitmap. Buffers addressed by offsets may have any size. */
 function minBytes(type: TypeInfo, length: number): number[] {
-  switch (type.typeId) {
-    case Type.Bool:
-      return [Math.ceil(length / 8)];
-    case Type.Binary:
-    case Type.Utf8:
-    case Type.List:
-    case Type.Map:
-      return [(length + 1) * 4];
-    case Type.LargeBinary:
-    case Type.LargeUtf8:
-    case Type.LargeList:
-      return [(length + 1) * 8];
-    case Type.BinaryView:
-    case Type.Utf8View:
-      return [length * 16];
-    case Type.ListView:
-      return [length * 4, length * 4];
-    case Type.LargeListView:
-      return [length * 8, length * 8];
-    case Type.Union:
-      return type.mode === 1 ? [length, length * 4] : [length];
-    default: {
-      const bytes = elementBytes(type);
-      return bytes === 0 ? [] : [length * bytes];
-    }
-  }
+  if (type.typeId === Type.Bool) return [Math.ceil(length / 8)];
+  if (type.typeId === Type.Union) return type.mode === 1 ? [length, length * 4] : [length];
+  if (isView(type)) return [length * VIEW_BYTES];
+  if (isListView(type)) return [length * offsetBytes(type), length * offsetBytes(type)];
+  if (hasOffsets(type)) return [(length + 1) * offsetBytes(type)];
+  const bytes = elementBytes(type);
+  return bytes === 0 ? [] : [length * bytes];
 }
 
 /** The minimum length of each child array. Children addressed by offsets may have any length. */

@@ -54,12 +54,9 @@ export class ChunkWriter {
 
   #dictionary(field: StoredField, dictionary: Dictionary | undefined): readonly StoredArray[] {
     if (dictionary === undefined) throw new InvalidArgumentError("a column of the table is missing its dictionary");
-    let parts = this.#dictionaries.get(dictionary.key);
-    if (parts === undefined) {
-      parts = dictionary.parts().map(part => this.store(field, part));
-      this.#dictionaries.set(dictionary.key, parts);
-    }
-    return parts;
+    return this.#dictionaries.getOrInsertComputed(dictionary.key, () =>
+      dictionary.parts().map(part => this.store(field, part)),
+    );
   }
 
   /** Returns the buffers that follow the validity bitmap, and the child arrays. */

@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "../base/errors.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
-import { hasOffsets, hasValidity, isView, parseFormat, Type } from "./format.ts";
-import { describe, type Library, type LibraryField, type LibraryType } from "./library.ts";
+import { hasOffsets, hasValidity, isListView, isView, parseFormat, Type } from "./format.ts";
+import { describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
 import {
   type Elements,
   type ElementsConstructor,
@@ -159,39 +159,26 @@ export class FlechetteLibrary implements Library {
       return this.#create("dictionary", this.#type(field.dictionary), indexes, field.ordered);
     }
     const children = (field.children ?? []).map(child => this.#field(child));
-    const [child] = children;
-    switch (typeId) {
-      case Type.Null:
-        return this.#create("nullType");
-      case Type.Int:
-        return this.#create("int", bitWidth, signed);
-      case Type.Float:
-        return this.#create("float", precision);
-      case Type.Decimal:
-        return this.#create("decimal", precision, scale, bitWidth);
-      case Type.Timestamp:
-        return this.#create("timestamp", unit, timezone);
-      case Type.Time:
-        // Older versions do not derive the width from the unit.
-        return this.#create("time", unit, bitWidth);
-      case Type.Date:
-      case Type.Interval:
-      case Type.Duration:
-        return this.#create(nameOf(typeId), unit);
-      case Type.FixedSizeBinary:
-        return this.#create("fixedSizeBinary", stride);
-      case Type.FixedSizeList:
-        return this.#create("fixedSizeList", child, stride);
-      case Type.Map:
-        // flechette's `map()` would wrap the key and value in a new entries field, so build the type directly.
-        return { typeId, keysSorted: field.keysSorted, children, offsets: Int32Array } as LibraryType;
-      case Type.Union:
-        return this.#create("union", mode, children, typeIds);
-      case Type.Struct:
-        return { typeId, children };
-      default:
-        return this.#create(nameOf(typeId), ...children);
-    }
+    if (typeId === Type.Struct) return { typeId, children };
+    // flechette's `map()` would wrap the key and value in a new entries field, so build the type directly.
+    if (typeId === Type.Map)
+      return { typeId, keysSorted: field.keysSorted, children, offsets: Int32Array } as LibraryType;
+    // The other factories take only the children.
+    const args: Record<number, unknown[]> = {
+      [Type.Int]: [bitWidth, signed],
+      [Type.Float]: [precision],
+      [Type.Decimal]: [precision, scale, bitWidth],
+      [Type.Date]: [unit],
+      // Older versions do not derive the width from the unit.
+      [Type.Time]: [unit, bitWidth],
+      [Type.Timestamp]: [unit, timezone],
+      [Type.Interval]: [unit],
+      [Type.Duration]: [unit],
+      [Type.FixedSizeBinary]: [stride],
+      [Type.FixedSizeList]: [children[0], stride],
+      [Type.Union]: [mode, children, typeIds],
+    };
+    return this.#create(nameOf(typeId), ...(args[typeId] ?? children));
   }
 
   #batch(
@@ -206,8 +193,7 @@ export class FlechetteLibrary implements Library {
     const own = (type.indices ?? type) as unknown as { values?: ElementsConstructor; offsets: ElementsConstructor };
     const typeIds = typeId === Type.Union ? viewAs(Int8Array, rest.shift()!) : undefined;
     const offsets = hasOffsets(facts) ? viewAs(own.offsets, rest.shift()!) : undefined;
-    const sizes =
-      typeId === Type.ListView || typeId === Type.LargeListView ? viewAs(own.offsets, rest.shift()!) : undefined;
+    const sizes = isListView(facts) ? viewAs(own.offsets, rest.shift()!) : undefined;
     const data = rest.shift();
     const values = data && viewAs(own.values ?? Uint8Array, data);
     const BatchType = this.#flechette.batchType(type, this.#options, field.metadata) as Constructor;
@@ -256,7 +242,7 @@ export class FlechetteLibrary implements Library {
 
 /** Returns the name of flechette's factory function for a type, such as `largeUtf8`. */
 function nameOf(typeId: number): string {
-  const [name] = Object.entries(Type).find(([, id]) => id === typeId)!;
+  const name = typeId === Type.Null ? "NullType" : TYPE_NAMES.get(typeId)!;
   return name.charAt(0).toLowerCase() + name.slice(1);
 }
 

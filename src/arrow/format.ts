@@ -50,24 +50,35 @@ export interface TypeInfo {
 
 const UNITS = "smun";
 
+/** The format strings of the types that have no parameters. */
+const FORMATS = new Map<number, string>([
+  [Type.Null, "n"],
+  [Type.Binary, "z"],
+  [Type.Utf8, "u"],
+  [Type.Bool, "b"],
+  [Type.List, "+l"],
+  [Type.Struct, "+s"],
+  [Type.Map, "+m"],
+  [Type.LargeBinary, "Z"],
+  [Type.LargeUtf8, "U"],
+  [Type.LargeList, "+L"],
+  [Type.RunEndEncoded, "+r"],
+  [Type.BinaryView, "vz"],
+  [Type.Utf8View, "vu"],
+  [Type.ListView, "+vl"],
+  [Type.LargeListView, "+vL"],
+]);
+
 /** The format string of a type, as in Arrow's C data interface. */
 export function formatOf(type: TypeInfo): string {
   const { bitWidth = 0, precision = 0, scale = 0, unit = 0, stride = 0 } = type;
   switch (type.typeId) {
-    case Type.Null:
-      return "n";
     case Type.Int: {
       const letter = "csil"[Math.log2(bitWidth) - 3]!;
       return type.signed ? letter : letter.toUpperCase();
     }
     case Type.Float:
       return "efg"[precision]!;
-    case Type.Binary:
-      return "z";
-    case Type.Utf8:
-      return "u";
-    case Type.Bool:
-      return "b";
     case Type.Decimal:
       return `d:${precision},${scale}${bitWidth === 128 ? "" : `,${bitWidth}`}`;
     case Type.Date:
@@ -78,39 +89,18 @@ export function formatOf(type: TypeInfo): string {
       return `ts${UNITS[unit]}:${type.timezone ?? ""}`;
     case Type.Interval:
       return `ti${"MDn"[unit]}`;
-    case Type.List:
-      return "+l";
-    case Type.Struct:
-      return "+s";
     case Type.Union:
       return `+u${type.mode === 1 ? "d" : "s"}:${[...type.typeIds!].join(",")}`;
     case Type.FixedSizeBinary:
       return `w:${stride}`;
     case Type.FixedSizeList:
       return `+w:${stride}`;
-    case Type.Map:
-      return "+m";
     case Type.Duration:
       return `tD${UNITS[unit]}`;
-    case Type.LargeBinary:
-      return "Z";
-    case Type.LargeUtf8:
-      return "U";
-    case Type.LargeList:
-      return "+L";
-    case Type.RunEndEncoded:
-      return "+r";
-    case Type.BinaryView:
-      return "vz";
-    case Type.Utf8View:
-      return "vu";
-    case Type.ListView:
-      return "+vl";
-    case Type.LargeListView:
-      return "+vL";
-    default:
-      throw new InvalidArgumentError(`a column has an unknown type (id ${type.typeId})`);
   }
+  const format = FORMATS.get(type.typeId);
+  if (format === undefined) throw new InvalidArgumentError(`a column has an unknown type (id ${type.typeId})`);
+  return format;
 }
 
 const units = [0, 1, 2, 3];
@@ -121,9 +111,8 @@ const plain: readonly TypeInfo[] = [
   ...units.map(unit => ({ typeId: Type.Time, unit, bitWidth: unit < 2 ? 32 : 64 })),
   ...units.map(unit => ({ typeId: Type.Duration, unit })),
   ...[0, 1, 2].map(unit => ({ typeId: Type.Interval, unit })),
-  ...[Type.Null, Type.Bool, Type.Binary, Type.Utf8, Type.LargeBinary, Type.LargeUtf8, Type.BinaryView, Type.Utf8View],
-  ...[Type.List, Type.LargeList, Type.ListView, Type.LargeListView, Type.Struct, Type.Map, Type.RunEndEncoded],
-].map(facts => (typeof facts === "number" ? { typeId: facts } : facts));
+  ...FORMATS.keys().map(typeId => ({ typeId })),
+];
 const byFormat = new Map(plain.map(facts => [formatOf(facts), facts]));
 
 export function parseFormat(format: string): TypeInfo {
@@ -179,14 +168,16 @@ export function hasOffsets({ typeId, mode }: TypeInfo): boolean {
   return withOffsets.has(typeId) || (typeId === Type.Union && mode === 1);
 }
 
+const withLargeOffsets = new Set<number>([Type.LargeBinary, Type.LargeUtf8, Type.LargeList, Type.LargeListView]);
+
 /** The bytes of one offset, for a type that has offsets. */
 export function offsetBytes({ typeId }: TypeInfo): 4 | 8 {
-  const isLarge =
-    typeId === Type.LargeBinary ||
-    typeId === Type.LargeUtf8 ||
-    typeId === Type.LargeList ||
-    typeId === Type.LargeListView;
-  return isLarge ? 8 : 4;
+  return withLargeOffsets.has(typeId) ? 8 : 4;
+}
+
+/** Whether a type has sizes in addition to its offsets. */
+export function isListView({ typeId }: TypeInfo): boolean {
+  return typeId === Type.ListView || typeId === Type.LargeListView;
 }
 
 /** Whether arrays of a type have a validity bitmap. */
@@ -215,10 +206,7 @@ export function bufferCount(type: TypeInfo): number {
       return 1;
     case Type.Union:
       return type.mode === 1 ? 2 : 1;
-    case Type.ListView:
-    case Type.LargeListView:
-      return 3;
     default:
-      return isBinary(type) ? 3 : 2;
+      return isBinary(type) || isListView(type) ? 3 : 2;
   }
 }

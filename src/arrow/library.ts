@@ -56,3 +56,6 @@ export function describe({ name, type, nullable, metadata }: LibraryField): Stor
 function factsOf({ typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds }: LibraryType): TypeInfo {
   return { typeId, bitWidth, precision, scale, unit, timezone, mode, typeIds };
 }
+
+/** The keys of `Type`, from which both libraries derive the names of their type constructors. */
+export const TYPE_NAMES = new Map<number, string>(Object.entries(Type).map(([name, id]) => [id, name]));

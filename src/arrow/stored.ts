@@ -1,3 +1,4 @@
+import { hasBit } from "./bits.ts";
 import { bufferCount, hasValidity, parseFormat } from "./format.ts";
 
 /** The typed arrays of Arrow's buffers. */
@@ -76,3 +77,6 @@ export function viewAs(type: ElementsConstructor, elements: Elements): Elements 
   if (byteOffset % type.BYTES_PER_ELEMENT !== 0) return new type(buffer.slice(byteOffset, byteOffset + byteLength));
   return new type(buffer, byteOffset, Math.floor(byteLength / type.BYTES_PER_ELEMENT));
 }
+
+/** Whether an element is not null. */
+export const isValid = ({ buffers }: StoredArray, i: number) => !buffers[0] || hasBit(buffers[0] as Uint8Array, i);

@@ -19,11 +19,10 @@ export function trimBuffers(batches: readonly StoredBatch[]): void {
     for (const elements of buffers) {
       if (elements === null || elements.byteLength === 0) continue;
       const { buffer, byteOffset, byteLength } = elements;
-      const range = byBuffer.get(buffer) ?? { used: 0, start: byteOffset, end: 0 };
+      const range = byBuffer.getOrInsert(buffer, { used: 0, start: byteOffset, end: 0 });
       range.used += byteLength;
       range.start = Math.min(range.start, byteOffset);
       range.end = Math.max(range.end, byteOffset + byteLength);
-      byBuffer.set(buffer, range);
     }
   }
   for (const { buffers } of arrays) {

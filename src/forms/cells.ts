@@ -3,6 +3,7 @@
  * integers, strip a leading byte-order mark, and merge fields that have the same name.
  */
 import type { Table } from "@uwdata/flechette";
+import { hasBit } from "../arrow/bits.ts";
 import { Type, type TypeInfo } from "../arrow/format.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
@@ -70,7 +71,7 @@ function batchReader(batch: Batch, dictionaries: Dictionaries): Reader {
   const bitmap = nullCount !== 0 && validity?.length ? validity : undefined;
   return index => {
     if (!(index >= 0 && index < length)) throw outOfRange();
-    return bitmap === undefined || bitAt(bitmap, index) ? read(index) : null;
+    return bitmap === undefined || hasBit(bitmap, index) ? read(index) : null;
   };
 }
 
@@ -88,7 +89,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
     case Type.Null:
       return () => null;
     case Type.Bool:
-      return i => bitAt(bytes, i);
+      return i => hasBit(bytes, i);
     case Type.Int:
       return i => values[i]!;
     case Type.Float: {
@@ -158,8 +159,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
       return i => children[1]!(firstAbove(ends.values, ends.length, i));
     }
     case Type.Dictionary: {
-      const read = dictionaries.get(batch.dictionary) ?? columnReader(batch.dictionary, dictionaries);
-      dictionaries.set(batch.dictionary, read);
+      const read = dictionaries.getOrInsertComputed(batch.dictionary, column => columnReader(column, dictionaries));
       return i => read(Number(values[i]));
     }
     default:
@@ -180,10 +180,6 @@ function firstAbove(sorted: Integers, count: number, value: number): number {
     else low = middle + 1;
   }
   return low;
-}
-
-function bitAt(bitmap: Uint8Array, index: number): boolean {
-  return (bitmap[index >>> 3]! & (1 << (index & 7))) !== 0;
 }
 
 /** A little-endian signed integer of 4, 8, 16 or 32 bytes. */

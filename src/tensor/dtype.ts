@@ -47,41 +47,38 @@ export type DType =
 
 /** A typed array constructor. */
 export interface TensorDataConstructor {
+  readonly name: string;
   readonly BYTES_PER_ELEMENT: number;
   new (length: number): TensorData;
   new (buffer: ArrayBufferLike, byteOffset?: number, length?: number): TensorData;
 }
 
-/** Typed array constructors by dtype. Float16Array may be missing from the runtime. */
-const arrays: ReadonlyMap<DType, TensorDataConstructor | undefined> = new Map<DType, TensorDataConstructor | undefined>(
-  [
-    ["int8", Int8Array],
-    ["uint8", Uint8Array],
-    ["bool", Uint8Array],
-    ["int16", Int16Array],
-    ["uint16", Uint16Array],
-    ["int32", Int32Array],
-    ["uint32", Uint32Array],
-    ["int64", BigInt64Array],
-    ["uint64", BigUint64Array],
-    ["float16", globalThis.Float16Array],
-    ["float32", Float32Array],
-    ["float64", Float64Array],
-  ],
-);
+/** Typed array constructors by dtype. */
+const arrays = new Map<DType, TensorDataConstructor>([
+  ["int8", Int8Array],
+  ["uint8", Uint8Array],
+  ["bool", Uint8Array],
+  ["int16", Int16Array],
+  ["uint16", Uint16Array],
+  ["int32", Int32Array],
+  ["uint32", Uint32Array],
+  ["int64", BigInt64Array],
+  ["uint64", BigUint64Array],
+  ["float16", Float16Array],
+  ["float32", Float32Array],
+  ["float64", Float64Array],
+]);
 
-const names = new Map([...arrays].filter(([dtype]) => dtype !== "bool").map(([dtype, type]) => [type?.name, dtype]));
+export const DTYPES: readonly DType[] = [...arrays.keys()];
+
+const names = new Map([...arrays].filter(([dtype]) => dtype !== "bool").map(([dtype, type]) => [type.name, dtype]));
 names.set("Uint8ClampedArray", "uint8");
 
 /** Returns the typed array constructor for a dtype. */
 export function arrayOf(dtype: DType): TensorDataConstructor {
   const type = arrays.get(dtype);
   if (type !== undefined) return type;
-  throw new InvalidArgumentError(
-    `unsupported dtype ${String(dtype)}`,
-    {},
-    `Use one of ${[...arrays.keys()].join(", ")}.`,
-  );
+  throw new InvalidArgumentError(`unsupported dtype ${String(dtype)}`, {}, `Use one of ${DTYPES.join(", ")}.`);
 }
 
 /** Validates a Tensor's data against the caller's `dtype`, if any, and returns the resulting dtype. */

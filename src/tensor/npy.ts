@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { arrayOf, type DType } from "./dtype.ts";
+import { arrayOf, DTYPES, type DType } from "./dtype.ts";
 import { checkShape, columnMajor, isLaidOut, MAX_DIMENSIONS, rowMajor, sizeOf } from "./layout.ts";
 import { Tensor } from "./tensor.ts";
 
@@ -18,22 +18,9 @@ export interface NpyLayout {
   readonly start: number;
 }
 
-/** Dtypes by their .npy type code, without the byte order prefix. */
-const dtypes: ReadonlyMap<string, DType> = new Map([
-  ["b1", "bool"],
-  ["i1", "int8"],
-  ["u1", "uint8"],
-  ["i2", "int16"],
-  ["u2", "uint16"],
-  ["i4", "int32"],
-  ["u4", "uint32"],
-  ["i8", "int64"],
-  ["u8", "uint64"],
-  ["f2", "float16"],
-  ["f4", "float32"],
-  ["f8", "float64"],
-]);
-const codes = new Map([...dtypes].map(([code, dtype]) => [dtype, code]));
+/** The .npy type code of a dtype, without the byte order prefix: its kind and its size in bytes, such as `f8`. */
+const codeOf = (dtype: DType) => `${dtype[0]}${arrayOf(dtype).BYTES_PER_ELEMENT}`;
+const dtypes = new Map(DTYPES.map(dtype => [codeOf(dtype), dtype]));
 
 /**
  * Reads a numpy `.npy` file. The Tensor is a view of the bytes, even in Fortran order. The bytes are copied only if
@@ -76,7 +63,7 @@ export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array
   const isRowMajor = isLaidOut(shape, strides, rowMajor(shape));
   const isColumnMajor = !isRowMajor && isLaidOut(shape, strides, columnMajor(shape));
   const data = isRowMajor || isColumnMajor ? tensor.data.subarray(0, size) : tensor.copy().data;
-  const descr = `${data.BYTES_PER_ELEMENT === 1 ? "|" : "<"}${codes.get(dtype)}`;
+  const descr = `${data.BYTES_PER_ELEMENT === 1 ? "|" : "<"}${codeOf(dtype)}`;
   const lengths = shape.length === 1 ? `${shape[0]},` : shape.join(", ");
   const text = `{'descr': '${descr}', 'fortran_order': ${isColumnMajor ? "True" : "False"}, 'shape': (${lengths}), }`;
   // Version 1.0: 10 bytes, then the header, which ends with a line feed.

@@ -1,5 +1,5 @@
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
-import { elementBytes, hasOffsets, isView, offsetBytes, Type, type TypeInfo } from "../format.ts";
+import { elementBytes, hasOffsets, isListView, isView, offsetBytes, Type, type TypeInfo } from "../format.ts";
 import { viewOf } from "./flatbuffers.ts";
 
 /** The widths of the numbers in an interval, by its unit. */
@@ -30,7 +30,7 @@ export function toLittleEndian(type: TypeInfo, index: number, buffer: Uint8Array
 
 /** The byte widths of the numbers in each element of a buffer. Empty for bitmaps, type ids and plain bytes. */
 function widthsOf(type: TypeInfo, index: number): readonly number[] {
-  const isSizes = index === 2 && (type.typeId === Type.ListView || type.typeId === Type.LargeListView);
+  const isSizes = index === 2 && isListView(type);
   if (index !== 1 && !isSizes) return [];
   if (hasOffsets(type)) return [offsetBytes(type)];
   if (type.typeId === Type.Interval) return INTERVALS[type.unit!]!;

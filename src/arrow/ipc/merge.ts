@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { hasBit } from "../bits.ts";
 import { elementBytes, isBinary, offsetBytes, parseFormat, type TypeInfo } from "../format.ts";
 import {
   type Elements,
+  isValid,
   type StoredArray,
   type StoredBatch,
   type StoredField,
@@ -91,13 +91,14 @@ function mergeParts(
 }
 
 /** The bytes of each value, as a latin1 string. */
-function valuesOf(type: TypeInfo, { length, buffers }: StoredArray): (string | null)[] {
+function valuesOf(type: TypeInfo, array: StoredArray): (string | null)[] {
+  const { length, buffers } = array;
   const data = buffers.at(-1)!;
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   const offsets = isBinary(type) ? viewAs(offsetArray(type), buffers[1]!) : undefined;
   const start = (i: number) => (offsets ? Number(offsets[i]) : i * elementBytes(type));
   return Array.from({ length }, (_, i) =>
-    isValid(buffers, i) ? bytes.toString("latin1", start(i), start(i + 1)) : null,
+    isValid(array, i) ? bytes.toString("latin1", start(i), start(i + 1)) : null,
   );
 }
 
@@ -126,7 +127,7 @@ function reindex(field: StoredField, array: StoredArray, mapping: readonly numbe
   const old = viewAs(IndexArray, buffers[1]!);
   const indexes = new IndexArray(length);
   for (let i = 0; i < length; i++) {
-    if (!isValid(buffers, i)) continue;
+    if (!isValid(array, i)) continue;
     const index = mapping[Number(old[i])];
     if (index === undefined) throw cannotMerge(field, `index ${old[i]} is not in its dictionary`);
     setInteger(indexes, i, index);
@@ -137,7 +138,6 @@ function reindex(field: StoredField, array: StoredArray, mapping: readonly numbe
 
 const lengthOf = (parts: readonly StoredArray[]) => parts.reduce((sum, { length }) => sum + length, 0);
 const offsetArray = (type: TypeInfo) => (offsetBytes(type) === 8 ? BigInt64Array : Int32Array);
-const isValid = ([validity]: StoredArray["buffers"], i: number) => !validity || hasBit(validity as Uint8Array, i);
 
 function setInteger(array: Elements, i: number, value: number): void {
   array[i] = array.BYTES_PER_ELEMENT === 8 ? BigInt(value) : value;

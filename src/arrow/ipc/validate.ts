@@ -1,8 +1,9 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
-import { countZeros, hasBit } from "../bits.ts";
-import { elementBytes, hasOffsets, isBinary, isView, offsetBytes, parseFormat, Type } from "../format.ts";
+import { countZeros } from "../bits.ts";
+import { elementBytes, hasOffsets, isBinary, isListView, isView, offsetBytes, parseFormat, Type } from "../format.ts";
 import type { StoredArray, StoredBatch, StoredField, StoredSchema } from "../stored.ts";
+import { isValid } from "../stored.ts";
 import { viewOf } from "./flatbuffers.ts";
 import type { IpcArray } from "./read.ts";
 
@@ -78,8 +79,7 @@ function faultOf(
   if (!hasOffsets(type)) return undefined;
   const [child] = array.children ?? [];
   if (type.typeId === Type.Map && (hasNulls(child!) || hasNulls(child!.children![0]!))) return "a map has a null key";
-  if (type.typeId === Type.ListView || type.typeId === Type.LargeListView)
-    return listViewsFault(array, offsetBytes(type), child!.length);
+  if (isListView(type)) return listViewsFault(array, offsetBytes(type), child!.length);
   return offsetsFault(array, offsetBytes(type), isBinary(type) ? array.buffers[2]!.byteLength : child!.length);
 }
 
@@ -174,6 +174,5 @@ function integerAt(view: DataView, index: number, width: number): number {
   return width === 2 ? view.getInt16(at, true) : view.getInt8(at);
 }
 
-const isValid = ({ buffers }: StoredArray, index: number) => !buffers[0] || hasBit(buffers[0] as Uint8Array, index);
 const hasNulls = ({ length, nullCount, buffers }: StoredArray) =>
   nullCount === UNKNOWN ? countZeros(buffers[0] as Uint8Array, length) > 0 : nullCount > 0;
