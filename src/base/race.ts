@@ -50,6 +50,11 @@ export function race(work: unknown, options: RaceOptions<unknown>): Promise<unkn
   });
 }
 
+/** Resolves after `ms`, or as soon as the signal is aborted. */
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return race(new Promise<void>(() => {}), { timeoutMs: ms, signal, onAbort: () => {} });
+}
+
 function throwReason(signal: AbortSignal): never {
   throw signal.reason;
 }
@@ -66,12 +71,7 @@ const subscribers = new WeakMap<AbortSignal, Subscribers>();
  * listener, because adding or removing a listener takes time linear in their number.
  */
 export function whenAborted(signal: AbortSignal, onAbort: () => void): () => void {
-  let shared = subscribers.get(signal);
-  if (shared === undefined) {
-    shared = newSubscribers();
-    subscribers.set(signal, shared);
-  }
-  const { callbacks, listener } = shared;
+  const { callbacks, listener } = subscribers.getOrInsertComputed(signal, newSubscribers);
   if (callbacks.size === 0) signal.addEventListener("abort", listener, { once: true });
   callbacks.add(onAbort);
   return () => {

@@ -70,12 +70,7 @@ export class DecodedEntries {
 
   #add(prefix: string, key: string, decoded: DecodedEntry): void {
     this.delete(prefix, key);
-    let space = this.#spaces.get(prefix);
-    if (space === undefined) {
-      space = new Map();
-      this.#spaces.set(prefix, space);
-    }
-    space.set(key, decoded);
+    this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
     while (this.#bytes > this.#maxBytes) this.#evictOne();
   }

@@ -167,8 +167,5 @@ function isAlive(pid: number): boolean {
 }
 
 function countersOf(words: ArrayLike<number>): CacheFigures {
-  return Object.fromEntries(NAMES.map((name, i) => [name, words[PID + 1 + i]!])) as Record<
-    (typeof NAMES)[number],
-    number
-  >;
+  return Object.fromEntries(NAMES.map((name, i) => [name, words[PID + 1 + i]!])) as Record<keyof CacheFigures, number>;
 }

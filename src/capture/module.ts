@@ -51,14 +51,11 @@ export function parseModule(text: string, jsx: boolean): Module {
 const parsers = new Map<boolean, typeof Parser>();
 
 function parserFor(jsx: boolean): typeof Parser {
-  let parser = parsers.get(jsx);
-  if (parser === undefined) {
+  return parsers.getOrInsertComputed(jsx, () => {
     const acorn = require("acorn") as typeof import("acorn");
     const { tsPlugin } = require("@sveltejs/acorn-typescript") as typeof import("@sveltejs/acorn-typescript");
-    parser = acorn.Parser.extend(tsPlugin({ jsx: jsx ? {} : false }) as never);
-    parsers.set(jsx, parser);
-  }
-  return parser;
+    return acorn.Parser.extend(tsPlugin({ jsx: jsx ? {} : false }) as never);
+  });
 }
 
 function linkParents(node: Node, parents: Map<Node, Node>): void {

@@ -147,8 +147,7 @@ class Rewriter {
     const object = this.module.parents.get(property) as ObjectExpression;
     const key = this.module.text.slice(property.key.start, property.key.end);
     if ((key === "__proto__" && !property.computed) || object.type !== "ObjectExpression") return;
-    const methods = this.methods.get(object) ?? { table: [], computed: [] };
-    this.methods.set(object, methods);
+    const methods = this.methods.getOrInsert(object, { table: [], computed: [] });
     if (property.computed) methods.computed.push(closure);
     else methods.table.push(`${key}: [${this.arguments(closure)}]`);
   }

@@ -98,12 +98,7 @@ export class Sources {
   }
 
   #knownIn(directory: string): Set<string> {
-    let known = this.#known.get(directory);
-    if (known === undefined) {
-      known = new Set();
-      this.#known.set(directory, known);
-    }
-    return known;
+    return this.#known.getOrInsertComputed(directory, () => new Set());
   }
 
   #isRecorded(path: string): boolean {

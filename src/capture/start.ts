@@ -329,10 +329,7 @@ export function pathFilter(paths: readonly string[]): RegExp {
   const directories = new Map<string, string[]>();
   for (const path of paths) {
     const end = path.lastIndexOf("/") + 1;
-    const directory = path.slice(0, end);
-    const names = directories.get(directory);
-    if (names === undefined) directories.set(directory, [path.slice(end)]);
-    else names.push(path.slice(end));
+    directories.getOrInsert(path.slice(0, end), []).push(path.slice(end));
   }
   // Escapes all names of a directory in one call. Names never contain a slash.
   const groups = [...directories].map(

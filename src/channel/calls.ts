@@ -103,9 +103,12 @@ export class ChannelCalls {
 
   /** Returns `code`, or throws the matching error if it is negative. */
   check(code: number): number {
-    if (code >= 0) return code;
-    if (code === Code.FREED || code === Code.LOST) throw this.ended("was destroyed");
-    throw this.segment.failure(code);
+    if (code < 0) throw this.failure(code);
+    return code;
+  }
+
+  failure(code: number): Error {
+    return code === Code.FREED || code === Code.LOST ? this.ended("was destroyed") : this.segment.failure(code);
   }
 
   ended(how: string): ChannelEndedError {

@@ -1,10 +1,9 @@
 import { inspect } from "node:util";
 import { checkInteger, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
 import { backoffDelay } from "../base/backoff.ts";
-import { startUserTimeout } from "../base/clock.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { whenAborted } from "../base/race.ts";
+import { pause, whenAborted } from "../base/race.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
@@ -221,8 +220,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     checkSignal(options, this.#store.name);
     const inbox = this.#receive(true);
     const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
-    const sleeps = new Sleeps();
-    inbox.onStop = () => sleeps.end();
+    const stopped = new AbortController();
+    inbox.onStop = () => stopped.abort();
     /** `running` counts calls of `work` in progress. `open` also counts messages that are waiting to be retried. */
     let running = 0;
     let open = 0;
@@ -255,7 +254,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       running--;
       wake?.();
       // The delay doesn't count against `concurrency`, so other messages can proceed.
-      if (pauseMs > 0) await sleeps.sleep(pauseMs);
+      if (pauseMs > 0) await pause(pauseMs, stopped.signal);
       job.retry();
       open--;
       wake?.();
@@ -378,27 +377,6 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   #invalid(what: string, advice: string): InvalidArgumentError {
     return new InvalidArgumentError(what, { store: this.#store.name }, advice);
-  }
-}
-
-/** A set of sleeps that can all be cut short. */
-class Sleeps {
-  readonly #resolvers = new Set<() => void>();
-  #isCancelled = false;
-
-  async sleep(ms: number): Promise<void> {
-    if (this.#isCancelled) return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = startUserTimeout(resolve, ms);
-    this.#resolvers.add(resolve);
-    await promise;
-    this.#resolvers.delete(resolve);
-    timer.cancel();
-  }
-
-  end(): void {
-    this.#isCancelled = true;
-    for (const end of this.#resolvers) end();
   }
 }
 

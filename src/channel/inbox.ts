@@ -334,11 +334,8 @@ export class Inbox {
   }
 
   #refAt(w: number): ObjectRef {
-    const words = new Int32Array(
-      this.#calls.segment.dataWords.buffer,
-      this.#calls.segment.dataWords.byteOffset + w * 4,
-      5,
-    );
+    const { buffer, byteOffset } = this.#calls.segment.dataWords;
+    const words = new Int32Array(buffer, byteOffset + w * 4, 5);
     return this.#store.internals.refs.borrow([words[0]!, words[1]!, words[2]!, words[3]!, words[4]!]);
   }
 }

@@ -418,12 +418,6 @@ export class Outbox {
   }
 
   #failure(code: number): unknown {
-    if (code === ENDED) return this.calls.ended("has ended");
-    try {
-      this.calls.check(code);
-    } catch (error) {
-      return error;
-    }
-    return undefined;
+    return code === ENDED ? this.calls.ended("has ended") : this.calls.failure(code);
   }
 }

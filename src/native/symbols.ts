@@ -130,9 +130,6 @@ export const SIGNATURES = {
   plasmid_remotes: { args: ["ptr", "i32", "ptr", "i32", "ptr"], returns: "i32" },
   plasmid_remote_changes: { args: ["ptr"], returns: "i32" },
   plasmid_structure_open: { args: ["ptr", "i32", "ptr"], returns: "i32" },
-  plasmid_contain: { args: ["ptr", "i32", "i32", ...id], returns: "i32" },
-  plasmid_notify: { args: ["ptr", "i32"], returns: "i32" },
-  plasmid_listen: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_claim: { args: ["ptr", "i32", "i32", "i32", "i32", "i32", "i32", "i32"], returns: "i32" },
   plasmid_claim_end: { args: ["ptr", "i32", "i32", "i32", "i32"], returns: "i32" },
   plasmid_claim_holds: { args: ["ptr", "i32", "i32"], returns: "i32" },
@@ -153,7 +150,6 @@ export const SIGNATURES = {
   plasmid_reap: { args: ["ptr"], returns: "i32" },
   plasmid_is_elsewhere: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_test_hold_lock: { args: ["ptr", "i32"], returns: "i32" },
-  plasmid_test_crash_at: { args: ["ptr", "i32"], returns: "i32" },
 } as const;
 
 function open(path: string) {

@@ -78,7 +78,7 @@ export class SavedStore {
     sum: Checksum,
   ): Promise<ObjectRef> {
     const { name, pins = 0, pinnedByName = false, buffers } = header;
-    const inband = await this.#part(header.inband, sum);
+    const inband = await readPart(this.#from, header.inband, sum);
     const options: PutOptions = {
       ...(name !== undefined && { name, replace }),
       ...(pinnedByName ? { pin: "name" } : pins > 0 && { pin: true }),
@@ -87,7 +87,7 @@ export class SavedStore {
     let ref: ObjectRef;
     if (bytes === 0 || bytes > MAX_VIEW_BYTES) {
       const parts: Uint8Array[] = [];
-      for (const length of buffers) parts.push(await this.#part(length, sum));
+      for (const length of buffers) parts.push(await readPart(this.#from, length, sum));
       await verifyChecksum(this.#from, sum);
       ref = await store.putAsync({ inband, buffers: parts, references }, options);
     } else {
@@ -105,13 +105,6 @@ export class SavedStore {
     return ref;
   }
 
-  async #part(length: number, sum: Checksum): Promise<Uint8Array> {
-    const part = await this.#from.take(length);
-    if (part.length < length) throw truncatedError(this.#from);
-    sum.add(part);
-    return part;
-  }
-
   async #fill(target: Uint8Array, sum: Checksum): Promise<void> {
     if ((await this.#from.fill(target)) < target.length) throw truncatedError(this.#from);
     sum.add(target);
@@ -122,20 +115,22 @@ async function readHeader(
   from: ByteReader,
 ): Promise<{ header: StoreHeader | ObjectHeader | EndHeader; sum: Checksum }> {
   const at = from.position;
-  const length = await from.take(4);
-  if (length.length < 4) throw truncatedError(from);
-  const bytes = await from.take(readWord(length));
-  if (bytes.length < readWord(length)) throw truncatedError(from);
   const sum = new Checksum();
-  sum.add(length);
-  sum.add(bytes);
+  const bytes = await readPart(from, readWord(await readPart(from, 4, sum)), sum);
   return { header: decodeHeader(bytes, at), sum };
 }
 
 async function verifyChecksum(from: ByteReader, sum: Checksum): Promise<void> {
-  const word = await from.take(4);
-  if (word.length < 4) throw truncatedError(from);
+  const word = await readPart(from, 4);
   if (readWord(word) !== sum.value) throw new SaveFileError(`the record that ends at byte ${from.position} is damaged`);
+}
+
+/** Reads exactly `length` bytes, and adds them to `sum`. */
+async function readPart(from: ByteReader, length: number, sum?: Checksum): Promise<Uint8Array> {
+  const part = await from.take(length);
+  if (part.length < length) throw truncatedError(from);
+  sum?.add(part);
+  return part;
 }
 
 function truncatedError(from: ByteReader): SaveFileError {

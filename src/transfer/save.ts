@@ -28,7 +28,7 @@ type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 /**
  * Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`.
  */
-export async function saveStore(store: Store, to: ByteWriter, onObject: () => void = () => {}): Promise<Saved> {
+export async function saveStore(store: Store, to: ByteWriter): Promise<Saved> {
   const saver = new Saver(store, to);
   const { capacity, maxObjects } = store.stats();
   await to.write(START);
@@ -43,9 +43,7 @@ export async function saveStore(store: Store, to: ByteWriter, onObject: () => vo
   let seen = 0;
   for (const info of store.objects()) {
     seen++;
-    if (!reachable(info)) continue;
-    await saver.save(info);
-    onObject();
+    if (reachable(info)) await saver.save(info);
   }
   await saver.record({ objects: saver.count });
   await to.flush();
