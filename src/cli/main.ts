@@ -3,10 +3,9 @@ import { CommanderError } from "commander";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
 import { COMMANDS } from "./commands.ts";
 import { program } from "./program.ts";
-import { Failure, UsageError } from "./shared/errors.ts";
+import { Failure, UsageError } from "./shared/command.ts";
 import { Interrupted } from "./shared/interrupt.ts";
-import { isClosedPipe } from "./shared/output.ts";
-import { report, sanitized } from "./shared/report.ts";
+import { isClosedPipe, report, sanitized } from "./shared/output.ts";
 
 // Runs before the runtime's listener, which prints the warning.
 process.prependListener("warning", warning => {

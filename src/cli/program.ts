@@ -2,8 +2,7 @@ import { Command } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { checkShared } from "../native/backend.ts";
 import { COMMANDS } from "./commands.ts";
-import { write } from "./shared/output.ts";
-import { writeError } from "./shared/report.ts";
+import { write, writeError } from "./shared/output.ts";
 
 /** Builds the CLI with the named commands, or with all of them by default. */
 export async function program(names: readonly string[] = Object.keys(COMMANDS)): Promise<Command> {

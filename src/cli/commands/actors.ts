@@ -1,16 +1,13 @@
-import { command } from "../shared/command.ts";
+import { reportOf, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { print, printJson } from "../shared/output.ts";
-import { reportOf, type TaskOptions, withTaskOptions } from "../shared/task-report.ts";
 import { printableTable } from "../shared/text.ts";
 
-export const actors = withTaskOptions(
-  command("actors", {
-    usage: "[OPTION...]",
-    summary: "list the actors on the local server",
-    about: "Lists the live actors of `plasmid serve --workers N`, with the number of pending calls for each.",
-    examples: ["plasmid actors", "plasmid actors --json | jq -r .name"],
-  }),
-).action(async (options: TaskOptions) => {
+export const actors = taskCommand("actors", {
+  usage: "[OPTION...]",
+  summary: "list the actors on the local server",
+  about: "Lists the live actors of `plasmid serve --workers N`, with the number of pending calls for each.",
+  examples: ["plasmid actors", "plasmid actors --json | jq -r .name"],
+}).action(async (options: TaskOptions) => {
   const { actors: found } = await reportOf(options);
   if (options.json) {
     for (const actor of found) printJson(actor);

@@ -1,6 +1,5 @@
 import type { Command, Option } from "commander";
-import { command, JSON_OPTION } from "../shared/command.ts";
-import { UsageError } from "../shared/errors.ts";
+import { command, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";
 
 export const completion = command("completion", {

@@ -2,22 +2,18 @@ import { ObjectRef } from "../../object/ref.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { ObjectCopier } from "../../transfer/copy-objects.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
-import { Failure, UsageError } from "../shared/errors.ts";
+import { command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { printJson } from "../shared/output.ts";
-import { Progress } from "../shared/progress.ts";
-import { storeNameOf } from "../shared/store-options.ts";
+import { showProgress } from "../shared/progress.ts";
+import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
 import { objectLabel } from "../shared/text.ts";
 
-interface Options {
-  store?: string;
+interface Options extends StoreOptions {
   to?: string;
   as?: string;
   replace?: true;
   pin?: true;
-  directory?: string;
-  json?: true;
 }
 
 export const cp = command("cp", {
@@ -41,11 +37,11 @@ export const cp = command("cp", {
     const { directory, to, as, replace, pin } = options;
     if (to === undefined) throw new UsageError("cp needs --to STORE");
     if (as !== undefined && names.length > 1) throw new UsageError("--as needs exactly one NAME");
-    const openOptions = { directory, mustExist: true, convert: false };
+    const openOptions = { directory, ...AS_IS };
     using from = openMessages(storeNameOf(options), openOptions);
     using target = openMessages(to, openOptions);
     let bytes = 0;
-    using _ = new Progress(`copying to ${to}`, () => ({ bytes }));
+    using _ = showProgress(`copying to ${to}`, () => ({ bytes }));
     const created: ObjectRef[] = [];
     await interruptible(async signal => {
       signal.addEventListener("abort", () => {

@@ -1,6 +1,5 @@
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
-import { UsageError } from "../shared/errors.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { printJson } from "../shared/output.ts";
 import { type StoreOptions, storeNamesOf } from "../shared/store-options.ts";
 

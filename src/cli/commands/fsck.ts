@@ -2,15 +2,11 @@ import { CorruptError, type DamagedObject } from "../../base/errors.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { storeNameOf, storeNamesOf, withEachStore } from "../shared/store-options.ts";
+import { print, printable, printJson } from "../shared/output.ts";
+import { type StoreOptions, storeNameOf, storeNamesOf, withEachStore } from "../shared/store-options.ts";
 
-interface Options {
+interface Options extends StoreOptions {
   check?: true;
-  store?: string;
-  directory?: string;
-  json?: true;
 }
 
 export const fsck = command("fsck", {
@@ -69,11 +65,10 @@ function verifiedText({ verified, unchecked }: CheckedPayloads): string {
 
 function damageText({ ref, name, recovered }: DamagedObject, isCheck: boolean): string {
   const object = name === undefined ? ref : `${JSON.stringify(name)} (${ref})`;
-  if (isCheck)
-    return `${object}: its bytes changed in memory. Run fsck without --check to quarantine it, then put it again`;
-  if (recovered)
-    return `${object}: its bytes changed in memory. The next read restores them from disk or from their node`;
-  return `${object}: its bytes changed in memory. It is quarantined: put it again`;
+  const damage = `${object}: its bytes changed in memory.`;
+  if (isCheck) return `${damage} Run fsck without --check to quarantine it, then put it again`;
+  if (recovered) return `${damage} The next read restores them from disk or from their node`;
+  return `${damage} It is quarantined: put it again`;
 }
 
 // After a check finds a fault, the core rebuilds the derived tables on the next call.

@@ -8,17 +8,14 @@ import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
-import { command } from "../shared/command.ts";
-import { Failure, UsageError } from "../shared/errors.ts";
+import { command, count, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print } from "../shared/output.ts";
-import { printable, printableLines } from "../shared/printable.ts";
-import { Progress } from "../shared/progress.ts";
+import { print, printable, printableLines } from "../shared/output.ts";
+import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
-import { type StoreOptions, storeNameOf, withStoreName } from "../shared/store-options.ts";
-import { count } from "../shared/values.ts";
+import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
 
 const KINDS = {
   json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",
@@ -34,50 +31,44 @@ interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>
   depth: number;
 }
 
-export const get = withStoreName(
-  command("get", {
-    usage: "NAME",
-    summary: "print an object, or write it to a file",
-    about:
-      "On a terminal, prints an object as a tree or table. When writing a file, the extension selects the format: " +
-      ".json, .jsonl, .npy, .arrow, .feather or .arrows. For a pipe or an unknown extension, the value's default " +
-      "format is used: bytes, text, JSON, .npy or Arrow. A format option overrides both. Never runs code from the " +
-      "value, and does not need its classes.",
-    examples: [
-      "plasmid get config --store main",
-      "plasmid get features --json --store main | jq .",
-      "plasmid get features -o features.npy --store main",
-      "plasmid get photo -o photo.jpg --store main",
-    ],
-  }),
-)
+export const get = command("get", {
+  usage: "NAME",
+  summary: "print an object, or write it to a file",
+  about:
+    "On a terminal, prints an object as a tree or table. When writing a file, the extension selects the format: " +
+    ".json, .jsonl, .npy, .arrow, .feather or .arrows. For a pipe or an unknown extension, the value's default " +
+    "format is used: bytes, text, JSON, .npy or Arrow. A format option overrides both. Never runs code from the " +
+    "value, and does not need its classes.",
+  examples: [
+    "plasmid get config --store main",
+    "plasmid get features --json --store main | jq .",
+    "plasmid get features -o features.npy --store main",
+    "plasmid get photo -o photo.jpg --store main",
+  ],
+})
+  .option(...STORE_OPTION)
+  .option(...DIRECTORY_OPTION)
   .argument("<name>")
   .option("-o, --output <FILE>", "write to this file")
   .option("--depth <N>", "depth of the printed tree", count("--depth"), 8);
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
 get.action(async (name: string, options: Options) => {
-  const kinds = (Object.keys(KINDS) as Kind[]).filter(kind => options[kind]);
-  if (kinds.length > 1) throw new UsageError("specify only one format option");
-  const store = openMessages(storeNameOf(options), {
-    directory: options.directory,
-    mustExist: true,
-    convert: false,
-  });
-  using _ = store;
+  const kind = formatOption(KINDS, options);
+  using store = openMessages(storeNameOf(options), { directory: options.directory, ...AS_IS });
   const lease = await interruptible(signal => leaseOf(store, parseTarget(store, name), signal));
   // No Ctrl-C handler from here on: formatting a large value blocks the event loop, so it could not run.
   await lease.use(async message => {
     const value = await decodeObject(message as EncodedValue);
-    if (options.output === undefined && process.stdout.isTTY && (kinds[0] === undefined || kinds[0] === "json")) {
-      print(kinds[0] === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
+    if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
+      print(kind === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
       return;
     }
     if (options.output === undefined && process.stdout.isTTY)
-      throw new Failure(`--${kinds[0]} cannot be printed on a terminal: write it to a file with -o, or to a pipe`);
-    const bytes = await bytesOf(value, kinds[0], options.output ?? "");
+      throw new Failure(`--${kind} cannot be printed on a terminal: write it to a file with -o, or to a pipe`);
+    const bytes = await bytesOf(value, kind, options.output ?? "");
     await interruptible(signal =>
       writingFile(options.output ?? "-", signal, async writer => {
-        using _ = new Progress(name, () => ({ bytes: writer.position, of: bytes.length }));
+        using _ = showProgress(name, () => ({ bytes: writer.position, of: bytes.length }));
         await writer.write(bytes);
       }),
     );

@@ -3,23 +3,19 @@ import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";
-import { command } from "../shared/command.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { print, printable, printJson } from "../shared/output.ts";
+import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { formatAge, OTHER_NAMESPACE } from "../shared/text.ts";
 
-export const holders = withStoreOptions(
-  command("holders", {
-    usage: "[NAME]",
-    summary: "show the holders of an object, or the owners of locks",
-    about:
-      "Shows which processes hold an object through a lease (views), a handle (refs) or a draft, and its pins and " +
-      "containers. Without NAME, shows who owns each lock and semaphore in the store and for how long, followed " +
-      "by the waiting processes in queue order. `plasmid top` shows the total that each process holds.",
-    examples: ["plasmid holders models/latest --store main", "plasmid holders --store main"],
-  }),
-)
+export const holders = storeCommand("holders", {
+  usage: "[NAME]",
+  summary: "show the holders of an object, or the owners of locks",
+  about:
+    "Shows which processes hold an object through a lease (views), a handle (refs) or a draft, and its pins and " +
+    "containers. Without NAME, shows who owns each lock and semaphore in the store and for how long, followed " +
+    "by the waiting processes in queue order. `plasmid top` shows the total that each process holds.",
+  examples: ["plasmid holders models/latest --store main", "plasmid holders --store main"],
+})
   .argument("[name]")
   .action((name: string | undefined, options: StoreOptions) => {
     using store = openStore(options);

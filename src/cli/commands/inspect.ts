@@ -3,12 +3,9 @@ import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
-import { command } from "../shared/command.ts";
-import { Failure } from "../shared/errors.ts";
+import { command, count, Failure } from "../shared/command.ts";
 import { useCommandFor } from "../shared/files.ts";
-import { print } from "../shared/output.ts";
-import { jsonText, printable } from "../shared/printable.ts";
-import { count } from "../shared/values.ts";
+import { jsonText, print, printable } from "../shared/output.ts";
 
 interface Options {
   depth: number;

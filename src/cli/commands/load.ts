@@ -4,22 +4,18 @@ import { ObjectRef } from "../../object/ref.ts";
 import { parseSize } from "../../store/size.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { collect, command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
 import { readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { Progress } from "../shared/progress.ts";
+import { print, printable, printJson } from "../shared/output.ts";
+import { showProgress } from "../shared/progress.ts";
+import { AS_IS, type StoreOptions } from "../shared/store-options.ts";
 import { formatObjectCount } from "../shared/text.ts";
-import { collect } from "../shared/values.ts";
 
-interface Options {
-  store?: string;
-  directory?: string;
+interface Options extends StoreOptions {
   capacity?: string;
   spill?: string[];
   replace?: true;
-  json?: true;
 }
 
 export const load = command("load", {
@@ -50,7 +46,7 @@ export const load = command("load", {
         const saved = await SavedStore.open(reader, head => explainFormat(head, "save", useCommandFor));
         const target = openTarget(name ?? options.store ?? saved.header.store, saved, options);
         signal.addEventListener("abort", () => target.undo());
-        using _ = new Progress(`loading ${target.store.name}`, () => ({ bytes: reader.position }));
+        using _ = showProgress(`loading ${target.store.name}`, () => ({ bytes: reader.position }));
         try {
           const objects = await saved.load(target.store, options.replace === true, ref => target.onLoaded(ref));
           const { name } = target.store;
@@ -110,7 +106,7 @@ function openTarget(
 
 function openExisting(name: string, directory: string | undefined): Store | undefined {
   try {
-    return openMessages(name, { directory, mustExist: true, convert: false });
+    return openMessages(name, { directory, ...AS_IS });
   } catch (error) {
     if (error instanceof StoreNotFoundError) return undefined;
     throw error;

@@ -1,12 +1,9 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
-import { command } from "../shared/command.ts";
-import { UsageError } from "../shared/errors.ts";
-import { heading, printLines } from "../shared/output.ts";
-import { jsonText, printable } from "../shared/printable.ts";
-import { explainEmpty } from "../shared/report.ts";
-import { noStores, openStore, type StoreOptions, withEachStore, withStoreOptions } from "../shared/store-options.ts";
+import { UsageError } from "../shared/command.ts";
+import { explainEmpty, heading, jsonText, printable, printLines } from "../shared/output.ts";
+import { noStores, openStore, type StoreOptions, storeCommand, withEachStore } from "../shared/store-options.ts";
 import { formatAge, objectLabel } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
@@ -21,16 +18,14 @@ const ORDERS: Record<string, (a: ObjectInfo, b: ObjectInfo) => number> = {
   age: (a, b) => a.made.getTime() - b.made.getTime(),
 };
 
-export const ls = withStoreOptions(
-  command("ls", {
-    usage: "[STORE]",
-    summary: "list stores, or the objects of a store",
-    about:
-      "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
-      "of the object or refs to it. An object with no pins or holders is evicted when the store needs space.",
-    examples: ["plasmid ls", "plasmid ls main --prefix models/ --sort size", "plasmid ls main --json"],
-  }),
-)
+export const ls = storeCommand("ls", {
+  usage: "[STORE]",
+  summary: "list stores, or the objects of a store",
+  about:
+    "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
+    "of the object or refs to it. An object with no pins or holders is evicted when the store needs space.",
+  examples: ["plasmid ls", "plasmid ls main --prefix models/ --sort size", "plasmid ls main --json"],
+})
   .argument("[store]")
   .option("--stores", "list the stores, even if PLASMID_STORE is set")
   .option("--prefix <TEXT>", "list only objects whose names start with TEXT")

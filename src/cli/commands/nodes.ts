@@ -1,16 +1,13 @@
 import type { NodeInfo } from "../../cluster/local-server.ts";
-import { type ClusterOptions, formatNodes, serverOf, withClusterOptions } from "../shared/cluster-server.ts";
-import { command } from "../shared/command.ts";
+import { type ClusterOptions, clusterCommand, formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { print, printJson } from "../shared/output.ts";
 
-export const nodes = withClusterOptions(
-  command("nodes", {
-    usage: "[OPTION...]",
-    summary: "list the nodes of the cluster",
-    about: "Lists the live nodes in the local server's cluster. An asterisk marks this machine.",
-    examples: ["plasmid nodes", "plasmid nodes --json | jq -r .address"],
-  }),
-).action(async (options: ClusterOptions) => {
+export const nodes = clusterCommand("nodes", {
+  usage: "[OPTION...]",
+  summary: "list the nodes of the cluster",
+  about: "Lists the live nodes in the local server's cluster. An asterisk marks this machine.",
+  examples: ["plasmid nodes", "plasmid nodes --json | jq -r .address"],
+}).action(async (options: ClusterOptions) => {
   const { nodes: found } = await serverOf(options).ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
   if (options.json) for (const node of found) printJson(node);
   else print(formatNodes(found));

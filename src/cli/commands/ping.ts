@@ -4,11 +4,8 @@ import { now, timeoutSignal } from "../../base/clock.ts";
 import { hidePassword } from "../../base/hide-password.ts";
 import { decodeText } from "../../base/text-file.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
-import { Failure, UsageError } from "../shared/errors.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { time } from "../shared/values.ts";
+import { command, DIRECTORY_OPTION, Failure, JSON_OPTION, time, UsageError } from "../shared/command.ts";
+import { print, printable, printJson } from "../shared/output.ts";
 
 interface Options {
   socket?: string;

@@ -9,12 +9,11 @@ import { parseJsonLines } from "../../forms/parse-json.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
-import { command } from "../shared/command.ts";
-import { Failure, UsageError } from "../shared/errors.ts";
+import { command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
 import { optionOf, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { Progress } from "../shared/progress.ts";
-import { openStore, type StoreOptions, storeNameOf, withStoreName } from "../shared/store-options.ts";
+import { showProgress } from "../shared/progress.ts";
+import { openStore, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
 
 const MAX_VIEW_BYTES = 2 ** 32;
 
@@ -35,23 +34,23 @@ interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>
   create?: true;
 }
 
-export const put = withStoreName(
-  command("put", {
-    usage: "NAME [FILE]",
-    summary: "put a file or standard input into a store",
-    about:
-      "Stores the bytes of a file, or the value it contains, under a name. Without FILE, or with -, reads " +
-      "standard input. Text and JSON may have a byte-order mark, UTF-16 encoding or Windows line endings. Without " +
-      "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
-      `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold ` +
-      `become BigInts of up to ${MAX_JSON_DIGITS} digits. For other formats, such as Parquet, CSV or gzip, the ` +
-      "error message suggests a conversion command.",
-    examples: [
-      "plasmid put photo photo.jpg --store main --create --pin",
-      "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
-    ],
-  }),
-)
+export const put = command("put", {
+  usage: "NAME [FILE]",
+  summary: "put a file or standard input into a store",
+  about:
+    "Stores the bytes of a file, or the value it contains, under a name. Without FILE, or with -, reads " +
+    "standard input. Text and JSON may have a byte-order mark, UTF-16 encoding or Windows line endings. Without " +
+    "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
+    `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers that a double cannot hold ` +
+    `become BigInts of up to ${MAX_JSON_DIGITS} digits. For other formats, such as Parquet, CSV or gzip, the ` +
+    "error message suggests a conversion command.",
+  examples: [
+    "plasmid put photo photo.jpg --store main --create --pin",
+    "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
+  ],
+})
+  .option(...STORE_OPTION)
+  .option(...DIRECTORY_OPTION)
   .argument("<name>")
   .argument("[file]");
 for (const [kind, about] of Object.entries(KINDS)) put.addOption(new Option(optionOf(kind as Kind), about));
@@ -61,17 +60,16 @@ put
   .option("--pin-name", "keep the object as long as the name is bound to it")
   .option("--create", "create the store if it does not exist")
   .action(async (name: string, file = "-", options: Options) => {
-    const kinds = (Object.keys(KINDS) as Kind[]).filter(kind => options[kind]);
-    if (kinds.length > 1) throw new UsageError("specify only one format option");
+    const kind = formatOption(KINDS, options);
     const { store, isNew } = openTarget(options);
     using _ = store;
     const putOptions: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
     const putting = interruptible(() =>
       readingFile(file, async (reader, fd) => {
         const of = sizeOf(fd);
-        using _ = new Progress(name, () => ({ bytes: reader.position, of }));
-        if (kinds[0] === undefined) await putBytes(store, reader, of, putOptions);
-        else await store.putAsync(await parse(kinds[0], await readAll(reader), file), putOptions);
+        using _ = showProgress(name, () => ({ bytes: reader.position, of }));
+        if (kind === undefined) await putBytes(store, reader, of, putOptions);
+        else await store.putAsync(await parse(kind, await readAll(reader), file), putOptions);
       }),
     );
     await putting.catch(error => {

@@ -1,11 +1,9 @@
 import { sizeText } from "../../base/size-text.ts";
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { parseStoreArguments, type StoreOptions } from "../shared/store-options.ts";
+import { print, printable, printJson } from "../shared/output.ts";
+import { parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
-export const resize = command("resize", {
+export const resize = storeCommand("resize", {
   usage: "[STORE] SIZE",
   summary: "raise the capacity of a store that is in use",
   about:
@@ -15,9 +13,6 @@ export const resize = command("resize", {
 })
   .argument("[store]")
   .argument("[size]")
-  .option(...STORE_OPTION)
-  .option(...DIRECTORY_OPTION)
-  .option(...JSON_OPTION)
   .action((first: string | undefined, second: string | undefined, options: StoreOptions) => {
     const [name, size] = parseStoreArguments("SIZE", first, second, options);
     const { directory, json } = options;

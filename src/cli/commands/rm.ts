@@ -1,17 +1,14 @@
-import { command } from "../shared/command.ts";
-import { Failure } from "../shared/errors.ts";
-import { forEachTarget, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { Failure } from "../shared/command.ts";
+import { forEachTarget, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
-export const rm = withStoreOptions(
-  command("rm", {
-    usage: "NAME...",
-    summary: "remove objects",
-    about:
-      "Removes objects, even if they are pinned or in use. Existing views remain readable. NAME may also be a " +
-      "ref, as shown by `plasmid ls`.",
-    examples: ["plasmid rm results/old --store main"],
-  }),
-)
+export const rm = storeCommand("rm", {
+  usage: "NAME...",
+  summary: "remove objects",
+  about:
+    "Removes objects, even if they are pinned or in use. Existing views remain readable. NAME may also be a " +
+    "ref, as shown by `plasmid ls`.",
+  examples: ["plasmid rm results/old --store main"],
+})
   .argument("<name...>")
   .action((names: string[], options: StoreOptions) => {
     const missing: string[] = [];

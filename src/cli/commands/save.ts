@@ -1,15 +1,14 @@
 import { sizeText } from "../../base/size-text.ts";
 import { openMessages } from "../../store/store.ts";
 import { saveStore } from "../../transfer/save.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
 import { writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { jsonText, printable } from "../shared/printable.ts";
-import { Progress } from "../shared/progress.ts";
-import { parseStoreArguments, type StoreOptions } from "../shared/store-options.ts";
+import { jsonText, printable } from "../shared/output.ts";
+import { showProgress } from "../shared/progress.ts";
+import { AS_IS, parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { formatObjectCount } from "../shared/text.ts";
 
-export const save = command("save", {
+export const save = storeCommand("save", {
   usage: "[STORE] FILE",
   summary: "write a store to a file that survives a reboot",
   about:
@@ -21,17 +20,14 @@ export const save = command("save", {
 })
   .argument("[store]")
   .argument("[file]")
-  .option(...STORE_OPTION)
-  .option(...DIRECTORY_OPTION)
-  .option(...JSON_OPTION)
   .action(async (first: string | undefined, second: string | undefined, options: StoreOptions) => {
     const [name, file] = parseStoreArguments("FILE", first, second, options);
     const { directory, json } = options;
-    using store = openMessages(name, { directory, mustExist: true, convert: false });
+    using store = openMessages(name, { directory, ...AS_IS });
     const { used, diskBytes } = store.stats();
     const saved = await interruptible(signal =>
       writingFile(file, signal, async writer => {
-        using _ = new Progress(`saving ${name}`, () => ({ bytes: writer.position, of: used + diskBytes }));
+        using _ = showProgress(`saving ${name}`, () => ({ bytes: writer.position, of: used + diskBytes }));
         return await saveStore(store, writer);
       }),
     );

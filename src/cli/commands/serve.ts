@@ -11,12 +11,8 @@ import {
 } from "../../server/settings/resolve.ts";
 import { OccupiedError, SettingsError } from "../../server/settings/settings-error.ts";
 import { Supervisor } from "../../server/supervisor.ts";
-import { command } from "../shared/command.ts";
-import { Failure, UsageError } from "../shared/errors.ts";
-import { printJson, write } from "../shared/output.ts";
-import { printableLines } from "../shared/printable.ts";
-import { writeError } from "../shared/report.ts";
-import { collect } from "../shared/values.ts";
+import { collect, command, Failure, UsageError } from "../shared/command.ts";
+import { printableLines, printJson, write, writeError } from "../shared/output.ts";
 
 export const serve = command("serve", {
   usage: "NAME...",

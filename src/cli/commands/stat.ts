@@ -1,9 +1,7 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
-import { command } from "../shared/command.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { print, printable, printJson } from "../shared/output.ts";
+import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
 const BYTES = new Set<keyof StoreStats>([
   "capacity",
@@ -18,14 +16,12 @@ const BYTES = new Set<keyof StoreStats>([
   "diskBytes",
 ]);
 
-export const stat = withStoreOptions(
-  command("stat", {
-    usage: "[STORE]",
-    summary: "print a store's statistics",
-    about: "Prints the statistics that `store.stats()` returns. The client count includes this command.",
-    examples: ["plasmid stat main", "plasmid stat main --json | jq .used"],
-  }),
-)
+export const stat = storeCommand("stat", {
+  usage: "[STORE]",
+  summary: "print a store's statistics",
+  about: "Prints the statistics that `store.stats()` returns. The client count includes this command.",
+  examples: ["plasmid stat main", "plasmid stat main --json | jq .used"],
+})
   .argument("[store]")
   .action((name: string | undefined, options: StoreOptions) => {
     using store = openStore({ ...options, store: name ?? options.store });

@@ -1,10 +1,7 @@
 import { isAbsolute } from "node:path";
 import { sweepStores } from "../../store/admin/sweep.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
-import { UsageError } from "../shared/errors.ts";
-import { print, printJson } from "../shared/output.ts";
-import { printable } from "../shared/printable.ts";
-import { collect } from "../shared/values.ts";
+import { collect, command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
+import { print, printable, printJson } from "../shared/output.ts";
 
 interface Options {
   directory?: string;

@@ -1,17 +1,14 @@
 import { sizeText } from "../../base/size-text.ts";
-import { command } from "../shared/command.ts";
+import { reportOf, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { print, printJson } from "../shared/output.ts";
-import { reportOf, type TaskOptions, withTaskOptions } from "../shared/task-report.ts";
 import { printableTable } from "../shared/text.ts";
 
-export const tasks = withTaskOptions(
-  command("tasks", {
-    usage: "[OPTION...]",
-    summary: "list the tasks on the local server",
-    about: "Lists the workers of `plasmid serve --workers N` and the unfinished tasks.",
-    examples: ["plasmid tasks", "plasmid tasks --json | jq .workers"],
-  }),
-).action(async (options: TaskOptions) => {
+export const tasks = taskCommand("tasks", {
+  usage: "[OPTION...]",
+  summary: "list the tasks on the local server",
+  about: "Lists the workers of `plasmid serve --workers N` and the unfinished tasks.",
+  examples: ["plasmid tasks", "plasmid tasks --json | jq .workers"],
+}).action(async (options: TaskOptions) => {
   const report = await reportOf(options);
   if (options.json) {
     const { actors: _actors, ...rest } = report;

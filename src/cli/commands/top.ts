@@ -1,24 +1,17 @@
-import { race } from "../../base/race.ts";
+import { pause } from "../../base/race.ts";
 import { sizeText } from "../../base/size-text.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import { Store } from "../../store/store.ts";
 import { formatCaches } from "../shared/caches-text.ts";
 import { formatNodes, serverOf } from "../shared/cluster-server.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
-import { UsageError } from "../shared/errors.ts";
+import { command, DIRECTORY_OPTION, JSON_OPTION, time, UsageError } from "../shared/command.ts";
 import { Interrupted, interruptible } from "../shared/interrupt.ts";
-import { print, write } from "../shared/output.ts";
-import { jsonText, printable } from "../shared/printable.ts";
-import { explainEmpty } from "../shared/report.ts";
-import { noStores, storeNamesOf, withEachStore } from "../shared/store-options.ts";
+import { explainEmpty, jsonText, print, printable, write } from "../shared/output.ts";
+import { noStores, type StoreOptions, storeNamesOf, withEachStore } from "../shared/store-options.ts";
 import { formatAge, OTHER_NAMESPACE } from "../shared/text.ts";
-import { time } from "../shared/values.ts";
 
-interface Options {
-  store?: string;
-  directory?: string;
-  json?: true;
+interface Options extends StoreOptions {
   live?: true;
   every?: number;
   sort: string;
@@ -88,7 +81,7 @@ async function follow(names: string[], options: Options): Promise<void> {
               .join("\n")
           : text;
         print(isScreen ? `${CLEAR}${shown}` : shown);
-        await race(new Promise(() => {}), { timeoutMs: every, signal });
+        await pause(every, signal);
       }
     });
   } catch (error) {
@@ -108,7 +101,7 @@ async function textOf(names: string[], options: Options): Promise<string> {
 }
 
 async function clusterText({ directory, json }: Options): Promise<string> {
-  const server = serverOf({ ...(directory !== undefined && { directory }) });
+  const server = serverOf({ directory });
   const { nodes } = await server.ask<{ nodes: NodeInfo[] }>("GET", "/v1/cluster");
   return json ? nodes.map(node => jsonText(node)).join("\n") : formatNodes(nodes);
 }

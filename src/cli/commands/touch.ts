@@ -1,16 +1,13 @@
-import { command } from "../shared/command.ts";
-import { forEachTarget, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { forEachTarget, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
-export const touch = withStoreOptions(
-  command("touch", {
-    usage: "NAME...",
-    summary: "mark objects as recently used",
-    about:
-      "Marks each object as recently used, without reading it. A full store evicts the least recently used " +
-      "objects first.",
-    examples: ["plasmid touch models/latest --store main"],
-  }),
-)
+export const touch = storeCommand("touch", {
+  usage: "NAME...",
+  summary: "mark objects as recently used",
+  about:
+    "Marks each object as recently used, without reading it. A full store evicts the least recently used " +
+    "objects first.",
+  examples: ["plasmid touch models/latest --store main"],
+})
   .argument("<name...>")
   .action((names: string[], options: StoreOptions) => {
     forEachTarget(options, names, (store, target) => store.touch(target));

@@ -1,14 +1,11 @@
-import { command } from "../shared/command.ts";
-import { forEachTarget, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { forEachTarget, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
-export const unpin = withStoreOptions(
-  command("unpin", {
-    usage: "NAME...",
-    summary: "remove a pin from objects",
-    about: "Removes one pin from each object. An object with no pins may be evicted when the store needs space.",
-    examples: ["plasmid unpin models/latest --store main"],
-  }),
-)
+export const unpin = storeCommand("unpin", {
+  usage: "NAME...",
+  summary: "remove a pin from objects",
+  about: "Removes one pin from each object. An object with no pins may be evicted when the store needs space.",
+  examples: ["plasmid unpin models/latest --store main"],
+})
   .argument("<name...>")
   .action((names: string[], options: StoreOptions) => {
     // Pass the original string: an exported ref may identify its pin, which parsing discards.

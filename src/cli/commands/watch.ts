@@ -1,36 +1,30 @@
 import { sizeText } from "../../base/size-text.ts";
 import type { StoreEvent } from "../../store/wait/events.ts";
-import { command } from "../shared/command.ts";
+import { collect } from "../shared/command.ts";
 import { Interrupted, interruptible } from "../shared/interrupt.ts";
 import { print, printJson } from "../shared/output.ts";
-import { openStore, type StoreOptions, withStoreOptions } from "../shared/store-options.ts";
+import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { objectLabel } from "../shared/text.ts";
-import { collect } from "../shared/values.ts";
 
 interface Options extends StoreOptions {
-  kind?: string[];
+  kind?: Exclude<StoreEvent["kind"], "gap" | "existing">[];
   existing?: true;
 }
 
-export const watch = withStoreOptions(
-  command("watch", {
-    usage: "[STORE]",
-    summary: "stream a store's events",
-    about:
-      "Prints a line for each object that is put, evicted, spilled, restored, freed or lost, and for each process " +
-      "that dies. Runs until Ctrl-C.",
-    examples: ["plasmid watch main", "plasmid watch main --kind seal --json"],
-  }),
-)
+export const watch = storeCommand("watch", {
+  usage: "[STORE]",
+  summary: "stream a store's events",
+  about:
+    "Prints a line for each object that is put, evicted, spilled, restored, freed or lost, and for each process " +
+    "that dies. Runs until Ctrl-C.",
+  examples: ["plasmid watch main", "plasmid watch main --kind seal --json"],
+})
   .argument("[store]")
   .option("--kind <KIND>", "only seal, evict, spill, restore, free, lost or death; can be repeated", collect)
   .option("--existing", "list existing objects first")
   .action(async (name: string | undefined, options: Options) => {
     using store = openStore({ ...options, store: name ?? options.store });
-    const { kind: kinds, existing } = options as {
-      kind?: Exclude<StoreEvent["kind"], "gap" | "existing">[];
-      existing?: true;
-    };
+    const { kind: kinds, existing } = options;
     try {
       await interruptible(async signal => {
         for await (const event of store.subscribe({ kinds, existing, signal })) {

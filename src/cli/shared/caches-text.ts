@@ -2,7 +2,7 @@ import { sizeText } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
 import { Store } from "../../store/store.ts";
-import { jsonText, printable } from "./printable.ts";
+import { jsonText, printable } from "./output.ts";
 import { withEachStore } from "./store-options.ts";
 import { printableTable } from "./text.ts";
 

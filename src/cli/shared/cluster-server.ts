@@ -1,7 +1,9 @@
 import type { Command } from "commander";
+import { NodeUnavailableError } from "../../base/errors.ts";
 import { sizeText } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../cluster/local-server.ts";
-import { DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
+import type { HostReport } from "../../tasks/host/task-host.ts";
+import { command, type Description, DIRECTORY_OPTION, JSON_OPTION } from "./command.ts";
 import { printableTable } from "./text.ts";
 
 export interface ClusterOptions {
@@ -10,8 +12,12 @@ export interface ClusterOptions {
   json?: true;
 }
 
-/** Adds the options of commands that query the local server about its cluster. */
-export function withClusterOptions(command: Command): Command {
+/** Creates a command that queries the local server about its cluster. */
+export function clusterCommand(name: string, description: Description): Command {
+  return withServerOptions(command(name, description));
+}
+
+function withServerOptions(command: Command): Command {
   return command
     .option("--socket <PATH>", "Unix socket of the server (default: serve.sock in the store directory)")
     .option(...DIRECTORY_OPTION)
@@ -34,4 +40,30 @@ export function formatNodes(nodes: readonly NodeInfo[]): string {
     `${sizeText(used)} of ${sizeText(capacity)}`,
   ]);
   return printableTable(["  NAME", "NODE", "ADDRESS", "USED"], rows);
+}
+
+export interface TaskOptions extends ClusterOptions {
+  store?: string;
+}
+
+/** Creates a command that queries the local server about its tasks. */
+export function taskCommand(name: string, description: Description): Command {
+  const about = "the store (default: PLASMID_STORE, or the first one)";
+  return withServerOptions(command(name, description).option("--store <NAME>", about));
+}
+
+/** Asks the server for its tasks and actors. @throws NodeUnavailableError, or an error from the server */
+export async function reportOf(options: TaskOptions): Promise<HostReport> {
+  const server = serverOf(options);
+  const { stores } = await server.ask<{ stores: { name: string }[] }>("GET", "/v1/stores").catch(explain);
+  const store = options.store ?? process.env.PLASMID_STORE ?? stores[0]!.name;
+  return await server.ask<HostReport>("GET", `/v1/stores/${encodeURIComponent(store)}/tasks`);
+}
+
+// The user may expect to see an application's own pool, which the server knows nothing about.
+function explain(error: unknown): never {
+  if (!(error instanceof NodeUnavailableError)) throw error;
+  const advice =
+    "This command shows only the pool of `plasmid serve --workers N`. For a pool from Pool.open, use pool.progress().";
+  throw new NodeUnavailableError(error.message, { cause: error.cause }, advice);
 }

@@ -1,6 +1,7 @@
 import { Command } from "commander";
+import { parseTime } from "../../base/duration.ts";
 
-interface Description {
+export interface Description {
   /** The argument synopsis, such as `NAME...`. */
   usage: string;
   /** One line for the list of commands. */
@@ -26,3 +27,41 @@ export const DIRECTORY_OPTION = [
   "--directory <DIR>",
   "the store directory (default: PLASMID_DIRECTORY, or a per-user directory in /dev/shm)",
 ] as const;
+
+/** Invalid command line: exit code 2. */
+export class UsageError extends Error {}
+
+/** An expected failure, printed without a stack trace: exit code 1. */
+export class Failure extends Error {}
+
+/** Returns a parser for a non-negative integer option. */
+export function count(option: string): (text: string) => number {
+  return text => {
+    if (/^\d{1,9}$/.test(text)) return Number(text);
+    throw new UsageError(`${option} needs a whole number, not "${text}"`);
+  };
+}
+
+/** Collects the values of an option that can be repeated. */
+export function collect(value: string, previous: readonly string[] | undefined): string[] {
+  return [...(previous ?? []), value];
+}
+
+/** Returns a parser that converts a duration such as `5`, `5s`, `200ms` or `2m` to milliseconds. */
+export function time(option: string): (text: string) => number {
+  return text => {
+    const ms = parseTime(text);
+    if (ms === undefined) throw new UsageError(`${option} needs a time such as 5s or 2m, not "${text}"`);
+    return ms;
+  };
+}
+
+/** Returns the key of `formats` whose flag is set, if any. @throws UsageError if there are several */
+export function formatOption<K extends string>(
+  formats: Record<K, string>,
+  options: { [_ in NoInfer<K>]?: true },
+): K | undefined {
+  const [format, another] = (Object.keys(formats) as K[]).filter(key => options[key]);
+  if (another !== undefined) throw new UsageError("specify only one format option");
+  return format;
+}

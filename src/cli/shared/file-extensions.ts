@@ -2,8 +2,8 @@
 import { extname } from "node:path";
 import { isJson } from "../../forms/is-json.ts";
 import { parseJson, parseJsonLines } from "../../forms/parse-json.ts";
-import { Failure } from "./errors.ts";
-import { report } from "./report.ts";
+import { Failure } from "./command.ts";
+import { report } from "./output.ts";
 
 export type FileFormat = "json" | "jsonLines" | "npy" | "arrow" | "arrowFile";
 

@@ -2,7 +2,7 @@ import { closeSync, fchmodSync, fstatSync, openSync, realpathSync, renameSync, r
 import { dirname, join } from "node:path";
 import type { OwnFormat } from "../../forms/file-formats.ts";
 import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
-import { Failure } from "./errors.ts";
+import { Failure } from "./command.ts";
 
 /** Opens a file for reading; `-` is standard input. */
 export async function readingFile<T>(file: string, work: (reader: ByteReader, fd: number) => Promise<T>): Promise<T> {

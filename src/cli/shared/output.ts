@@ -1,6 +1,7 @@
 import { writeSync } from "node:fs";
 import { styleText } from "node:util";
-import { jsonText } from "./printable.ts";
+import { messageFor } from "../../base/advice.ts";
+import { hideRedisPassword } from "../../base/hide-password.ts";
 
 const STDOUT = 1;
 
@@ -53,4 +54,48 @@ export function printLines(lines: Iterable<string>): void {
     if (batch.length === LINES_PER_WRITE) flush();
   }
   flush();
+}
+
+/** Explains an empty listing, but only on a terminal. */
+export function explainEmpty(reason: string): void {
+  if (process.stdout.isTTY) writeError(`${reason}\n`);
+}
+
+/** Prints an error or warning to standard error. */
+export function report(problem: Error | string): void {
+  writeError(`plasmid: ${typeof problem === "string" ? problem : messageFor(problem, "cli")}\n`);
+}
+
+/** Writes to standard error. Sanitizes the text, which may echo arguments, files or replies. */
+export function writeError(text: string): void {
+  process.stderr.write(sanitized(text));
+}
+
+/** Escapes control characters and masks passwords that were passed on the command line. */
+export function sanitized(text: string): string {
+  const hide = (text: string, argument: string) => text.replaceAll(argument, () => hideRedisPassword(argument));
+  return printableLines(process.argv.reduce(hide, text));
+}
+
+/** Control and bidirectional formatting characters. Terminals interpret them, and names and values are untrusted. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose
+const CONTROLS = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+
+const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+
+/** Escapes control characters, including line breaks, in the form `\u001b`. */
+export function printable(text: string): string {
+  return text.replace(CONTROLS, escaped);
+}
+
+/** Like `printable`, but preserves line breaks and tabs. */
+export function printableLines(text: string): string {
+  return text.replace(CONTROLS, character =>
+    character === "\n" || character === "\t" ? character : escaped(character),
+  );
+}
+
+/** Serializes to JSON with all control characters escaped, so that it is safe to print on a terminal. */
+export function jsonText(value: unknown): string {
+  return printable(JSON.stringify(value));
 }

@@ -6,7 +6,7 @@ import { type Group, rowsOf } from "../../forms/cells.ts";
 import { opaqueParts } from "../../forms/opaque-parts.ts";
 import { cellText, elementAt, isTemporal, primitiveText } from "../../forms/value-text.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { printable, printableLines } from "./printable.ts";
+import { printable, printableLines } from "./output.ts";
 
 const MAX_ROWS = 20;
 const MAX_ELEMENTS = 1000;

@@ -3,10 +3,8 @@ import { PlasmidError } from "../../base/errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
-import { DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "./command.ts";
-import { UsageError } from "./errors.ts";
-import { printJson } from "./output.ts";
-import { report } from "./report.ts";
+import { command, type Description, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION, UsageError } from "./command.ts";
+import { printJson, report } from "./output.ts";
 
 /** Options shared by commands that operate on one store. */
 export interface StoreOptions {
@@ -15,14 +13,12 @@ export interface StoreOptions {
   json?: true;
 }
 
-/** Adds `--store`, `--directory` and `--json`. */
-export function withStoreOptions(command: Command): Command {
-  return withStoreName(command).option(...JSON_OPTION);
-}
-
-/** Adds `--store` and `--directory`, for commands where `--json` selects a file format. */
-export function withStoreName(command: Command): Command {
-  return command.option(...STORE_OPTION).option(...DIRECTORY_OPTION);
+/** Creates a command with `--store`, `--directory` and `--json`. */
+export function storeCommand(name: string, description: Description): Command {
+  return command(name, description)
+    .option(...STORE_OPTION)
+    .option(...DIRECTORY_OPTION)
+    .option(...JSON_OPTION);
 }
 
 /** Explains an empty list of stores. A common cause is running as another user, such as with sudo. */
@@ -61,9 +57,11 @@ export function parseStoreArguments(
   throw new UsageError(`an argument is missing: specify STORE and ${what}, or ${what} and --store NAME`);
 }
 
-/** Opens an existing store without converting its layout, because clients of an older version may still need it. */
+/** Options that open an existing store without converting it, because clients of an older version may still need it. */
+export const AS_IS = { mustExist: true, convert: false } as const;
+
 export function openStore(options: StoreOptions): Store {
-  return Store.open(storeNameOf(options), { directory: options.directory, mustExist: true, convert: false });
+  return Store.open(storeNameOf(options), { directory: options.directory, ...AS_IS });
 }
 
 /**
@@ -76,31 +74,30 @@ export function forEachTarget(
   work: (store: Store, target: Target, text: string) => unknown,
 ): void {
   using store = openStore(options);
-  for (const name of names) {
-    try {
-      if (work(store, parseTarget(store, name), name) !== false && options.json) printJson({ name });
-    } catch (error) {
-      if (!(error instanceof PlasmidError)) throw error;
-      report(error);
-      process.exitCode = 1;
-    }
-  }
+  forEachName(names, name => {
+    if (work(store, parseTarget(store, name), name) !== false && options.json) printJson({ name });
+  });
 }
 
 /**
  * Opens each existing store in turn and calls `work`. On failure, prints the error, sets exit code 1 and continues.
  * This process counts as an ordinary client: a "last-close" store survives only if another process has it open.
- * Stores are not converted, because clients of an older version may still need them.
  */
 export function withEachStore(
   names: readonly string[],
   directory: string | undefined,
   work: (store: Store) => void,
 ): void {
+  forEachName(names, name => {
+    using store = Store.open(name, { directory, ...AS_IS });
+    work(store);
+  });
+}
+
+function forEachName(names: readonly string[], work: (name: string) => void): void {
   for (const name of names) {
     try {
-      using store = Store.open(name, { directory, mustExist: true, convert: false });
-      work(store);
+      work(name);
     } catch (error) {
       if (!(error instanceof PlasmidError)) throw error;
       report(error);

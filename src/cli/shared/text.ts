@@ -1,6 +1,6 @@
 import { formatTable } from "../../base/table.ts";
 import type { StructureName } from "../../store/structure-name.ts";
-import { printable } from "./printable.ts";
+import { printable } from "./output.ts";
 
 /** Formats a duration in a single unit: `90 s`, `5 min`, `7 h`. */
 export function formatAge(ms: number): string {
