@@ -1,16 +1,9 @@
 import { now, startTimeout } from "../base/clock.ts";
-import {
-  FreedError,
-  NameTakenError,
-  NoSpaceError,
-  ObjectLostError,
-  StoreError,
-  StoreFullError,
-  TableFullError,
-} from "../base/errors.ts";
+import { FreedError, NameTakenError, ObjectLostError, StoreError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
+import { isFull } from "../native/failure.ts";
 import { Exchange } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";
@@ -369,10 +362,6 @@ function offsetOf(clock: () => number): number {
 /** Rewrites a codec error's path to be relative to the value, which is element 0 of the packed entry. */
 function withValuePath(error: unknown): unknown {
   return withPath(error, "$[0]", "$");
-}
-
-function isFull(error: unknown): boolean {
-  return error instanceof StoreFullError || error instanceof TableFullError || error instanceof NoSpaceError;
 }
 
 /** Returns the per-thread size limit for decoded values. */

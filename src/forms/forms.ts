@@ -1,6 +1,7 @@
 import { decodeText } from "../base/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
 import { decode, encode } from "../codec/index.ts";
+import type { TensorData } from "../tensor/dtype.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
 import { fromArrow, isTable, toArrow, toArrowPieces } from "./arrow.ts";
@@ -38,7 +39,8 @@ function asTensor(value: unknown): Tensor {
 }
 
 const isBinary = (value: unknown) => ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
-const isNumeric = (value: unknown) => ArrayBuffer.isView(value) && !(value instanceof DataView);
+export const isNumeric = (value: unknown): value is TensorData =>
+  ArrayBuffer.isView(value) && !(value instanceof DataView);
 const utf8 = new TextEncoder();
 
 /** All formats, in order of preference. */

@@ -68,3 +68,8 @@ export function failure(
     new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context)
   );
 }
+
+/** Whether a write failed for lack of heap space, table slots or file system space. */
+export function isFull(error: unknown): boolean {
+  return [errors.StoreFullError, errors.TableFullError, errors.NoSpaceError].some(Class => error instanceof Class);
+}

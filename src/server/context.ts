@@ -2,6 +2,7 @@ import type { NodeService } from "../cluster/node-service.ts";
 import type { Bodies } from "./bodies.ts";
 import type { EventFeeds } from "./event-feeds.ts";
 import type { Housekeeping } from "./housekeeping.ts";
+import type { Call, Route } from "./http/router.ts";
 import type { StallWatch } from "./http/stall-watch.ts";
 import type { ServedStores } from "./served-stores.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -22,3 +23,6 @@ export interface ServerContext {
   /** Aborted when the server begins to stop. */
   readonly stopping: AbortSignal;
 }
+
+export type ServerRoute = Route<ServerContext>;
+export type ServerCall = Call<ServerContext>;

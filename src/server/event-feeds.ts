@@ -130,12 +130,7 @@ export class EventFeeds {
   readonly #feeds = new Map<string, Feed>();
 
   read(store: Store, after: string | undefined, signal: AbortSignal): AsyncGenerator<FeedEvent, void> {
-    let feed = this.#feeds.get(store.name);
-    if (feed === undefined) {
-      feed = new Feed(store);
-      this.#feeds.set(store.name, feed);
-    }
-    return feed.read(after, signal);
+    return this.#feeds.getOrInsertComputed(store.name, () => new Feed(store)).read(after, signal);
   }
 
   stop(): void {

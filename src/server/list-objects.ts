@@ -2,7 +2,7 @@ import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
 import type { ObjectRows } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
-import { HttpError } from "./http/http-error.ts";
+import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
 import { finishInTurns } from "./turns.ts";
 
@@ -49,7 +49,7 @@ function pageSteps(store: Store, query: URLSearchParams): Generator<void, Page> 
   const cursor = query.get("cursor");
   if (sort === null) return listUnsorted(store, matches, limit, cursor);
   if (!Object.hasOwn(KEYS, sort)) {
-    throw new HttpError(400, "ERR_PLASMID_INVALID", `sort is ${sort}: expected one of ${Object.keys(KEYS).join(", ")}`);
+    throw badRequest(`sort is ${sort}: expected one of ${Object.keys(KEYS).join(", ")}`);
   }
   return listSorted(store, matches, limit, sort as SortKey, cursor === null ? undefined : parseCursor(cursor, sort));
 }
@@ -129,6 +129,5 @@ function parseCursor(cursor: string, sort: string): Position {
 }
 
 function invalidCursor(): HttpError {
-  const message = "invalid cursor for this sort order: omit it to get the first page";
-  return new HttpError(400, "ERR_PLASMID_INVALID", message);
+  return badRequest("invalid cursor for this sort order: omit it to get the first page");
 }

@@ -5,15 +5,15 @@ import { now } from "../base/clock.ts";
 import { WaitGroup } from "../base/wait-group.ts";
 import { loadArrow } from "../forms/arrow.ts";
 import { Bodies } from "./bodies.ts";
-import type { ServerContext } from "./context.ts";
+import type { ServerContext, ServerRoute } from "./context.ts";
 import { EventFeeds } from "./event-feeds.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { sendContinue } from "./http/body.ts";
 import { checkAccess, checkSender, type Guard } from "./http/guard.ts";
-import { HttpError, httpErrorOf } from "./http/http-error.ts";
+import { httpErrorOf, stoppingError } from "./http/http-error.ts";
 import { checkFraming, normalizeTarget } from "./http/message.ts";
 import { openApi } from "./http/openapi.ts";
-import { type Route, Router } from "./http/router.ts";
+import { Router } from "./http/router.ts";
 import { sendError, sendJson } from "./http/send.ts";
 import { StallWatch } from "./http/stall-watch.ts";
 import { joinCluster } from "./joining.ts";
@@ -23,20 +23,18 @@ import type { Log } from "./log.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { HEALTH_ROUTES } from "./routes/health.ts";
-import { HEAP_ROUTE } from "./routes/heap.ts";
 import { METRICS_ROUTE } from "./routes/metrics.ts";
 import { NODE_ROUTES } from "./routes/nodes.ts";
 import { OBJECT_ROUTES } from "./routes/objects.ts";
 import { PREVIEW_ROUTE } from "./routes/preview.ts";
-import { PROCESSES_ROUTE } from "./routes/processes.ts";
-import { STORE_ROUTES } from "./routes/stores.ts";
+import { HEAP_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
 import { ServedTasks } from "./tasks/served-tasks.ts";
 import { SHUTDOWN_TIMEOUT_MS } from "./timeouts.ts";
 
-const OPENAPI_ROUTE: Route<ServerContext> = {
+const OPENAPI_ROUTE: ServerRoute = {
   method: "GET",
   path: "/v1/openapi.json",
   about: "Returns this OpenAPI document.",
@@ -45,7 +43,7 @@ const OPENAPI_ROUTE: Route<ServerContext> = {
   handle: ({ response }) => sendJson(response, 200, openApi(ROUTES, packageJson.version)),
 };
 
-export const ROUTES: readonly Route<ServerContext>[] = [
+export const ROUTES: readonly ServerRoute[] = [
   ...HEALTH_ROUTES,
   METRICS_ROUTE,
   OPENAPI_ROUTE,
@@ -70,7 +68,7 @@ export class PlasmidServer {
   readonly #running = new WaitGroup();
   readonly #stopping = new AbortController();
 
-  private constructor(settings: ServeSettings, log: Log, routes: readonly Route<ServerContext>[]) {
+  private constructor(settings: ServeSettings, log: Log, routes: readonly ServerRoute[]) {
     this.#log = log;
     this.#router = new Router(routes);
     const housekeeping = new Housekeeping(settings, log);
@@ -173,7 +171,7 @@ export class PlasmidServer {
         const { route, path, query } = this.#router.find(request);
         if (route.access !== null) {
           checkAccess(request, guard, route.access);
-          if (this.#stopping.signal.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
+          if (this.#stopping.signal.aborted) throw stoppingError();
         }
         store = path.store;
         if (store !== undefined) this.#locks.check(store);

@@ -17,8 +17,7 @@ export class Publications {
   /** Calls `wake` whenever the name may have been published. Returns a function that stops watching. */
   watch(name: string, wake: () => void): () => void {
     if (!this.#isClosed) this.#connection ??= this.#subscribe();
-    const others = this.#waiting.get(name) ?? new Set();
-    this.#waiting.set(name, others.add(wake));
+    const others = this.#waiting.getOrInsert(name, new Set()).add(wake);
     return () => {
       others.delete(wake);
       if (others.size === 0 && this.#waiting.get(name) === others) this.#waiting.delete(name);

@@ -20,7 +20,8 @@ export class Registration {
   readonly #prefix: string;
   readonly #members: Members;
   readonly #entries: Entries;
-  #node: ClusterNode;
+  /** This node's record. A change is published with the next renewal. */
+  node: ClusterNode;
   #connection: Connection | undefined;
   /** Incremented on each registration, so that delayed commands from an earlier one have no effect. */
   #session = 0;
@@ -46,18 +47,9 @@ export class Registration {
   constructor(address: DirectoryAddress, prefix: string, node: ClusterNode, members: Members, entries: Entries) {
     this.#address = address;
     this.#prefix = prefix;
-    this.#node = node;
+    this.node = node;
     this.#members = members;
     this.#entries = entries;
-  }
-
-  get node(): ClusterNode {
-    return this.#node;
-  }
-
-  /** The new record is published with the next renewal. */
-  set node(node: ClusterNode) {
-    this.#node = node;
   }
 
   get isAvailable(): boolean {
@@ -127,8 +119,8 @@ export class Registration {
   }
 
   async #send(script: Script, args: readonly string[], timeoutMs?: number): Promise<unknown> {
-    const fence = `${this.#node.epoch}/${this.#session}`;
-    const own = [this.#prefix, this.#node.id, fence];
+    const fence = `${this.node.epoch}/${this.#session}`;
+    const own = [this.#prefix, this.node.id, fence];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
     // Every numeric reply is a version.
     if (typeof reply === "number") this.#version = Math.max(this.#version, reply);
@@ -176,7 +168,7 @@ export class Registration {
     let reply: unknown = "STALE";
     while (reply === "STALE") {
       if (this.#registered !== undefined) await this.#register();
-      reply = await this.#send(RENEW, [writeNode(this.#node), String(LIFE_MS), String(this.#lostNames)]);
+      reply = await this.#send(RENEW, [writeNode(this.node), String(LIFE_MS), String(this.#lostNames)]);
       if (reply === "STALE") this.#registered ??= Promise.withResolvers<void>();
     }
     const [records, lost, origin, version] = reply as [string[], string[], string, number];
@@ -185,7 +177,7 @@ export class Registration {
     this.#repliedAt = now();
     this.#lostNames = lost.length;
     await this.#entries.lose(lost);
-    const others = records.map(readNode).filter(node => node !== undefined && node.id !== this.#node.id);
+    const others = records.map(readNode).filter(node => node !== undefined && node.id !== this.node.id);
     this.#members.update(others as ClusterNode[], this.#repliedAt);
     this.#listedAt = start;
     void this.settle();
@@ -199,9 +191,9 @@ export class Registration {
     this.#session++;
     const limits = [String(LIFE_MS), String(DIRECTORY_SETTLE_MS)];
     const seen = [this.#origin, String(this.#version)];
-    const lost = await this.#send(REGISTER, [writeNode(this.#node), ...limits, first, ...seen]);
+    const lost = await this.#send(REGISTER, [writeNode(this.node), ...limits, first, ...seen]);
     if (lost === "REPLACED") {
-      this.#closeReason = new NodeUnavailableError(`another server of node ${this.#node.id} has joined the cluster`);
+      this.#closeReason = new NodeUnavailableError(`another server of node ${this.node.id} has joined the cluster`);
       throw this.#closeReason;
     }
     this.#members.interrupted();

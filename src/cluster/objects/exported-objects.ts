@@ -155,7 +155,7 @@ export class ExportedObjects {
         // Eviction is local, so copies on peers stay valid. But a pinned object cannot be evicted: it was freed.
         const isPinned = object.pin !== undefined && now() - object.pinnedAt < EXPORT_PIN_TTL_MS;
         if (states[i] === Code.FREED || isPinned)
-          for (const { node } of object.interests) push(freed, node, object.words);
+          for (const { node } of object.interests) freed.getOrInsert(node, []).push(object.words);
       } else if (object.pin === undefined) {
         // Pinning failed earlier, because the object was not sealed yet or there was no room for a pin.
         if (this.#pinIfNeeded(object) !== 0) this.#freedTotal = -1;
@@ -223,10 +223,4 @@ function interestOf({ interests }: Exported, node: string): Interest | undefined
 
 function withoutNode({ interests }: Exported, node: string): Interest[] {
   return interests.filter(interest => interest.node !== node);
-}
-
-function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
 }

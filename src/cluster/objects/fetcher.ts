@@ -15,6 +15,7 @@ import {
 import { timeouts } from "../../base/timeouts.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import { Code } from "../../native/code.ts";
+import { isFull } from "../../native/failure.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
@@ -479,10 +480,6 @@ function withoutSlots(refs: Uint32Array): Uint32Array {
   const found = refs.slice();
   for (let i = 0; i < found.length; i += REF_WORDS) found[i] = 0;
   return found;
-}
-
-function isFull(error: unknown): boolean {
-  return error instanceof StoreFullError || error instanceof TableFullError || error instanceof NoSpaceError;
 }
 
 function codeOf(error: unknown): number {

@@ -13,9 +13,7 @@ export class FreedNotices {
 
   /** `refs`: five words each. */
   add(node: string, refs: Uint32Array): void {
-    const waiting = this.#waiting.get(node);
-    if (waiting === undefined) this.#waiting.set(node, [refs]);
-    else waiting.push(refs);
+    this.#waiting.getOrInsert(node, []).push(refs);
   }
 
   /** Starts sending the queued notices, without waiting for replies. */

@@ -153,9 +153,7 @@ export class HeldReferences {
 
   #listedHome(low: number, high: number, found: Map<string, HeldByKey>): ListedHome {
     const name = nodeText(low, high);
-    const ofHome: HeldByKey = found.get(name) ?? new Map();
-    found.set(name, ofHome);
-    return { low, high, found: ofHome, known: this.#homes.get(name)?.refs };
+    return { low, high, found: found.getOrInsert(name, new Map()), known: this.#homes.get(name)?.refs };
   }
 
   async #updateHome(home: string, at: number, found: HeldByKey): Promise<void> {
@@ -205,10 +203,7 @@ export class HeldReferences {
     for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
       const home = nodeText(remotes[i + 5]!, remotes[i + 6]!);
       if (home === own || this.#homeOf(home).refs.get(refKey(remotes, i))?.kept) continue;
-      const list = added.get(home);
-      const words = remotes.slice(i, i + REF_WORDS);
-      if (list === undefined) added.set(home, [words]);
-      else list.push(words);
+      added.getOrInsert(home, []).push(remotes.slice(i, i + REF_WORDS));
     }
     const requests = [...added].map(async ([home, list]) => {
       const refs = joinWords(list, REF_WORDS);

@@ -6,7 +6,7 @@ import type { NodeAccess } from "../../store/node/node-access.ts";
 import type { Directory } from "../directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
 import type { ClusterNode } from "../directory/node.ts";
-import { LinkClient, type LinkOptions } from "../link/link-client.ts";
+import { LinkClient, type LinkOptions, type RequestOptions } from "../link/link-client.ts";
 import { HOLDER_LOOKUP_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.ts";
 import type { Download, Peers } from "./peers.ts";
 import { streamedDownload } from "./streamed-download.ts";
@@ -73,12 +73,7 @@ export class NetworkPeers implements Peers {
     return since;
   }
 
-  async send(
-    node: string,
-    path: string,
-    body: unknown,
-    options: { timeoutMs?: number; signal?: AbortSignal } = {},
-  ): Promise<unknown> {
+  async send(node: string, path: string, body: unknown, options: RequestOptions = {}): Promise<unknown> {
     const link = this.#linkTo(node);
     const { timeoutMs = PEER_REQUEST_TIMEOUT_MS, signal } = options;
     const onTimeout = () => {
@@ -99,7 +94,7 @@ export class NetworkPeers implements Peers {
       const link = this.#linkTo(node);
       if (link.isEncrypted) {
         const open = (signal: AbortSignal) => link.open("GET", path, signal);
-        return await streamedDownload(this.#access, open, download.destinations, download, signal);
+        return await streamedDownload(this.#access, open, download, signal);
       }
       const { host, port, text } = await link.requestText("GET", path);
       const { destinations, from: offset } = download;

@@ -126,11 +126,8 @@ export class ObjectReader {
   #isIntact(ref: ObjectRef, file: SpilledFile): Promise<boolean> {
     if (isInline(file.lengths)) return file.isIntact();
     const key = `${idText(ref)} ${file.place}`;
-    const verified =
-      this.#verified.get(key) ??
-      file.isIntact().finally(() => startTimeout(() => this.#verified.delete(key), SPILL_VERIFICATION_TTL_MS).unref());
-    this.#verified.set(key, verified);
-    return verified;
+    const forgetLater = () => startTimeout(() => this.#verified.delete(key), SPILL_VERIFICATION_TTL_MS).unref();
+    return this.#verified.getOrInsertComputed(key, () => file.isIntact().finally(forgetLater));
   }
 
   #answer([inband, ...buffers]: number[], references: readonly ObjectRef[], payload?: Uint8Array): ObjectAnswer {

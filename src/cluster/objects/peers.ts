@@ -1,4 +1,5 @@
 import type { Destination } from "../../native/receive.ts";
+import type { RequestOptions } from "../link/link-client.ts";
 
 /** Source and destination of a payload download. */
 export interface Download {
@@ -20,12 +21,7 @@ export interface Peers {
   /** Whether the node is permanently gone, according to a node list from `since` or later. False if still unknown. */
   hasEnded(node: string, since: number): boolean;
   /** Sends a message and returns the reply. @throws NodeUnavailableError */
-  send(
-    node: string,
-    path: string,
-    body: unknown,
-    options?: { timeoutMs?: number; signal?: AbortSignal },
-  ): Promise<unknown>;
+  send(node: string, path: string, body: unknown, options?: RequestOptions): Promise<unknown>;
   /** Downloads a payload into its destinations. Returns the verified length, which falls short if the node failed. */
   download(node: string, download: Download, signal: AbortSignal): Promise<number>;
   /** The live nodes, other than its home, that hold a copy of an object. */

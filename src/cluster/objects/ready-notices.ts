@@ -22,8 +22,7 @@ export class ReadyNotices {
 
   /** `refs`: five words each. */
   add(node: string, refs: readonly Uint32Array[]): void {
-    const waiting = this.#waiting.get(node) ?? new Set();
-    this.#waiting.set(node, waiting);
+    const waiting = this.#waiting.getOrInsert(node, new Set());
     const added = refs.filter(words => waiting.size < MAX_WAITING && !waiting.has(refKey(words)));
     for (const words of added) waiting.add(refKey(words));
     if (added.length > 0) void this.#wait(node, added);

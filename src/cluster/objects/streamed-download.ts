@@ -3,6 +3,7 @@ import { CHUNK_BYTES } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { DOWNLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
+import type { Download } from "./peers.ts";
 
 const SUM_BYTES = 8;
 
@@ -39,8 +40,7 @@ class Filler {
 export async function streamedDownload(
   access: NodeAccess,
   open: (signal: AbortSignal) => Promise<Response>,
-  destinations: readonly Destination[],
-  { from, bytes }: { from: number; bytes: number },
+  { destinations, from, bytes }: Download,
   signal: AbortSignal,
 ): Promise<number> {
   const filler = new Filler(access, destinations, from);

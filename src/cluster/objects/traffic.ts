@@ -30,11 +30,6 @@ export class Traffic {
   }
 
   #of(node: string): { sentBytes: number; receivedBytes: number } {
-    let counts = this.#nodes.get(node);
-    if (counts === undefined) {
-      counts = { sentBytes: 0, receivedBytes: 0 };
-      this.#nodes.set(node, counts);
-    }
-    return counts;
+    return this.#nodes.getOrInsert(node, { sentBytes: 0, receivedBytes: 0 });
   }
 }

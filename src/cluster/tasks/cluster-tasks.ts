@@ -224,9 +224,7 @@ export class ClusterTasks implements Placement {
   }
 
   #sequencerOf(owner: number): Sequencer {
-    const sequencer = this.#sequencers.get(owner) ?? new Sequencer(() => this.#sequencers.delete(owner));
-    this.#sequencers.set(owner, sequencer);
-    return sequencer;
+    return this.#sequencers.getOrInsertComputed(owner, () => new Sequencer(() => this.#sequencers.delete(owner)));
   }
 }
 

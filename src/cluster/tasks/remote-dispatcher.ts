@@ -136,8 +136,7 @@ export class RemoteDispatcher {
   }
 
   #refuse(node: string, { call: { module } }: Job, why: string): void {
-    const nodes = this.#refused.get(module) ?? new Map();
-    this.#refused.set(module, nodes.set(node, { why, until: now() + MODULE_REFUSAL_TTL_MS }));
+    this.#refused.getOrInsert(module, new Map()).set(node, { why, until: now() + MODULE_REFUSAL_TTL_MS });
   }
 
   /** Sends jobs that the scheduler has released for remote execution. Returns those that the node rejects. */
@@ -349,8 +348,7 @@ export class RemoteDispatcher {
   async #resend(node: string, jobs: readonly Job[]): Promise<Job[]> {
     if (jobs.length === 0) return [];
     const sending = this.#sendBundles(node, jobs);
-    const open = this.#resending.get(node) ?? { count: 0, end: Promise.withResolvers<void>() };
-    this.#resending.set(node, open);
+    const open = this.#resending.getOrInsert(node, { count: 0, end: Promise.withResolvers<void>() });
     open.count++;
     void race(Promise.allSettled([sending]), { timeoutMs: timeouts.taskOrderMs }).then(() => {
       if (--open.count > 0) return;

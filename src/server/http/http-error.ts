@@ -44,15 +44,18 @@ const STATUS: Record<string, number> = {
 export function httpErrorOf(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
   // Waits are aborted only by shutdown or by a client disconnect, in which case the response is never read.
-  if (error instanceof AbortedError) return new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
+  if (error instanceof AbortedError) return stoppingError();
   if (error instanceof PlasmidError) {
-    return new HttpError(
-      STATUS[error.code.replace("ERR_PLASMID_", "")] ?? 500,
-      error.code,
-      error.message,
-      {},
-      { cause: error.cause },
-    );
+    const status = STATUS[error.code.replace("ERR_PLASMID_", "")] ?? 500;
+    return new HttpError(status, error.code, error.message, {}, { cause: error.cause });
   }
   return new HttpError(500, "ERR_PLASMID_SERVER", "internal error; see the server's log");
+}
+
+export function badRequest(message: string): HttpError {
+  return new HttpError(400, "ERR_PLASMID_INVALID", message);
+}
+
+export function stoppingError(): HttpError {
+  return new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
 }

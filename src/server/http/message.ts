@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { listOf } from "./fields.ts";
-import { HttpError } from "./http-error.ts";
+import { badRequest, HttpError } from "./http-error.ts";
 
 /** After a framing error the start of the next request is unknown, so the connection must close. */
 const CLOSE = { connection: "close" };
@@ -29,8 +29,7 @@ export function checkFraming({ headers, httpVersion, method }: IncomingMessage):
 
 /** @throws HttpError unless the body is the whole, unencoded content of one media type */
 export function checkContent({ headers, rawHeaders }: IncomingMessage): void {
-  if (headers["content-range"] !== undefined)
-    throw new HttpError(400, "ERR_PLASMID_INVALID", "an object is put as a whole, without Content-Range");
+  if (headers["content-range"] !== undefined) throw badRequest("an object is put as a whole, without Content-Range");
   const encoding = headers["content-encoding"];
   if (encoding !== undefined && codingsOf(encoding).length > 0) {
     const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;

@@ -1,13 +1,13 @@
 import { isIntegerIn } from "../../base/arguments.ts";
 import { parseTime } from "../../base/duration.ts";
-import { HttpError } from "./http-error.ts";
+import { badRequest } from "./http-error.ts";
 
 /** Parses a boolean parameter: `?pin`, `?pin=true` and `?pin=1` are true. `choices` appears in the error message. */
 export function flag(query: URLSearchParams, name: string, choices = "true or false"): boolean {
   const value = query.get(name);
   if (value === null || value === "false" || value === "0") return false;
   if (value === "" || value === "true" || value === "1") return true;
-  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: expected ${choices}`);
+  throw badRequest(`${name} is ${value}: expected ${choices}`);
 }
 
 /** Parses an integer parameter from 1 to `max`, such as `limit=50`. Returns `fallback` if it is absent. */
@@ -15,7 +15,7 @@ export function wholeNumber(query: URLSearchParams, name: string, fallback: numb
   const value = query.get(name);
   const number = Number(value ?? fallback);
   if (isIntegerIn(number, 1, max)) return number;
-  throw new HttpError(400, "ERR_PLASMID_INVALID", `${name} is ${value}: expected an integer from 1 to ${max}`);
+  throw badRequest(`${name} is ${value}: expected an integer from 1 to ${max}`);
 }
 
 const MAX_SECONDS = 3600;
@@ -26,9 +26,5 @@ export function seconds(query: URLSearchParams, name: string): number {
   if (value === null) return 0;
   const time = (parseTime(value) ?? Number.NaN) / 1000;
   if (time <= MAX_SECONDS) return time;
-  throw new HttpError(
-    400,
-    "ERR_PLASMID_INVALID",
-    `${name} is ${value}: expected a duration of at most an hour, such as 5s`,
-  );
+  throw badRequest(`${name} is ${value}: expected a duration of at most an hour, such as 5s`);
 }

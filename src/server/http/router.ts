@@ -100,9 +100,7 @@ export class Router<Context> {
   constructor(routes: readonly Route<Context>[]) {
     for (const route of routes) {
       const compiled = new CompiledRoute(route);
-      const others = this.#byLength.get(compiled.length);
-      if (others === undefined) this.#byLength.set(compiled.length, [compiled]);
-      else others.push(compiled);
+      this.#byLength.getOrInsert(compiled.length, []).push(compiled);
     }
   }
 

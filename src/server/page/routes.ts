@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
-import type { Call, Route } from "../http/router.ts";
 import sources from "./sources.js";
 
 const TYPES: Record<string, string> = {
@@ -32,21 +31,16 @@ const cache = new Map<string, Buffer>();
 
 /** Returns a file as served to the browser. TypeScript is transpiled on first request. */
 function fileOf(name: string): Buffer {
-  let file = cache.get(name);
-  if (file === undefined) {
-    if (!Object.hasOwn(sources, name)) throw new HttpError(404, "ERR_PLASMID_ROUTE", "the page has no such file");
-    // Modules from src/base are served next to the page's own.
-    const source = sources[name]!.replaceAll('"../../../base/', '"./');
-    const isTyped = name.endsWith(".ts");
-    const text = isTyped ? new Bun.Transpiler({ loader: "ts", target: "browser" }).transformSync(source) : source;
-    file = Buffer.from(text.replace("{{imports}}", IMPORTS));
-    cache.set(name, file);
-  }
-  return file;
+  if (!Object.hasOwn(sources, name)) throw new HttpError(404, "ERR_PLASMID_ROUTE", "the page has no such file");
+  // Modules from src/base are served next to the page's own.
+  const source = sources[name]!.replaceAll('"../../../base/', '"./');
+  const isTyped = name.endsWith(".ts");
+  const text = isTyped ? new Bun.Transpiler({ loader: "ts", target: "browser" }).transformSync(source) : source;
+  return Buffer.from(text.replace("{{imports}}", IMPORTS));
 }
 
-function send({ response }: Call<ServerContext>, name: string): void {
-  const body = fileOf(name);
+function send({ response }: ServerCall, name: string): void {
+  const body = cache.getOrInsertComputed(name, fileOf);
   response.writeHead(200, {
     "content-type": `${TYPES[name.split(".").at(-1)!]}; charset=utf-8`,
     "content-length": body.length,
@@ -59,7 +53,7 @@ function send({ response }: Call<ServerContext>, name: string): void {
 }
 
 /** The web UI. These files contain no store data: the page fetches it from the API with the user's token. */
-export const PAGE_ROUTES: readonly Route<ServerContext>[] = [
+export const PAGE_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/",

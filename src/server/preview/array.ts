@@ -1,14 +1,10 @@
 import { elementAt, primitiveText } from "../../forms/value-text.ts";
-import type { Tensor, TensorData } from "../../tensor/index.ts";
+import type { Tensor } from "../../tensor/index.ts";
 import type { Histogram, Preview } from "./types.ts";
 
 const FIRST = 200;
 const SAMPLE = 65_536;
 const BINS = 32;
-
-export function isNumeric(value: unknown): value is TensorData {
-  return ArrayBuffer.isView(value) && !(value instanceof DataView);
-}
 
 /** Previews an array as its first elements, in row-major order, and a histogram. */
 export function previewArray(type: string, tensor: Tensor): Preview {

@@ -2,9 +2,10 @@ import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
 import { isTable } from "../../forms/arrow.ts";
+import { isNumeric } from "../../forms/forms.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { isNumeric, previewArray } from "./array.ts";
+import { previewArray } from "./array.ts";
 import { previewTable } from "./table.ts";
 import { treeOf } from "./tree.ts";
 import type { Preview } from "./types.ts";
@@ -22,18 +23,11 @@ export function previewOf({ inband, buffers, references }: EncodedValue): Previe
     value = decode(inband, { buffers, references, unknown: "keep", maxElements: MAX_ELEMENTS });
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    return { kind: "message", reason: error.message, lines: linesOf(inband, buffers) };
+    const lines = treeLines(readTree(inband, { depth: 6, items: 30, buffers }));
+    return { kind: "message", reason: error.message, lines: lines.take(MAX_LINES).toArray() };
   }
   if (isTable(value)) return previewTable(value);
   if (value instanceof Tensor) return previewArray(value.dtype, value);
   if (isNumeric(value)) return previewArray(value.constructor.name, new Tensor(value, [value.length]));
   return { kind: "tree", root: treeOf(value) };
-}
-
-function linesOf(inband: Uint8Array, buffers: readonly Uint8Array[]): string[] {
-  const lines: string[] = [];
-  for (const line of treeLines(readTree(inband, { depth: 6, items: 30, buffers }))) {
-    if (lines.push(line) === MAX_LINES) break;
-  }
-  return lines;
 }

@@ -1,7 +1,7 @@
 import { types } from "node:util";
+import { isNumeric } from "../../forms/forms.ts";
 import { elementAt, isTemporal, primitiveText } from "../../forms/value-text.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { isNumeric } from "./array.ts";
 
 export const MAX_TEXT_LENGTH = 200;
 

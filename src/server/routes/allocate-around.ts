@@ -2,8 +2,7 @@ import { Encoder } from "../../codec/index.ts";
 import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
-import type { ServerContext } from "../context.ts";
-import type { Call } from "../http/router.ts";
+import type { ServerCall } from "../context.ts";
 import { requestSignal } from "./call.ts";
 
 /**
@@ -11,7 +10,7 @@ import { requestSignal } from "./call.ts";
  * value from a placeholder, which it must not read: only the buffer's type and length are encoded.
  */
 export function allocateAround(
-  call: Call<ServerContext>,
+  call: ServerCall,
   { internals: { drafts } }: Store,
   bytes: number,
   options: ConditionalPutOptions,

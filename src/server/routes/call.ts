@@ -1,10 +1,9 @@
 import type { NodeService } from "../../cluster/node-service.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall, ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
-import type { Call } from "../http/router.ts";
 
 /** Returns a signal that aborts when the client disconnects. */
-export function disconnectSignal({ response }: Call<ServerContext>): AbortSignal {
+export function disconnectSignal({ response }: ServerCall): AbortSignal {
   if (response.destroyed) return AbortSignal.abort();
   const controller = new AbortController();
   response.once("close", () => controller.abort());
@@ -12,7 +11,7 @@ export function disconnectSignal({ response }: Call<ServerContext>): AbortSignal
 }
 
 /** Returns a signal that aborts when the client disconnects or the server begins to stop. */
-export function requestSignal(call: Call<ServerContext>): AbortSignal {
+export function requestSignal(call: ServerCall): AbortSignal {
   return AbortSignal.any([disconnectSignal(call), call.context.stopping]);
 }
 

@@ -2,16 +2,13 @@ import type { IncomingMessage } from "node:http";
 import { timeoutSignal } from "../../base/clock.ts";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
-import { HttpError } from "../http/http-error.ts";
+import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly, UNTAGGED } from "../http/preconditions.ts";
-import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_NAME_WAIT_MS } from "../timeouts.ts";
 import { nodeOf, requestSignal } from "./call.ts";
-
-type ClusterCall = Call<ServerContext>;
 
 const MAX_PUBLICATION_BYTES = 4096;
 
@@ -31,25 +28,25 @@ async function readPublication(
   } catch {
     // Fall through to the error below.
   }
-  throw new HttpError(400, "ERR_PLASMID_INVALID", 'send {"ref": "plasmid:…", "replace": false}');
+  throw badRequest('send {"ref": "plasmid:…", "replace": false}');
 }
 
 const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
 
-function nameOf({ path, query }: ClusterCall): string {
+function nameOf({ path, query }: ServerCall): string {
   return path.name ?? query.get("name") ?? "";
 }
 
-async function lookUp(call: ClusterCall): Promise<void> {
+async function lookUp(call: ServerCall): Promise<void> {
   const node = nodeOf(call);
   const { query, response } = call;
   const name = nameOf(call);
   const timeoutMs = Math.min(Number(query.get("timeoutMs") ?? MAX_NAME_WAIT_MS), MAX_NAME_WAIT_MS);
-  if (!(timeoutMs >= 0)) throw new HttpError(400, "ERR_PLASMID_INVALID", "timeoutMs must be a number of milliseconds");
+  if (!(timeoutMs >= 0)) throw badRequest("timeoutMs must be a number of milliseconds");
   const signal = query.has("wait") ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.lookUp(name, signal);
   if (ref === undefined) {
-    if (call.context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
+    if (call.context.stopping.aborted) throw stoppingError();
     if (query.has("wait")) throw new HttpError(404, "ERR_PLASMID_TIMED_OUT", "no node has published the name in time");
     throw new ObjectNotFoundError("no node has published this name", { object: JSON.stringify(name) });
   }
@@ -59,7 +56,7 @@ async function lookUp(call: ClusterCall): Promise<void> {
 const UNMET = "If-Match or If-None-Match is not met; a published name has no ETag, so only * matches";
 
 /** @throws HttpError */
-async function checkPreconditions(call: ClusterCall): Promise<void> {
+async function checkPreconditions(call: ServerCall): Promise<void> {
   if (!isConditional(call.request)) return;
   const exists = (await nodeOf(call).lookUp(nameOf(call))) !== undefined;
   if (exists || call.request.method === "PUT") evaluatePreconditions(call.request, exists ? UNTAGGED : undefined);
@@ -68,7 +65,7 @@ async function checkPreconditions(call: ClusterCall): Promise<void> {
 const NAMES = "/v1/cluster/names";
 
 /** Routes for a single name, given in the path or in the query. */
-function routesFor(path: string): Route<ServerContext>[] {
+function routesFor(path: string): ServerRoute[] {
   const named = path === NAMES ? [NAME] : [];
   return [
     {
@@ -120,7 +117,7 @@ function routesFor(path: string): Route<ServerContext>[] {
 }
 
 /** Cluster routes for local clients and operators. Node-to-node routes are in nodes.ts. */
-export const CLUSTER_ROUTES: readonly Route<ServerContext>[] = [
+export const CLUSTER_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/cluster",

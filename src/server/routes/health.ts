@@ -1,9 +1,8 @@
-import type { ServerContext } from "../context.ts";
-import { HttpError } from "../http/http-error.ts";
-import type { Route } from "../http/router.ts";
+import type { ServerRoute } from "../context.ts";
+import { HttpError, stoppingError } from "../http/http-error.ts";
 import { sendJson } from "../http/send.ts";
 
-export const HEALTH_ROUTES: readonly Route<ServerContext>[] = [
+export const HEALTH_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/healthz",
@@ -19,7 +18,7 @@ export const HEALTH_ROUTES: readonly Route<ServerContext>[] = [
     access: null,
     answers: { 200: "ready", 503: "not ready" },
     handle({ context, response }) {
-      if (context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
+      if (context.stopping.aborted) throw stoppingError();
       if (context.housekeeping.destroyed.size > 0)
         throw new HttpError(503, "ERR_PLASMID_DESTROYED", "a store was destroyed: restart the server to recreate it");
       sendJson(response, 200, { status: "ready" });

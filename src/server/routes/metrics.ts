@@ -2,8 +2,7 @@ import { Counter, Gauge, Registry } from "prom-client";
 import type { NodeService } from "../../cluster/node-service.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
-import type { ServerContext } from "../context.ts";
-import type { Route } from "../http/router.ts";
+import type { ServerContext, ServerRoute } from "../context.ts";
 
 type Metric = readonly [stat: keyof StoreStats, name: string, help: string];
 
@@ -104,7 +103,7 @@ export function metricsText({ stores, startedMs, node, tasks }: ServerContext): 
   return registry.metrics();
 }
 
-export const METRICS_ROUTE: Route<ServerContext> = {
+export const METRICS_ROUTE: ServerRoute = {
   method: "GET",
   path: "/metrics",
   about: "Returns metrics for all stores.",

@@ -6,13 +6,10 @@ import { TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
-import { HttpError } from "../http/http-error.ts";
-import type { Call, Route } from "../http/router.ts";
+import { badRequest, stoppingError } from "../http/http-error.ts";
 import { nodeOf } from "./call.ts";
-
-type NodeCall = Call<ServerContext>;
 
 const MESSAGE = ["application/octet-stream"] as const;
 const POST = { method: "POST", access: null, accepts: MESSAGE, gives: MESSAGE } as const;
@@ -70,7 +67,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
 };
 
 const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
-  ([path, { about, answer }]): Route<ServerContext> => ({
+  ([path, { about, answer }]): ServerRoute => ({
     ...POST,
     path,
     about,
@@ -86,12 +83,12 @@ const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
   }),
 );
 
-async function channel(call: NodeCall): Promise<void> {
+async function channel(call: ServerCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
   // A new channel would delay shutdown. The peer falls back to HTTP requests.
-  if (context.stopping.aborted) throw new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
+  if (context.stopping.aborted) throw stoppingError();
   await serveChannel(response, {
     key: node.link.channelKey(request),
     stopping: context.stopping,
@@ -104,14 +101,14 @@ async function channel(call: NodeCall): Promise<void> {
   });
 }
 
-async function hello(call: NodeCall): Promise<void> {
+async function hello(call: ServerCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
   const body = node.link.hello(await readBody(request, MAX_HELLO_BYTES, context.stalls));
   response.writeHead(200, { "content-type": MESSAGE[0], "content-length": body.length }).end(body);
 }
 
-async function sendPayload(call: NodeCall): Promise<void> {
+async function sendPayload(call: ServerCall): Promise<void> {
   const { request, response, path, query } = call;
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
@@ -123,12 +120,12 @@ async function sendPayload(call: NodeCall): Promise<void> {
     from < 0 ||
     from % CHUNK_BYTES > 0
   )
-    throw new HttpError(400, "ERR_PLASMID_INVALID", "the request needs a valid object id, slot and offset");
+    throw badRequest("the request needs a valid object id, slot and offset");
   await node.send(peer, response, path.id!, slot, from);
 }
 
 /** Routes for other nodes. Each request is signed with the cluster's secret, so no token is needed. */
-export const NODE_ROUTES: readonly Route<ServerContext>[] = [
+export const NODE_ROUTES: readonly ServerRoute[] = [
   {
     ...POST,
     path: HELLO_PATH,

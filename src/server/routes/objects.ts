@@ -1,4 +1,3 @@
-import type { ServerResponse } from "node:http";
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../base/errors.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -10,13 +9,12 @@ import {
   type PutCondition,
   stillBoundTo,
 } from "../../store/write/put-condition.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
-import { HttpError } from "../http/http-error.ts";
+import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { flag, seconds } from "../http/query.ts";
-import type { Call, Route } from "../http/router.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
@@ -25,15 +23,13 @@ import { putBody } from "./put-body.ts";
 import { sendObject } from "./send-object.ts";
 import { sendReportText } from "./send-report.ts";
 
-type ObjectCall = Call<ServerContext>;
-
 const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
 
 /** The object that a request addresses, as a name or ref string. */
-function targetOf({ path, query }: ObjectCall): string {
+function targetOf({ path, query }: ServerCall): string {
   const name = path.name ?? query.get("name");
   if (name === null || name === undefined || name === "") {
-    throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: .../objects/NAME or .../objects?name=NAME");
+    throw badRequest("name the object: .../objects/NAME or .../objects?name=NAME");
   }
   return name;
 }
@@ -44,7 +40,7 @@ function targetOf({ path, query }: ObjectCall): string {
  *
  * @throws HttpError
  */
-function checkedTargetOf(call: ObjectCall, store: Store): string {
+function checkedTargetOf(call: ServerCall, store: Store): string {
   const text = targetOf(call);
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
@@ -56,7 +52,7 @@ function checkedTargetOf(call: ObjectCall, store: Store): string {
 }
 
 /** Waits for the object if the request has `?wait`. Returns undefined if no wait is needed. */
-function waitForObject(call: ObjectCall, store: Store, text: string): Promise<unknown> | undefined {
+function waitForObject(call: ServerCall, store: Store, text: string): Promise<unknown> | undefined {
   if (!call.query.has("wait")) return undefined;
   const timeoutMs = seconds(call.query, "wait") * 1000;
   const target = parseTarget(store.internals.server, text);
@@ -65,12 +61,12 @@ function waitForObject(call: ObjectCall, store: Store, text: string): Promise<un
 }
 
 /** Whether `text` is a ref to an object that this cluster node does not hold. */
-function isRemote({ context }: ObjectCall, store: Store, text: string): boolean {
+function isRemote({ context }: ServerCall, store: Store, text: string): boolean {
   return context.node !== undefined && isRefText(text) && !store.contains(store.internals.server.parse(text));
 }
 
 /** Fetches the object of a ref from its node, and sends it. */
-async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promise<void> {
+async function fetchAndSend(call: ServerCall, store: Store, text: string): Promise<void> {
   const timeoutMs = call.query.has("wait") ? seconds(call.query, "wait") * 1000 : REMOTE_OBJECT_TIMEOUT_MS;
   const ref = store.parse(text);
   try {
@@ -82,7 +78,7 @@ async function fetchAndSend(call: ObjectCall, store: Store, text: string): Promi
 }
 
 /** Not async, so that the headers and body of a small object go out in one system call. */
-function read(call: ObjectCall): Promise<void> | undefined {
+function read(call: ServerCall): Promise<void> | undefined {
   const store = call.context.stores.get(call.path.store!);
   const name = targetOf(call);
   if (isRemote(call, store, name)) return fetchAndSend(call, store, name);
@@ -90,7 +86,7 @@ function read(call: ObjectCall): Promise<void> | undefined {
   return arriving === undefined ? sendObject(call, store, name) : arriving.then(() => sendObject(call, store, name));
 }
 
-async function write(call: ObjectCall): Promise<void> {
+async function write(call: ServerCall): Promise<void> {
   const { request, response, context, query } = call;
   checkContent(request);
   const store = context.stores.get(call.path.store!);
@@ -134,7 +130,7 @@ async function write(call: ObjectCall): Promise<void> {
   sendJson(response, 201, { ref: ref.toString(), name }, { location, etag: formTag(ref, form.name) });
 }
 
-function remove(call: ObjectCall): void {
+function remove(call: ServerCall): void {
   const store = call.context.stores.get(call.path.store!);
   const text = checkedTargetOf(call, store);
   let freed: boolean;
@@ -146,11 +142,7 @@ function remove(call: ObjectCall): void {
   }
   if (!freed)
     throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
-  sendNoContent(call.response);
-}
-
-function sendNoContent(response: ServerResponse): void {
-  response.writeHead(204).end();
+  call.response.writeHead(204).end();
 }
 
 /** Handles POST .../objects/NAME/ACTION and .../objects/ACTION?name=NAME. */
@@ -239,7 +231,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
 const OBJECTS_PATH = "/v1/stores/{store}/objects";
 
 /** Routes for a single object, whose name is given in the path or in the query. */
-function routesFor(path: string): Route<ServerContext>[] {
+function routesFor(path: string): ServerRoute[] {
   const named = path === OBJECTS_PATH ? [NAME] : [];
   return [
     { ...PUT, path, query: [...named, ...FLAGS] },
@@ -254,7 +246,7 @@ function routesFor(path: string): Route<ServerContext>[] {
       handle: remove,
     },
     ...Object.entries(ACTIONS).map(
-      ([action, { about, errors, act }]): Route<ServerContext> => ({
+      ([action, { about, errors, act }]): ServerRoute => ({
         method: "POST",
         path: `${path}/${action}`,
         query: named,
@@ -265,14 +257,14 @@ function routesFor(path: string): Route<ServerContext>[] {
         async handle(call) {
           const store = call.context.stores.get(call.path.store!);
           await act(store, checkedTargetOf(call, store), call.context);
-          sendNoContent(call.response);
+          call.response.writeHead(204).end();
         },
       }),
     ),
   ];
 }
 
-async function listOrRead(call: ObjectCall): Promise<void> {
+async function listOrRead(call: ServerCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
   const { stores, housekeeping } = call.context;
   const query = { store: stores.get(call.path.store!).name, list: String(call.query) };
@@ -281,7 +273,7 @@ async function listOrRead(call: ObjectCall): Promise<void> {
   );
 }
 
-export const OBJECT_ROUTES: readonly Route<ServerContext>[] = [
+export const OBJECT_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: OBJECTS_PATH,

@@ -3,11 +3,10 @@ import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import type { StructureName } from "../../store/structure-name.ts";
-import type { ServerContext } from "../context.ts";
-import { HttpError } from "../http/http-error.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
+import { badRequest, HttpError } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
-import type { Call, Route } from "../http/router.ts";
 import { previewOf } from "../preview/preview.ts";
 import { finishInTurns } from "../turns.ts";
 import { objectValidators } from "./object-tags.ts";
@@ -31,7 +30,7 @@ function relatedOf(store: Store, refs: readonly ObjectRef[]): Related[] {
   });
 }
 
-export const PREVIEW_ROUTE: Route<ServerContext> = {
+export const PREVIEW_ROUTE: ServerRoute = {
   method: "GET",
   path: "/v1/stores/{store}/preview",
   about:
@@ -52,10 +51,10 @@ export const PREVIEW_ROUTE: Route<ServerContext> = {
   handle: call => sendReport(call, () => describe(call)),
 };
 
-async function describe({ context, request, path, query }: Call<ServerContext>): Promise<object> {
+async function describe({ context, request, path, query }: ServerCall): Promise<object> {
   const store = context.stores.get(path.store!);
   const name = query.get("name");
-  if (name === null || name === "") throw new HttpError(400, "ERR_PLASMID_INVALID", "name the object: ?name=NAME");
+  if (name === null || name === "") throw badRequest("name the object: ?name=NAME");
   // Use a separate Store and close it afterwards, so that previewing an object does not leave it held.
   const open = () => openMessages(store.name, { directory: context.settings.directory, mustExist: true });
   const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);

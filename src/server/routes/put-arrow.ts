@@ -4,18 +4,20 @@ import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall } from "../context.ts";
 import { checkArrayBytes } from "../http/body.ts";
 import { asBodyOf, typeOf } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
-import type { Call } from "../http/router.ts";
 import { allocateAround } from "./allocate-around.ts";
 import { copyBody, reserveBodyMemory, withWholeBody } from "./read-body.ts";
 
-type PutCall = Call<ServerContext>;
-
 /** Stores a table from an Arrow IPC stream or file. `length` is 0 if unknown. @throws HttpError */
-export async function putArrow(call: PutCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
+export async function putArrow(
+  call: ServerCall,
+  store: Store,
+  length: number,
+  options: PutOptions,
+): Promise<ObjectRef> {
   // A table this small has no out-of-band buffers.
   if (length < BUFFER_THRESHOLD) {
     return await withWholeBody(call, async (body, resize) => {
@@ -46,14 +48,14 @@ export async function putArrow(call: PutCall, store: Store, length: number, opti
 }
 
 /** Like `openArrow`, but throws HttpError. */
-function open({ request }: PutCall, body: Uint8Array): ArrowInput {
+function open({ request }: ServerCall, body: Uint8Array): ArrowInput {
   const type = typeOf(request);
   const { convertedBytes, read } = asBodyOf(type, body, () => openArrow(body));
   return { convertedBytes, read: () => asBodyOf(type, body, read) };
 }
 
 /** Process memory needed to convert a body. @throws HttpError if it exceeds `max-body` before or after conversion */
-function memoryFor({ context }: PutCall, body: Uint8Array, convertedBytes: number): number {
+function memoryFor({ context }: ServerCall, body: Uint8Array, convertedBytes: number): number {
   const { maxBody } = context.settings;
   const larger = Math.max(body.length, convertedBytes);
   if (larger <= maxBody) return body.length + convertedBytes;

@@ -1,19 +1,16 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, lengthOf } from "../http/body.ts";
 import { ARROW, ARROW_FILE, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
-import type { Call } from "../http/router.ts";
 import { requestSignal } from "./call.ts";
 import { putArrow } from "./put-arrow.ts";
 import { putNpy } from "./put-npy.ts";
 import { copyBody, withWholeBody } from "./read-body.ts";
 
-type PutCall = Call<ServerContext>;
-
 /** Stores a request body as an object. Binary bodies of known length stream directly into it. @throws HttpError */
-export function putBody(call: PutCall, store: Store, options: ConditionalPutOptions): Promise<ObjectRef> {
+export function putBody(call: ServerCall, store: Store, options: ConditionalPutOptions): Promise<ObjectRef> {
   const type = typeOf(call.request);
   const length = lengthOf(call.request) ?? 0;
   if (type === OCTETS && length > 0) return putOctets(call, store, length, options);
@@ -23,7 +20,7 @@ export function putBody(call: PutCall, store: Store, options: ConditionalPutOpti
 }
 
 async function putOctets(
-  call: PutCall,
+  call: ServerCall,
   store: Store,
   length: number,
   options: ConditionalPutOptions,

@@ -6,23 +6,17 @@ import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
 import { NPY_PREFIX_BYTES, type NpyLayout, npyHeaderEnd, npyLayout, tensorOf } from "../../tensor/npy.ts";
 import type { Tensor } from "../../tensor/tensor.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, copyChunk, forEachChunk } from "../http/body.ts";
 import { asBodyOf, NPY } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
-import type { Call } from "../http/router.ts";
 import { allocateAround } from "./allocate-around.ts";
 
 /** Headers up to this size are allowed regardless of `max-body`. It is the maximum for a version 1 header. */
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
 
 /** Stores a `.npy` body of nonzero `length` as a Tensor. Large arrays stream directly into it. @throws HttpError */
-export async function putNpy(
-  call: Call<ServerContext>,
-  store: Store,
-  length: number,
-  options: PutOptions,
-): Promise<ObjectRef> {
+export async function putNpy(call: ServerCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
   const { request, context } = call;
   const header = new Header(length, Math.max(HEADER_BYTES, context.settings.maxBody));
   checkArrayBytes(length - header.limit);

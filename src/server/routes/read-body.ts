@@ -1,9 +1,8 @@
 import type { Release } from "../../base/budget.ts";
 import { timeoutSignal } from "../../base/clock.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall } from "../context.ts";
 import { copyChunk, forEachChunk, lengthOf, readBody } from "../http/body.ts";
 import { HttpError } from "../http/http-error.ts";
-import type { Call } from "../http/router.ts";
 import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal } from "./call.ts";
 
@@ -14,7 +13,7 @@ import { disconnectSignal } from "./call.ts";
  * @throws HttpError
  */
 export async function withWholeBody<T>(
-  call: Call<ServerContext>,
+  call: ServerCall,
   use: (body: Uint8Array, resize: (bytes: number) => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { request, context } = call;
@@ -33,7 +32,7 @@ export async function withWholeBody<T>(
 }
 
 /** Waits to reserve `bytes` of the budget for request bodies. @throws HttpError */
-export function reserveBodyMemory(call: Call<ServerContext>, bytes: number): Promise<Release> {
+export function reserveBodyMemory(call: ServerCall, bytes: number): Promise<Release> {
   const signal = AbortSignal.any([disconnectSignal(call), timeoutSignal(BODY_BUDGET_TIMEOUT_MS)]);
   return call.context.bodies.reads.take(bytes, signal).catch(() => {
     throw new HttpError(503, "ERR_PLASMID_BUSY", "too many large uploads are in progress: retry later");
@@ -41,7 +40,7 @@ export function reserveBodyMemory(call: Call<ServerContext>, bytes: number): Pro
 }
 
 /** Copies a body into an array sized to its Content-Length. @throws HttpError */
-export function copyBody({ request, context }: Call<ServerContext>, to: Uint8Array): Promise<void> {
+export function copyBody({ request, context }: ServerCall, to: Uint8Array): Promise<void> {
   let at = 0;
   return forEachChunk(request, context.stalls, chunk => {
     at = copyChunk(chunk, to, at);

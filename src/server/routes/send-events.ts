@@ -1,12 +1,11 @@
 import { once } from "node:events";
 import { startInterval } from "../../base/clock.ts";
-import type { ServerContext } from "../context.ts";
-import type { Call } from "../http/router.ts";
+import type { ServerCall } from "../context.ts";
 import { EVENT_HEARTBEAT_MS } from "../timeouts.ts";
 import { requestSignal } from "./call.ts";
 
 /** Streams a store's events until the client disconnects. A slow client gets a `gap` instead of unbounded buffering. */
-export async function sendEvents(call: Call<ServerContext>): Promise<void> {
+export async function sendEvents(call: ServerCall): Promise<void> {
   const { context, path, request, response } = call;
   const store = context.stores.get(path.store!);
   // Throws if the store was destroyed. Do that now, since an error cannot be sent after the headers.
@@ -32,7 +31,7 @@ export async function sendEvents(call: Call<ServerContext>): Promise<void> {
 }
 
 /** Waits for the response to drain. Disconnects a stalled client, because a subscription slows down small puts. */
-async function drained({ context, response }: Call<ServerContext>, signal: AbortSignal): Promise<void> {
+async function drained({ context, response }: ServerCall, signal: AbortSignal): Promise<void> {
   const unwatch = context.stalls.watch(
     () => 0,
     () => response.destroy(),

@@ -3,19 +3,16 @@ import { bytesIn } from "../../forms/pieces.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
-import type { ServerContext } from "../context.ts";
+import type { ServerCall } from "../context.ts";
 import { type Body, bodyOf } from "../http/forms.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
-import type { Call } from "../http/router.ts";
 import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
 import { requestSignal } from "./call.ts";
 import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
-type ObjectCall = Call<ServerContext>;
-
 /** A GET of an object by its name or ref. */
 interface Get {
-  readonly call: ObjectCall;
+  readonly call: ServerCall;
   readonly store: Store;
   readonly name: string;
   /** The reservation in the copy budget, if the request had to wait for one. */
@@ -29,7 +26,7 @@ interface Leased {
 
 /** Sends an object in the client's preferred form. Small objects are sent synchronously. */
 export function sendObject(
-  call: ObjectCall,
+  call: ServerCall,
   store: Store,
   name: string,
   reserved?: Release,
@@ -107,12 +104,12 @@ function leaseOf(store: Store, text: string): Leased {
 }
 
 /** Responses with the same key have the same body. */
-function keyOf({ request }: ObjectCall, store: Store, ref: ObjectRef): string {
+function keyOf({ request }: ServerCall, store: Store, ref: ObjectRef): string {
   return `${store.name}/${idText(ref)}/${request.headers.accept ?? "*/*"}`;
 }
 
 /** Sends 304 if the client's copy is current, and returns whether it did. @throws HttpError if If-Match fails */
-function sendNotModified({ request, response }: ObjectCall, ref: ObjectRef, etag: string): boolean {
+function sendNotModified({ request, response }: ServerCall, ref: ObjectRef, etag: string): boolean {
   if (!isConditional(request)) return false;
   const validators = representationValidators(ref, etag, request.headers.range !== undefined);
   if (!evaluatePreconditions(request, validators)) return false;
@@ -120,7 +117,7 @@ function sendNotModified({ request, response }: ObjectCall, ref: ObjectRef, etag
   return true;
 }
 
-function sendBody({ request, response, context }: ObjectCall, { type, bytes }: Body, etag: string) {
+function sendBody({ request, response, context }: ServerCall, { type, bytes }: Body, etag: string) {
   return sendBytes(request, response, bytes, { "content-type": type, etag }, context.stalls);
 }
 

@@ -1,18 +1,17 @@
 import type { Release } from "../../base/budget.ts";
-import type { ServerContext } from "../context.ts";
-import type { Call } from "../http/router.ts";
+import type { ServerCall } from "../context.ts";
 import { jsonOf, SMALL_BODY_BYTES, sendLargeJson } from "../http/send.ts";
 import { requestSignal } from "./call.ts";
 
 type Build<T> = (signal: AbortSignal) => T | Promise<T>;
 
 /** Sends a value whose JSON may be large. `build` is called again if the response has to wait for memory. */
-export function sendReport(call: Call<ServerContext>, build: Build<unknown>): Promise<void> {
+export function sendReport(call: ServerCall, build: Build<unknown>): Promise<void> {
   return sendReportText(call, async signal => jsonOf(await build(signal)));
 }
 
 /** Like `sendReport`, for JSON that is already serialized. */
-export async function sendReportText(call: Call<ServerContext>, build: Build<Uint8Array>): Promise<void> {
+export async function sendReportText(call: ServerCall, build: Build<Uint8Array>): Promise<void> {
   const { response, context } = call;
   const { copies } = context.bodies;
   const signal = requestSignal(call);

@@ -1,18 +1,17 @@
+import { commandOf } from "../../base/process-command.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
-import type { ServerContext } from "../context.ts";
-import type { Call, Route } from "../http/router.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
+import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { finishInTurns } from "../turns.ts";
 import { sendEvents } from "./send-events.ts";
 import { sendReport } from "./send-report.ts";
 
-type StoreCall = Call<ServerContext>;
+const storeOf = ({ context, path }: ServerCall) => context.stores.get(path.store!);
 
-const storeOf = ({ context, path }: StoreCall) => context.stores.get(path.store!);
-
-function reportRoute(about: string, path: string, build: (call: StoreCall) => unknown): Route<ServerContext> {
+function reportRoute(about: string, path: string, build: (call: ServerCall) => unknown): ServerRoute {
   return {
     method: "GET",
     path: `/v1/stores/{store}/${path}`,
@@ -23,7 +22,7 @@ function reportRoute(about: string, path: string, build: (call: StoreCall) => un
   };
 }
 
-export const STORE_ROUTES: readonly Route<ServerContext>[] = [
+export const STORE_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores",
@@ -70,3 +69,41 @@ export const STORE_ROUTES: readonly Route<ServerContext>[] = [
     handle: sendEvents,
   },
 ];
+
+const MAX_PARTS = 16_384;
+const DEFAULT_PARTS = 1024;
+
+export const HEAP_ROUTE: ServerRoute = {
+  ...reportRoute("Divides the heap into equal parts and returns the held and evictable bytes in each.", "heap", heapOf),
+  query: [
+    { name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" },
+  ],
+};
+
+function heapOf(call: ServerCall): Promise<unknown> {
+  const parts = wholeNumber(call.query, "parts", DEFAULT_PARTS, MAX_PARTS);
+  return finishInTurns(storeOf(call).internals.server.heapSteps(parts));
+}
+
+const MAX_COMMAND_LENGTH = 1000;
+
+export const PROCESSES_ROUTE = reportRoute(
+  "Lists the processes that have the store open, with their command lines, holds and waits.",
+  "processes",
+  processesOf,
+);
+
+async function processesOf({ context, path }: ServerCall): Promise<object> {
+  const { server } = context.stores.get(path.store!).internals;
+  const holders = holdersOf(await finishInTurns(server.holderSteps()));
+  const waits = server.waits();
+  const processes = holders
+    .filter(({ pid }) => pid !== 0)
+    .map(holder => ({
+      ...holder,
+      waitsFor: waits.get(holder.pid) ?? [],
+      command: commandOf(holder.pid)?.slice(0, MAX_COMMAND_LENGTH) ?? null,
+      isServer: holder.pid === process.pid,
+    }));
+  return { processes };
+}

@@ -1,11 +1,10 @@
 import { traceOf } from "../../tasks/protocol/trace.ts";
-import type { ServerContext } from "../context.ts";
-import type { Route } from "../http/router.ts";
+import type { ServerRoute } from "../context.ts";
 import { sendJson } from "../http/send.ts";
 
 const RESPONSES = { 200: "the result, as JSON", 404: "the server runs no tasks for this store" } as const;
 
-export const TASK_ROUTES: readonly Route<ServerContext>[] = [
+export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "POST",
     path: "/v1/stores/{store}/tasks",

@@ -206,9 +206,7 @@ export class Scheduler {
     const job = this.#jobOf(result);
     if (job === undefined) return;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const others = this.#awaited.get(job);
-    if (others === undefined) this.#awaited.set(job, [resolve]);
-    else others.push(resolve);
+    this.#awaited.getOrInsert(job, []).push(resolve);
     await promise;
   }
 
