@@ -29,6 +29,12 @@ export function checkInteger(
   throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use an integer ${range}`);
 }
 
+/** @throws InvalidArgumentError if `value` is not one of `choices` */
+export function checkChoice(value: unknown, name: string, choices: readonly string[], context?: FailureContext): void {
+  if (choices.includes(value as string)) return;
+  throw new InvalidArgumentError(`${name} is ${shown(value)}`, context, `use "${choices.join('" or "')}"`);
+}
+
 /** The test behind `checkInteger`, for callers that throw their own error. */
 export function isIntegerIn(value: number, min: number, max = Infinity): boolean {
   return Number.isInteger(value) && value >= min && value <= max;

@@ -63,6 +63,24 @@ export function startInterval(work: () => void, ms: number): Timeout {
   return createTimeout(() => timer.cancel(), unref);
 }
 
+/**
+ * Returns a function that schedules `work` to run after `ms`, unless it is already scheduled. The timer keeps the
+ * process alive only if `ms` is 0.
+ */
+export function coalesced(work: () => void, ms: number): () => void {
+  let isScheduled = false;
+  const run = () => {
+    isScheduled = false;
+    work();
+  };
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    const timer = startTimeout(run, ms);
+    if (ms > 0) timer.unref();
+  };
+}
+
 /** Like `Bun.sleep`, but fake timers cannot make it hang. */
 export function sleep(ms: number): Promise<void> {
   return new Promise(resolve => startUserTimeout(resolve, ms));

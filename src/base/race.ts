@@ -89,3 +89,7 @@ function newSubscribers(): Subscribers {
   };
   return { callbacks, listener };
 }
+
+export function isThenable<V>(value: V | PromiseLike<V>): value is PromiseLike<V> {
+  return typeof (value as PromiseLike<V> | undefined)?.then === "function";
+}

@@ -1,7 +1,7 @@
-import { checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
+import { checkChoice, checkOnlyOptions, refuseNew, shown } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { race } from "../base/race.ts";
+import { isThenable, race } from "../base/race.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -118,9 +118,7 @@ export class Cache<T = unknown> implements Disposable {
       OPEN_OPTION_NAMES.warnOnce(option, `Cache.open ignores the option "${option}". Pass it to each call.`);
     }
     const { decoded = "fresh" } = settings;
-    if (decoded !== "fresh" && decoded !== "shared") {
-      throw new InvalidArgumentError(`decoded is ${shown(decoded)}`, {}, 'use "fresh" or "shared"');
-    }
+    checkChoice(decoded, "decoded", ["fresh", "shared"]);
     const times = durationsOf(settings);
     const decodedEntries = new DecodedEntries(decodedBytesOf(settings), decoded === "shared");
     const entries = new Entries(name, settings);
@@ -495,7 +493,7 @@ export class Cache<T = unknown> implements Disposable {
 function isPending(result: unknown): boolean {
   // A subclass may run its work in `then`.
   if (result instanceof Promise && result.constructor === Promise) return Bun.peek.status(result) !== "fulfilled";
-  return typeof (result as PromiseLike<unknown> | undefined)?.then === "function";
+  return isThenable(result);
 }
 
 function memoryOf(value: object): object {

@@ -224,6 +224,11 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 }
 
+/** Returns a ref without a store or handle for the five words at `at`: the slot, then the id. */
+export function refAt(words: ArrayLike<number>, at = 0): ObjectRef {
+  return new ObjectRef(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!, null, null);
+}
+
 /** The id as 32 hexadecimal digits. */
 export function idText({ a, b, c, d }: Pick<ObjectRef, "a" | "b" | "c" | "d">): string {
   idWords.setInt32(0, a);

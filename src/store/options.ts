@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { checkInteger, shown } from "../base/arguments.ts";
+import { checkChoice, checkInteger, shown } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isInProcess } from "../native/backend.ts";
@@ -158,15 +158,9 @@ export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & 
 export function openSettings(options: OpenOptions): OpenSettings {
   OPEN_OPTIONS.check(options);
   const { lifetime = "explicit", eviction = "sieve", mustExist = false, readonly = "copy" } = options;
-  if (lifetime !== "explicit" && lifetime !== "last-close") {
-    throw new InvalidArgumentError(`lifetime is ${shown(lifetime)}`, {}, 'use "explicit" or "last-close"');
-  }
-  if (eviction !== "sieve" && eviction !== "lru") {
-    throw new InvalidArgumentError(`eviction is ${shown(eviction)}`, {}, 'use "sieve" or "lru"');
-  }
-  if (readonly !== "copy" && readonly !== "trap") {
-    throw new InvalidArgumentError(`readonly is ${shown(readonly)}`, {}, 'use "copy" or "trap"');
-  }
+  checkChoice(lifetime, "lifetime", ["explicit", "last-close"]);
+  checkChoice(eviction, "eviction", ["sieve", "lru"]);
+  checkChoice(readonly, "readonly", ["copy", "trap"]);
   return {
     capacity: options.capacity === undefined ? 0 : parseSize(options.capacity),
     maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30),

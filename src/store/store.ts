@@ -420,12 +420,8 @@ export class Store implements Disposable {
   }
 
   get #following(): Following {
-    let following = followed.get(this);
-    if (following === undefined) {
-      following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc, this);
-      followed.set(this, following);
-    }
-    return following;
+    const { waits, gc } = this.#internals;
+    return followed.getOrInsertComputed(this, () => new Following(this.#segment, this.#refs, waits, gc, this));
   }
 
   /**

@@ -1,4 +1,4 @@
-import { now, startTimeout } from "../base/clock.ts";
+import { coalesced, now } from "../base/clock.ts";
 import { FreedError, TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
@@ -30,18 +30,10 @@ const used = new Set<PermitQueue>();
 /** Queues are removed from `used` lazily, at this interval. Doing it on every release would add 10% to its cost. */
 const SWEEP_EVERY_MS = 1000;
 
-let isSweepScheduled = false;
-
-function sweepLater(): void {
-  if (isSweepScheduled) return;
-  isSweepScheduled = true;
-  const sweep = () => {
-    isSweepScheduled = false;
-    for (const queue of used) queue.sweep();
-    if (used.size !== 0) sweepLater();
-  };
-  startTimeout(sweep, SWEEP_EVERY_MS).unref();
-}
+const sweepLater = coalesced(() => {
+  for (const queue of used) queue.sweep();
+  if (used.size !== 0) sweepLater();
+}, SWEEP_EVERY_MS);
 
 /** This thread's callers of one lock or semaphore. They are served in order, and share one waiting claim. */
 export class PermitQueue {

@@ -2,7 +2,7 @@ import { SNIFF_BYTES } from "../forms/file-formats.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
-import { bufferStart } from "../store/write/drafts.ts";
+import { bufferStart, MAX_VIEW_BYTES } from "../store/write/drafts.ts";
 import type { ByteReader } from "./bytes.ts";
 import {
   Checksum,
@@ -15,9 +15,6 @@ import {
   type StoreHeader,
   unknownStartError,
 } from "./save-format.ts";
-
-/** Maximum size of a draft's view. A larger object is read into private memory first. */
-const MAX_VIEW_BYTES = 2 ** 32;
 
 /** Reads a saved store. */
 export class SavedStore {
@@ -85,6 +82,7 @@ export class SavedStore {
     };
     const bytes = buffers.reduce((end, length) => bufferStart(end) + length, 0);
     let ref: ObjectRef;
+    // An object that is too large for one view is read into private memory first.
     if (bytes === 0 || bytes > MAX_VIEW_BYTES) {
       const parts: Uint8Array[] = [];
       for (const length of buffers) parts.push(await readPart(this.#from, length, sum));

@@ -10,7 +10,7 @@ import {
   statfsSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { shown } from "../../base/arguments.ts";
+import { shown, warnOnce } from "../../base/arguments.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
 import { sizeText } from "../../base/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
@@ -91,18 +91,12 @@ export function createParents(directory: string): void {
   }
 }
 
-const warned = new Set<string>();
-
 /** Warns once per directory if its stores are not in memory. */
 export function warnIfOnDisk(directory: string): void {
-  if (warned.has(directory)) return;
   const type = fileSystemOf(directory)?.type;
   if (type === undefined || type === TMPFS_MAGIC || type === RAMFS_MAGIC) return;
-  warned.add(directory);
-  process.emitWarning(
-    `the stores in ${directory} are on a disk, which is slower because pages are written back; use /dev/shm`,
-    "PlasmidWarning",
-  );
+  const text = `the stores in ${directory} are on a disk, which is slower because pages are written back; use /dev/shm`;
+  warnOnce(directory, () => text);
 }
 
 // Returns undefined if a sandbox denies statfs. The store then grows as far as it can.
@@ -125,16 +119,14 @@ export function defaultCapacity(directory: string, memory = memoryLimit()): numb
   return Math.max(MIN_CAPACITY, Math.min(MAX_DEFAULT_CAPACITY, half));
 }
 
-let warnedOfMemory = false;
-
 /** Warns once per process if a store may grow beyond the available memory. */
 export function warnIfBeyondMemory(name: string, capacity: number, memory = memoryLimit()): void {
-  if (warnedOfMemory || capacity <= memory) return;
-  warnedOfMemory = true;
-  process.emitWarning(
-    `the store "${name}" can grow to ${sizeText(capacity)}, but this process is limited to ${sizeText(memory)} of memory ` +
+  if (capacity <= memory) return;
+  warnOnce(
+    "memory",
+    () =>
+      `the store "${name}" can grow to ${sizeText(capacity)}, but this process is limited to ${sizeText(memory)} of memory ` +
       "and will be killed if it uses more. Use a smaller capacity, or raise the limit",
-    "PlasmidWarning",
   );
 }
 

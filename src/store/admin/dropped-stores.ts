@@ -1,4 +1,4 @@
-import { startTimeout } from "../../base/clock.ts";
+import { coalesced } from "../../base/clock.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { Segment } from "../../native/segment.ts";
 import { DROPPED_STORE_POLL_MS } from "../timeouts.ts";
@@ -14,7 +14,6 @@ const MAX_KEPT = 8;
  * only waits for them, so a "last-close" store could otherwise vanish before they open it.
  */
 const kept = new Set<Segment>();
-let pollScheduled = false;
 
 const dropped = new FinalizationRegistry<Segment>(segment => {
   if (!isNeeded(segment)) return;
@@ -53,13 +52,7 @@ function hasContent(segment: Segment): boolean {
   }
 }
 
-function schedulePoll(): void {
-  if (pollScheduled) return;
-  pollScheduled = true;
-  const poll = () => {
-    pollScheduled = false;
-    for (const segment of kept) if (!isNeeded(segment)) kept.delete(segment);
-    if (kept.size > 0) schedulePoll();
-  };
-  startTimeout(poll, DROPPED_STORE_POLL_MS).unref();
-}
+const schedulePoll = coalesced(() => {
+  for (const segment of kept) if (!isNeeded(segment)) kept.delete(segment);
+  if (kept.size > 0) schedulePoll();
+}, DROPPED_STORE_POLL_MS);

@@ -3,7 +3,7 @@ import { Ref, WaitRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { endLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
 import { type HeapMap, heapMapOf } from "./heap-map.ts";
@@ -55,11 +55,7 @@ export class ServerAccess {
         this.#segment.core.plasmid_containers_of(this.#segment.at, a, b, c, d, cursor, words, CONTAINER_BATCH),
         "the containers",
       );
-      for (let at = 0; at < (count * Ref.size) / 4; at += Ref.size / 4) {
-        containers.push(
-          new ObjectRef(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!, null, null),
-        );
-      }
+      for (let at = 0; at < (count * Ref.size) / 4; at += Ref.size / 4) containers.push(refAt(words, at));
       yield;
     } while (cursor[0] !== 0 && containers.length < MAX_CONTAINERS);
     return containers.slice(0, MAX_CONTAINERS);

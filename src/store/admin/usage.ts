@@ -51,11 +51,10 @@ export function usageBySite(segment: Segment, sites: CallSites): Usage[] {
   for (const info of objectsOf(segment, sites)) {
     for (const kind of kindsOf(info)) {
       const key = `${kind} ${info.site}`;
-      const row = rows.get(key) ?? { pid: process.pid, kind, count: 0, bytes: 0, oldestMs: 0, site: info.site };
+      const row = rows.getOrInsert(key, { pid: process.pid, kind, count: 0, bytes: 0, oldestMs: 0, site: info.site });
       row.count++;
       row.bytes += info.extent;
       row.oldestMs = Math.max(row.oldestMs, now - info.made.getTime());
-      rows.set(key, row);
     }
   }
   return [...rows.values()];

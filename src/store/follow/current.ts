@@ -8,8 +8,6 @@ import type { NameVersions } from "./name-versions.ts";
 
 const NONE = new ObjectRef(0, 0, 0, 0, 0, null, null);
 
-const nothing = () => undefined;
-
 /** Stops watching a name when its `Current` is collected. */
 const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
@@ -100,7 +98,7 @@ export class Current<T = unknown> implements Listener {
       this.#refresh();
       return this.#kept !== NONE;
     };
-    return this.#waits.until(poll, undefined, nothing).then(() => this as ReadyCurrent<T>);
+    return this.#waits.until(poll).then(() => this as ReadyCurrent<T>);
   }
 
   /** @internal */

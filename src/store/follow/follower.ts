@@ -1,12 +1,5 @@
-import { checkOnlyOptions, shown } from "../../base/arguments.ts";
-import {
-  AbortedError,
-  FreedError,
-  InvalidArgumentError,
-  ObjectLostError,
-  StoreClosedError,
-  StoreDestroyedError,
-} from "../../base/errors.ts";
+import { checkChoice, checkOnlyOptions } from "../../base/arguments.ts";
+import { AbortedError, FreedError, ObjectLostError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -67,8 +60,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   ) {
     checkOnlyOptions(options, '{ whenUnbound: "end" }', OPTION_NAMES);
     const { whenUnbound = "wait" } = options ?? {};
-    if (whenUnbound !== "wait" && whenUnbound !== "end")
-      throw new InvalidArgumentError(`whenUnbound is ${shown(whenUnbound)}`, { store }, 'use "wait" or "end"');
+    checkChoice(whenUnbound, "whenUnbound", ["wait", "end"], { store });
     const signal = signalOf(options, store);
     this.#waiting = signal === undefined ? {} : { signal };
     this.#endsUnbound = whenUnbound === "end";
@@ -119,7 +111,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   async #next(): Promise<IteratorResult<T, undefined>> {
     while (!this.#ended) {
       try {
-        await this.#waits.until(() => this.#poll(), this.#waiting, nothing);
+        await this.#waits.until(() => this.#poll(), this.#waiting);
         if (this.#found !== undefined) return { done: false, value: (await this.#take(this.#found)) as T };
       } catch (error) {
         if (ENDS.some(type => error instanceof type)) this.#ended = true;

@@ -84,7 +84,7 @@ export class NodeAccess {
       count = this.#segment.check(core.plasmid_requests(at, rows.words, ROWS));
       return count > 0;
     };
-    await this.#waits.until(poll, { signal }, () => undefined);
+    await this.#waits.until(poll, { signal });
     return Array.from({ length: count }, (_, i) => {
       const remote = new Uint32Array(7);
       rows.get(i, remote, 0);
@@ -197,7 +197,7 @@ export class NodeAccess {
       return code !== undefined;
     };
     try {
-      await this.#waits.until(poll, { signal }, () => undefined);
+      await this.#waits.until(poll, { signal });
     } finally {
       receive.end();
     }
@@ -224,7 +224,7 @@ export class NodeAccess {
     };
     const timer = startInterval(poll, UPLOAD_PROGRESS_INTERVAL_MS);
     try {
-      await this.#waits.until(poll, { signal }, () => undefined);
+      await this.#waits.until(poll, { signal });
     } finally {
       timer.cancel();
       send.end();

@@ -1,7 +1,7 @@
 import { constants, type FileHandle, open } from "node:fs/promises";
 import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 
 /** The core copies the refs under its lock, so an object with more than this is restored instead. */
 const MAX_REFS = 4096;
@@ -40,10 +40,8 @@ export class SpilledFile {
     const place = new Uint32Array(DiskPlace.size / 4);
     const isOnDisk = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MAX_REFS) === 1;
     if (!isOnDisk || place[DiskPlace.buffers >> 2]! > MAX_BUFFERS) return undefined;
-    const references = Array.from({ length: place[DiskPlace.references >> 2]! }, (_, i) => {
-      const words = refWords.subarray((i * Ref.size) / 4);
-      return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
-    });
+    const length = place[DiskPlace.references >> 2]!;
+    const references = Array.from({ length }, (_, i) => refAt(refWords, (i * Ref.size) / 4));
     let file: FileHandle | undefined;
     try {
       file = await open(pathOf(place), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

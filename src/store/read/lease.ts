@@ -1,5 +1,6 @@
 import { shown } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { isThenable } from "../../base/race.ts";
 import type { Segment } from "../../native/segment.ts";
 import { endLeases } from "../../object/lease-rows.ts";
 import type { ValueWithBuffers } from "../../object/object-codec.ts";
@@ -80,7 +81,7 @@ export class Lease<T = unknown> implements Disposable {
       this.#leave(false);
       throw error;
     }
-    if (!isPromiseLike(result)) {
+    if (!isThenable(result)) {
       this.#leave(true);
       return result;
     }
@@ -156,8 +157,4 @@ export class Lease<T = unknown> implements Disposable {
     // If the drain fails, a later call or the notifier thread retries it.
     if (released) segment.core.plasmid_drain(segment.at);
   }
-}
-
-function isPromiseLike<R>(value: R | PromiseLike<R>): value is PromiseLike<R> {
-  return typeof (value as PromiseLike<R> | null | undefined)?.then === "function";
 }

@@ -1,5 +1,5 @@
 import { isIntegerIn, shown } from "../../base/arguments.ts";
-import { now, startTimeout } from "../../base/clock.ts";
+import { coalesced, now } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
@@ -48,7 +48,7 @@ export class PendingReads {
   readonly #readiness: Readiness;
   readonly #waits: WaitQueue;
   readonly #gc: GcTrigger;
-  #retryScheduled = false;
+  readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
   /** Number of pending reads that have completed. */
   #completed = 0;
 
@@ -244,14 +244,8 @@ export class PendingReads {
 
   #scheduleRetry(read: PendingRead): false {
     read.completedWhenFull = this.#completed;
-    if (!this.#retryScheduled) startTimeout(() => this.#retry(), 0);
-    this.#retryScheduled = true;
+    this.#pollSoon();
     return false;
-  }
-
-  #retry(): void {
-    this.#retryScheduled = false;
-    this.#waits.poll();
   }
 
   // Serves GC requests while blocking: another process may need space for the very object that is awaited here.

@@ -5,7 +5,7 @@ import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
 import { CLONE_GUARD } from "../../object/clone-guard.ts";
 import { refWords } from "../../object/item.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
-import { isRefText, ObjectRef, type RefHome } from "../../object/ref.ts";
+import { isRefText, type ObjectRef, type RefHome, refAt } from "../../object/ref.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { Refs } from "../refs.ts";
 import { type Target, targetFailure, targetOf } from "../target.ts";
@@ -204,9 +204,9 @@ export class Resolver {
     }
     if (code === Code.SPILLED && mode === ReadMode.IN_MEMORY) return ABSENT;
     if (code === Code.SPILLED && mode === ReadMode.NON_BLOCKING)
-      return { spilled: true, ref: ref ?? this.#refInExchange() };
+      return { spilled: true, ref: ref ?? refAt(this.#segment.words) };
     if (code === Code.SPILLED || code === Code.NO_VIEW) {
-      const copy = this.#restoreOrCopy(code, ref ?? this.#refInExchange(), target);
+      const copy = this.#restoreOrCopy(code, ref ?? refAt(this.#segment.words), target);
       if (copy === null) return this.resolve(target, mode);
       return isLease ? copy : { value: copy.value };
     }
@@ -245,11 +245,6 @@ export class Resolver {
   #remember(views: CachedViews, ref: ObjectRef | null): void {
     this.#cache.add(views);
     if (ref !== null) cacheOnRef(ref, views);
-  }
-
-  #refInExchange(): ObjectRef {
-    const { words } = this.#segment;
-    return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
   }
 
   // Calls `onValue` with each value that the core copied out, and `miss` for all other refs.

@@ -83,19 +83,7 @@ export class Claims {
     request: ClaimRequest,
     options: WaitOptions | undefined,
     onTimeout: () => unknown,
-    isOver?: undefined,
-  ): Promise<Claim>;
-  async take(
-    request: ClaimRequest,
-    options: WaitOptions | undefined,
-    onTimeout: () => unknown,
     isOver: () => boolean,
-  ): Promise<Claim | undefined>;
-  async take(
-    request: ClaimRequest,
-    options: WaitOptions | undefined,
-    onTimeout: () => unknown,
-    isOver = () => false,
   ): Promise<Claim | undefined> {
     let row = 0;
     let claim: Claim | undefined;

@@ -1,6 +1,6 @@
-import { startTimeout } from "../../base/clock.ts";
+import { coalesced } from "../../base/clock.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
-import { Structure } from "../../native/layout.ts";
+import { Structure, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import type { Refs } from "../refs.ts";
@@ -35,8 +35,6 @@ export interface SharedStructure {
   /** Its slot, and the four words of its id. */
   readonly ref: Int32Array;
   readonly buffer: ArrayBuffer;
-  /** Whether this call created the structure. */
-  readonly isNew: boolean;
 }
 
 /** The shared structures of one store: see plasmid.h. */
@@ -47,7 +45,6 @@ export class SharedStructures {
   readonly #waits: WaitQueue;
   readonly #reclaimer: SpaceReclaimer;
   readonly #row = new Uint32Array(Structure.size / 4);
-  #pollScheduled = false;
   #waiting = 0;
 
   constructor(segment: Segment, codec: ObjectCodec, refs: Refs, waits: WaitQueue, reclaimer: SpaceReclaimer) {
@@ -87,8 +84,7 @@ export class SharedStructures {
     if (code === Code.NOT_FOUND) return undefined;
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, layout.bytes);
     const token = this.segment.check(code, name);
-    const u64 = (field: number) => row[field / 4]! + row[field / 4 + 1]! * 2 ** 32;
-    const buffer = this.segment.view(u64(Structure.at), u64(Structure.bytes), u64(Structure.context));
+    const buffer = this.segment.view(u64(row, Structure.at), u64(row, Structure.bytes), u64(row, Structure.context));
     const version = layout.isVersioned === false ? STRUCTURE_VERSION : structureVersion(kind, buffer);
     if (version !== STRUCTURE_VERSION) {
       this.segment.detachAndRelease(buffer);
@@ -99,7 +95,6 @@ export class SharedStructures {
       token,
       ref: new Int32Array(row.buffer.slice(Structure.ref, Structure.ref + 20)),
       buffer,
-      isNew: row[Structure.made / 4] === 1,
     };
   }
 
@@ -127,11 +122,6 @@ export class SharedStructures {
     return code >= 0;
   }
 
-  /** See `SpaceReclaimer.reclaim`. */
-  reclaim(attempt: () => number, bytes: number): number {
-    return this.#reclaimer.reclaim(attempt, bytes);
-  }
-
   /** See `SpaceReclaimer.reclaimAsync`. */
   reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
     return this.#reclaimer.reclaimAsync(attempt, bytes, options);
@@ -154,15 +144,9 @@ export class SharedStructures {
   }
 
   // All waits share one timer. It is unref'd, because the waits themselves keep the process alive.
-  #schedulePoll(): void {
-    if (this.#pollScheduled) return;
-    this.#pollScheduled = true;
-    const poll = () => {
-      this.#pollScheduled = false;
-      if (this.#waiting === 0) return;
-      this.#waits.poll();
-      this.#schedulePoll();
-    };
-    startTimeout(poll, STRUCTURE_POLL_MS).unref();
-  }
+  readonly #schedulePoll = coalesced(() => {
+    if (this.#waiting === 0) return;
+    this.#waits.poll();
+    this.#schedulePoll();
+  }, STRUCTURE_POLL_MS);
 }

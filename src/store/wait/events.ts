@@ -1,6 +1,6 @@
 import { EventKind } from "../../native/code.ts";
 import { EventRow, u64 } from "../../native/layout.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { refAt } from "../../object/ref.ts";
 import { namesOf, type StructureName } from "../structure-name.ts";
 
 /**
@@ -89,15 +89,7 @@ export function eventOf(rows: Buffer, words: Uint32Array, start: number): StoreE
   const nameAt = start + EventRow.name;
   return {
     kind,
-    ref: new ObjectRef(
-      words[ref]!,
-      words[ref + 1]!,
-      words[ref + 2]!,
-      words[ref + 3]!,
-      words[ref + 4]!,
-      null,
-      null,
-    ).toString(),
+    ref: refAt(words, ref).toString(),
     ...namesOf(rows, nameAt, nameBytes),
     bytes: u64(words, start + EventRow.bytes),
     pid,

@@ -1,4 +1,4 @@
-import { now, startTimeout } from "../../base/clock.ts";
+import { coalesced, now } from "../../base/clock.ts";
 import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { Code, Shortage } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -40,8 +40,6 @@ export class SpaceReclaimer {
   #spillFailure: StoreError | undefined;
   /** The core's detail message for that failure. */
   #spillReason = "";
-  #immediatePollScheduled = false;
-  #pollScheduled = false;
 
   /** `privateViews` is the maximum number of bytes that may be moved to private memory. */
   constructor(segment: Segment, waits: WaitQueue, gc: GcTrigger, fullTimeoutMs: number, privateViews: number) {
@@ -184,26 +182,10 @@ export class SpaceReclaimer {
   }
 
   // Polls from a fresh stack, which references no garbage, or for the next waiter. All waiters share one timer.
-  #pollSoon(): void {
-    if (this.#immediatePollScheduled) return;
-    this.#immediatePollScheduled = true;
-    const poll = () => {
-      this.#immediatePollScheduled = false;
-      this.#waits.poll();
-    };
-    startTimeout(poll, 0);
-  }
+  readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
 
   // All waiters share one timer. It is unref'd, because the waiters themselves keep the process alive.
-  #schedulePoll(): void {
-    if (this.#pollScheduled) return;
-    this.#pollScheduled = true;
-    const poll = () => {
-      this.#pollScheduled = false;
-      this.#waits.poll();
-    };
-    startTimeout(poll, SPACE_POLL_MS).unref();
-  }
+  readonly #schedulePoll = coalesced(() => this.#waits.poll(), SPACE_POLL_MS);
 
   // Returns the heap space needed, which is 0 for an object that goes straight to disk.
   #spaceNeeded(bytes: number, largest: number): number {

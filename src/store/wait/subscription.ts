@@ -96,13 +96,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
    * ```
    */
   async next(): Promise<IteratorResult<StoreEvent, undefined>> {
-    while (this.#left === 0 && !this.#ended) {
-      await this.#waits.until(
-        () => this.#poll(),
-        undefined,
-        () => undefined,
-      );
-    }
+    while (this.#left === 0 && !this.#ended) await this.#waits.until(() => this.#poll());
     if (this.#left > 0) return { done: false, value: this.#take() };
     if (this.#error !== undefined) throw this.#error;
     return { done: true, value: undefined };

@@ -11,6 +11,7 @@ const MAX_UNTHROTTLED = 256;
 const OBJECTS_PER_MS = 500;
 
 const one = () => 1;
+const nothing = () => undefined;
 
 /** Bit mask of all wake-up groups. Names and ids are hashed into 32 groups. */
 export const ALL_GROUPS = -1;
@@ -72,8 +73,8 @@ export class WaitQueue implements WakeHandler {
    */
   until(
     poll: () => boolean,
-    options: WaitOptions | undefined,
-    onTimeout: () => unknown,
+    options?: WaitOptions,
+    onTimeout: () => unknown = nothing,
     count: () => number = one,
     interest = EVERYTHING,
   ): Promise<void> {

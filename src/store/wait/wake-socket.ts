@@ -1,6 +1,6 @@
 import { fstatSync } from "node:fs";
 import type { Socket } from "bun";
-import { startTimeout } from "../../base/clock.ts";
+import { coalesced } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
@@ -65,7 +65,6 @@ export class WakeSocket {
   #socket: Socket | undefined;
   #holds = 0;
   #closed = false;
-  #checkScheduled = false;
 
   private constructor(fd: number, core: Segment["core"]) {
     this.#core = core;
@@ -167,17 +166,11 @@ export class WakeSocket {
   }
 
   // Other code may close the descriptor by mistake. The event loop would not notice, and would wait forever.
-  #scheduleCheck(): void {
-    if (this.#checkScheduled) return;
-    this.#checkScheduled = true;
-    const check = () => {
-      this.#checkScheduled = false;
-      if (this.#closed || this.#holds === 0) return;
-      this.replaceIfLost();
-      this.#scheduleCheck();
-    };
-    startTimeout(check, WAKE_SOCKET_POLL_MS).unref();
-  }
+  readonly #scheduleCheck = coalesced(() => {
+    if (this.#closed || this.#holds === 0) return;
+    this.replaceIfLost();
+    this.#scheduleCheck();
+  }, WAKE_SOCKET_POLL_MS);
 
   /** Switches to a new descriptor if the application has closed this one. */
   replaceIfLost(): boolean {

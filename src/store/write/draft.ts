@@ -1,6 +1,7 @@
 import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/errors.ts";
 import type { Segment } from "../../native/segment.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
+import type { Refs } from "../refs.ts";
 import { type PutCondition, setCondition } from "./put-condition.ts";
 
 /**
@@ -58,10 +59,7 @@ export interface ViewFactory<V extends View | Views = View | Views> {
 /** The store operations that a draft needs. */
 export interface DraftHome {
   readonly segment: Segment;
-  /** Wraps the handle `token` in a ref, reading the slot and id from the exchange buffer. */
-  adopt(token: number): ObjectRef;
-  /** Takes a handle on the object with this slot and id. */
-  hold(words: Int32Array): ObjectRef;
+  readonly refs: Refs;
   /** Called when the draft is sealed or aborted. */
   ended(token: number): void;
 }
@@ -116,8 +114,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
 
   /** @internal The ref string, without taking a handle. */
   get text(): string {
-    const [slot, a, b, c, d] = this.#words;
-    return new ObjectRef(slot!, a!, b!, c!, d!, null, null).toString();
+    return refAt(this.#words).toString();
   }
 
   /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
@@ -139,7 +136,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
    * @throws ObjectLostError if the draft was aborted before the ref was first read.
    */
   get ref(): ObjectRef<V> {
-    this.#ref ??= this.#home.hold(this.#words) as ObjectRef<V>;
+    this.#ref ??= this.#home.refs.hold(this.#words) as ObjectRef<V>;
     return this.#ref;
   }
 
@@ -170,7 +167,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
     const token = segment.core.plasmid_seal(segment.at, this.token);
     if (token < 0) this.#failSeal(token);
     // A ref that was disposed before the seal has no handle, so it is replaced.
-    if (this.#ref === undefined || this.#ref.handle === null) this.#ref = this.#home.adopt(token) as ObjectRef<V>;
+    if (this.#ref === undefined || this.#ref.handle === null) this.#ref = this.#home.refs.adopt(token) as ObjectRef<V>;
     else segment.core.plasmid_forget(segment.at, token);
     this.#end("sealed");
     return this.#ref;

@@ -17,7 +17,7 @@ import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "
 import { flagsOf, nameOf } from "./put-options.ts";
 
 /** Maximum length of an ArrayBuffer. */
-const MAX_VIEW_BYTES = 2 ** 32;
+export const MAX_VIEW_BYTES = 2 ** 32;
 
 /** An encoded value whose buffer contents are supplied later. */
 export interface MessageLayout {
@@ -33,7 +33,7 @@ export class Drafts implements DraftHome {
   readonly #codec: ObjectCodec;
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
-  readonly #refs: Refs;
+  readonly refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
   readonly #gc: GcTrigger;
   readonly #draftItem: DraftItem;
@@ -44,7 +44,7 @@ export class Drafts implements DraftHome {
     this.#codec = codec;
     this.#core = segment.core;
     this.#at = segment.at;
-    this.#refs = refs;
+    this.refs = refs;
     this.#reclaimer = reclaimer;
     this.#gc = gc;
     this.#draftItem = new DraftItem(segment);
@@ -62,7 +62,7 @@ export class Drafts implements DraftHome {
     const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
     if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
-    item.set(type, bytes, options?.name === undefined ? 0 : this.#refs.writeName(options.name), flags);
+    item.set(type, bytes, options?.name === undefined ? 0 : this.refs.writeName(options.name), flags);
     const token = this.#begin(this.#core.plasmid_create(this.#at, item.at), item.at, bytes, options);
     return this.#draftOfItem(token, type, bytes);
   }
@@ -89,7 +89,7 @@ export class Drafts implements DraftHome {
     let draft: Draft<V> | undefined;
     // Other drafts reuse the item between attempts, so each attempt must set it up again.
     const attempt = () => {
-      item.set(type, bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flags);
+      item.set(type, bytes, options.name === undefined ? 0 : this.refs.writeName(options.name), flags);
       const token = this.#core.plasmid_create(this.#at, item.at);
       if (token >= 0) draft = this.#draftOfItem(token, type, bytes);
       return token;
@@ -148,14 +148,6 @@ export class Drafts implements DraftHome {
   abortAll(): void {
     for (const draft of [...this.#drafts.values()]) draft.deref()?.[Symbol.dispose]();
     this.#drafts.clear();
-  }
-
-  adopt(token: number): ObjectRef {
-    return this.#refs.adopt(token);
-  }
-
-  hold(words: Int32Array): ObjectRef {
-    return this.#refs.hold(words);
   }
 
   ended(token: number): void {

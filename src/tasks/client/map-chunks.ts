@@ -1,7 +1,7 @@
 import { isTypedArray } from "node:util/types";
+import { isThenable } from "../../base/race.ts";
 import { payloadBytes } from "../../object/item.ts";
 import { isImmutable, type Preserved, type Snapshot } from "../../object/snapshot.ts";
-import { isThenable } from "./returned.ts";
 
 /** Caps the snapshots of a collection's waiting items, so a `map` over gigabytes does not double memory use. */
 const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;

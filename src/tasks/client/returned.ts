@@ -3,6 +3,7 @@
  * all reuse the same buffer for their results.
  */
 import { nextTurn } from "../../base/clock.ts";
+import { isThenable } from "../../base/race.ts";
 
 /** Promises returned in the current event loop turn whose values have not been captured yet. */
 const uncaptured = new Set<Promise<unknown>>();
@@ -49,8 +50,4 @@ async function countedTurn(): Promise<void> {
   waitingCalls++;
   await nextTurn();
   waitingCalls--;
-}
-
-export function isThenable<V>(value: V | PromiseLike<V>): value is PromiseLike<V> {
-  return typeof (value as PromiseLike<V> | undefined)?.then === "function";
 }
