@@ -1,4 +1,5 @@
 import type { Node } from "acorn";
+import { isNode } from "../codec/functions/parser.ts";
 
 /** Type-only wrappers around an expression. */
 const TYPE_WRAPPERS = new Set([
@@ -74,8 +75,4 @@ function isEmpty(node: Loose): boolean {
 
 function isThis(node: Loose): boolean {
   return node.type === "Identifier" && node.name === "this";
-}
-
-function isNode(value: unknown): value is Node {
-  return typeof value === "object" && value !== null && typeof (value as Node).type === "string";
 }

@@ -74,9 +74,7 @@ class Copier {
     if (copy === undefined || isCustom || prototype === Object.getPrototypeOf(copy)) return copy;
     const builtIn = Object.getPrototypeOf(copy) as object;
     Object.setPrototypeOf(copy, prototype);
-    const keepsClass = this.#encodablePrototypes.get(prototype) ?? this.#isEncodable(copy);
-    this.#encodablePrototypes.set(prototype, keepsClass);
-    if (keepsClass) return copy;
+    if (this.#encodablePrototypes.getOrInsertComputed(prototype, () => this.#isEncodable(copy))) return copy;
     // Sockets, streams and servers reference much of the process's state, and don't help explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
   }

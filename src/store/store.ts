@@ -420,8 +420,12 @@ export class Store implements Disposable {
   }
 
   get #following(): Following {
-    const { waits, gc } = this.#internals;
-    return followed.getOrInsertComputed(this, () => new Following(this.#segment, this.#refs, waits, gc, this));
+    let following = followed.get(this);
+    if (following === undefined) {
+      following = new Following(this.#segment, this.#refs, this.#internals.waits, this.#internals.gc, this);
+      followed.set(this, following);
+    }
+    return following;
   }
 
   /**

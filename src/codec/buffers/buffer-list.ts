@@ -9,11 +9,7 @@ export class BufferList {
 
   /** Returns the cached index for a list, updated with the entries appended since the last call. */
   static of(buffers: readonly Uint8Array[]): BufferList {
-    let list = lists.get(buffers);
-    if (list === undefined) {
-      list = new BufferList(buffers);
-      lists.set(buffers, list);
-    }
+    const list = lists.getOrInsertComputed(buffers, () => new BufferList(buffers));
     list.update();
     return list;
   }
@@ -26,13 +22,8 @@ export class BufferList {
     }
     for (; this.length < buffers.length; this.length++) {
       const bytes = buffers[this.length]!;
-      let parts = this.indexes.get(bytes.buffer);
-      if (parts === undefined) {
-        parts = new Map();
-        this.indexes.set(bytes.buffer, parts);
-      }
-      const part = rangeKey(bytes);
-      if (!parts.has(part)) parts.set(part, this.length);
+      const parts = this.indexes.getOrInsertComputed(bytes.buffer, () => new Map());
+      parts.getOrInsert(rangeKey(bytes), this.length);
     }
   }
 

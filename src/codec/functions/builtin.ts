@@ -1,4 +1,5 @@
 import { requireModule } from "../classes/module-name.ts";
+import { isObject } from "./environment.ts";
 
 /** Identifies a value that every process has: a global, or an export of a built-in module. */
 export interface BuiltinName {
@@ -68,12 +69,7 @@ export function builtinNamed({ module, name }: BuiltinName): unknown {
 
 /** Whether `default` refers to the whole exports object, as in CommonJS and JSON modules. */
 function isWholeDefault(holder: unknown, name: string): boolean {
-  return (
-    name === "default" &&
-    (typeof holder === "object" || typeof holder === "function") &&
-    holder !== null &&
-    !Object.hasOwn(holder, name)
-  );
+  return name === "default" && isObject(holder) && !Object.hasOwn(holder, name);
 }
 
 const defaults = new WeakMap<object, string>();
@@ -83,12 +79,7 @@ const defaults = new WeakMap<object, string>();
  * if the module has a `default` property.
  */
 export function nameOfDefault(value: object, module: string): string {
-  let name = defaults.get(value);
-  if (name === undefined) {
-    name = isModuleItself(value, module) ? "" : "default";
-    defaults.set(value, name);
-  }
-  return name;
+  return defaults.getOrInsertComputed(value, () => (isModuleItself(value, module) ? "" : "default"));
 }
 
 function isModuleItself(value: object, module: string): boolean {

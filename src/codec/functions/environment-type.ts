@@ -86,7 +86,5 @@ const exportsByNamespace = new WeakMap<object, object>();
 
 /** Returns an object with the current exports of an application module. */
 function exportsOf(namespace: object): object {
-  const known = exportsByNamespace.get(namespace) ?? Object.create(null);
-  exportsByNamespace.set(namespace, known);
-  return Object.assign(known, namespace);
+  return Object.assign(exportsByNamespace.getOrInsert(namespace, Object.create(null)), namespace);
 }

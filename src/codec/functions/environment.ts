@@ -77,6 +77,6 @@ export class BuiltEnvironment extends Environment {
   }
 }
 
-export function isObject(value: unknown): boolean {
+export function isObject(value: unknown): value is object {
   return (typeof value === "object" && value !== null) || typeof value === "function";
 }

@@ -33,16 +33,7 @@ const factories = new Map<string, Factory>();
 const MAX_CACHED_FACTORIES = 1000;
 
 /** Helpers that code rewritten by the loader plugin calls. `capture.ts` assigns them at load time. */
-export const injectedHelpers: Record<string, unknown> = {
-  $plasmidCapture: undefined,
-  $plasmidNamed: undefined,
-  $plasmidMethods: undefined,
-  $plasmidKey: undefined,
-  $plasmidKeyed: undefined,
-  $plasmidScope: undefined,
-  $plasmidImported: undefined,
-  $plasmidExported: undefined,
-};
+export const injectedHelpers: Record<string, unknown> = {};
 
 export function isVariableName(name: string): boolean {
   return name === "this" || (IDENTIFIER.test(name) && name !== "eval" && name !== "arguments");

@@ -71,8 +71,9 @@ export const functionType: Composite<Function> = {
       if (key !== null && typeof key !== "string" && typeof key !== "symbol") return false;
       if (!setMember(fn, parts[i] as number, key as string, parts[i + 2])) return false;
     }
-    if (traits & TRAIT.closed) close(fn);
-    if (traits & TRAIT.closedPrototype) close(fn.prototype as object);
+    // Sealed and frozen objects need nothing more, because each member was defined with its own flags.
+    if (traits & TRAIT.closed) Object.preventExtensions(fn);
+    if (traits & TRAIT.closedPrototype) Object.preventExtensions(fn.prototype);
     if (typeof id === "string") rememberClass(id, fn);
     return true;
   },
@@ -124,11 +125,6 @@ function inherit(fn: Function, parent: unknown, traits: number): boolean {
   if (!(traits & TRAIT.isClass)) return true;
   const parentPrototype = (parent as { prototype?: object | null }).prototype;
   return parentPrototype !== undefined && Reflect.setPrototypeOf(fn.prototype as object, parentPrototype);
-}
-
-/** Sealed and frozen objects need nothing more, because each member was defined with its own flags. */
-function close(object: object): void {
-  Object.preventExtensions(object);
 }
 
 /** Selects the type for a function when the `code` option is set. */

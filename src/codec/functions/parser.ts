@@ -42,6 +42,6 @@ export function childrenOf(node: Node): Node[] {
   return children;
 }
 
-function isNode(value: unknown): value is Node {
+export function isNode(value: unknown): value is Node {
   return typeof value === "object" && value !== null && typeof (value as Node).type === "string";
 }

@@ -42,7 +42,7 @@ class Search {
           this.visit(value);
           const key = hiddenAt?.(i);
           if (key !== undefined) this.hidden.push({ owner, key, value });
-          else this.addDependent(owner, value);
+          else this.dependents.getOrInsert(value, []).push(owner);
         }
       }
     }
@@ -59,18 +59,9 @@ class Search {
     }
     const found = new Map<object, Set<unknown>>();
     for (const { owner, key, value } of this.hidden) {
-      if (!this.bad.has(value)) continue;
-      const keys = found.get(owner);
-      if (keys === undefined) found.set(owner, new Set([key]));
-      else keys.add(key);
+      if (this.bad.has(value)) found.getOrInsert(owner, new Set()).add(key);
     }
     return found.size === 0 ? null : found;
-  }
-
-  private addDependent(owner: object, value: unknown): void {
-    const owners = this.dependents.get(value);
-    if (owners === undefined) this.dependents.set(value, [owner]);
-    else owners.push(owner);
   }
 
   private visit(value: unknown): void {

@@ -1,6 +1,6 @@
 import type { Encoder } from "../encoder.ts";
 import { captured } from "../functions/capture.ts";
-import { Bindings } from "../functions/environment.ts";
+import { Bindings, isObject } from "../functions/environment.ts";
 import { type Contents, contentsOf, isReference, unsupportedReason } from "../graph/unsupported-value.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { formatPath, memberStep } from "../wire/path.ts";
@@ -176,8 +176,4 @@ export function lastFailure(root: unknown, name: string, encoder: Encoder): Fail
 function nameOf(step: string): string {
   const bare = /^\.\((?:captured )?(.*)\)$/.exec(step)?.[1];
   return bare ?? (step === "" ? "(part)" : step.replace(/^\./, ""));
-}
-
-function isObject(value: unknown): value is object {
-  return (typeof value === "object" && value !== null) || typeof value === "function";
 }
