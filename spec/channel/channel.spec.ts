@@ -419,7 +419,7 @@ test("invalid arguments cause errors that name them", async () => {
   expect(open({ overflow: "block" })).toThrow('overflow is "block"');
   expect(() => Channel.open(store, "")).toThrow(BadNameError);
   expect(() => Reflect.construct(Channel, [store, "jobs"])).toThrow("Call Channel.open");
-  expect(() => Channel.open({} as never, "jobs")).toThrow("Pass what Store.open");
+  expect(() => Channel.open({} as never, "jobs")).toThrow("Pass the result of Store.open");
   using channel = Channel.open<unknown>(store, "jobs");
   await expect(channel.send(() => 1)).rejects.toThrow(EncodeError);
   await expect(channel.sendMany([1, { job: () => 1 }, 2])).rejects.toThrow("$[1].job: function job can't be encoded");
