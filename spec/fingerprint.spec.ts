@@ -37,18 +37,22 @@ test("every field of every struct in a segment is in the fingerprint", () => {
 });
 
 test("every field of every struct in a shared structure has a frozen offset", () => {
-  const frozen = read("object/structure_formats.h").matchAll(/^PM_FROZEN(?:_FIELD|\(offsetof)\((\w+), (\w+)/gm);
+  const frozen = read("object/structures/structure_formats.h").matchAll(
+    /^PM_FROZEN(?:_FIELD|\(offsetof)\((\w+), (\w+)/gm,
+  );
   const listed = Map.groupBy(frozen, ([, type]) => type!);
-  const declared = ["object/channel_rows.h", "object/claims.h", "object/limits.h"].flatMap(file => [
-    ...structs(read(file)),
-  ]);
+  const declared = [
+    "object/structures/channel_rows.h",
+    "object/structures/claims.h",
+    "object/structures/limits.h",
+  ].flatMap(file => [...structs(read(file))]);
   // These are arguments of calls, and not in the segment.
   const onStack = ["pm_channel", "pm_claim_request", "pm_claim_table", "pm_use_request"];
   expect(Object.fromEntries([...listed].map(([type, fields]) => [type, fields.map(([, , field]) => field)]))).toEqual({
     plasmid_channel: structs(read("include/plasmid.h")).get("plasmid_channel")!,
     ...Object.fromEntries(declared.filter(([name]) => !onStack.includes(name))),
   });
-  expect(read("api/structure.c")).toContain('#include "object/structure_formats.h"');
+  expect(read("api/structure.c")).toContain('#include "object/structures/structure_formats.h"');
 });
 
 test("the task protocol declares the layout of this build", () => {

@@ -4,11 +4,11 @@
 #include "api/store.h"
 #include "api/structure.h"
 #include "base/error.h"
-#include "object/channel.h"
-#include "object/channel_prefetch.h"
+#include "object/structures/channel.h"
+#include "object/structures/channel_prefetch.h"
 #include "object/lifecycle/create.h"
 #include "object/table/lookup.h"
-#include "object/session.h"
+#include "object/structures/session.h"
 #include "object/space/space.h"
 
 /* Arranges for this thread to be woken when it can send or receive. */

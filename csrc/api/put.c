@@ -18,7 +18,7 @@
 #include "spill/evict_to_disk.h"
 #include "spill/oversize.h"
 #include "object/space/reservation.h"
-#include "object/structure.h"
+#include "object/structures/structure.h"
 #include "api/store.h"
 #include "object/holders/token.h"
 #include "process/notifier.h"

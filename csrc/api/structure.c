@@ -5,20 +5,20 @@
 #include "api/structure.h"
 #include "base/error.h"
 #include "base/failpoint.h"
-#include "object/claims.h"
+#include "object/structures/claims.h"
 #include "object/lifecycle/create.h"
 #include "object/eviction/policy.h"
 #include "object/holders/holder_bits.h"
-#include "object/limits.h"
+#include "object/structures/limits.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
 #include "object/table/payload_sum.h"
-#include "object/session.h"
+#include "object/structures/session.h"
 #include "object/table/spill_location.h"
-#include "object/structure.h"
-#include "object/structure_formats.h"
+#include "object/structures/structure.h"
+#include "object/structures/structure_formats.h"
 #include "object/holders/token.h"
 #include "platform/clock.h"
 #include "process/notifier.h"
@@ -37,7 +37,7 @@ void pm_watch_owners(pm_client *client) {
 		pm_notifier_wake(client);
 }
 
-/* Creates the store's session (object/session.h) if it has none. */
+/* Creates the store's session (object/structures/session.h) if it has none. */
 static int32_t begin_session(plasmid_store *store) {
 	if (store->session != 0 && pm_load(&pm_entry_at(store->client, store->session)->word) == store->session_word)
 		return 0;

@@ -1,7 +1,7 @@
 #include "recovery/reap.h"
 
 #include "base/failpoint.h"
-#include "object/claims.h"
+#include "object/structures/claims.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"

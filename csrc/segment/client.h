@@ -264,7 +264,7 @@ typedef struct pm_client {
 		uint64_t until_ns;
 		uint32_t servers;
 	} server_seen;       /* see pm_server_fetches; under the lock */
-	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/claims.h */
+	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/structures/claims.h */
 
 	pm_client_prefault prefault;
 	pm_client_notifier notifier;

@@ -3,7 +3,7 @@
  *
  * Fields may be renamed. If a field changes meaning but keeps its offset, increment PM_LAYOUT_MEANING. A released
  * layout never changes: a new one needs the next PM_LAYOUT_VERSION and a migration (process/migrate/migrate.h).
- * Channels and other shared structures are versioned separately; see object/structure_formats.h. */
+ * Channels and other shared structures are versioned separately; see object/structures/structure_formats.h. */
 #ifndef PM_SEGMENT_FINGERPRINT_H
 #define PM_SEGMENT_FINGERPRINT_H
 

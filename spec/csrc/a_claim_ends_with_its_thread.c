@@ -4,7 +4,7 @@
 
 #include "support.h"
 
-#include "object/claims.h"
+#include "object/structures/claims.h"
 #include "segment/client.h"
 
 #define BYTES (PM_CLAIMS_AT + 2 * PLASMID_CLAIM_GROUP * PLASMID_CLAIM_BYTES)

@@ -4,7 +4,7 @@
 
 #include "support.h"
 
-#include "object/channel_rows.h"
+#include "object/structures/channel_rows.h"
 #include "segment/client.h"
 
 #define CAPACITY 4u

@@ -9,10 +9,10 @@
 #include "segment/entry.h"
 #include "segment/lock.h"
 #include "object/holders/holder_bits.h"
-#include "object/channel_rows.h"
-#include "object/claims.h"
+#include "object/structures/channel_rows.h"
+#include "object/structures/claims.h"
 #include "object/table/name_index.h"
-#include "object/structure.h"
+#include "object/structures/structure.h"
 
 #define MOST 160
 #define SURVIVOR 0u /* records are taken from the first on */

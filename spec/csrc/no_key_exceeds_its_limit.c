@@ -2,7 +2,7 @@
  * was told. */
 #include "support.h"
 
-#include "object/limits.h"
+#include "object/structures/limits.h"
 #include "segment/client.h"
 
 #define WINDOW_MS 60u

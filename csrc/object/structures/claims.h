@@ -1,8 +1,8 @@
 /* claims.h - claims: the owners and waiters of each key in a lock or semaphore structure.
  *
- * A claim identifies its thread by a *session* (object/session.h), an empty draft that each store creates along with
- * its first structure. The draft's word changes when its thread or process exits for any reason. A claim is valid
- * only while that word matches the recorded one, so the claims of dead processes need no cleanup.
+ * A claim identifies its thread by a *session* (object/structures/session.h), an empty draft that each store creates
+ * along with its first structure. The draft's word changes when its thread or process exits for any reason. A claim
+ * is valid only while that word matches the recorded one, so the claims of dead processes need no cleanup.
  *
  * Each claim is one row. Its `session` is written last and cleared first, so a crash never leaves a partial claim.
  *

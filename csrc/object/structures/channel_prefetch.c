@@ -1,4 +1,4 @@
-#include "object/channel_prefetch.h"
+#include "object/structures/channel_prefetch.h"
 
 #include "platform/prefetch.h"
 #include "segment/entry.h"

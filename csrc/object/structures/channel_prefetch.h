@@ -6,7 +6,7 @@
 #ifndef PM_OBJECT_CHANNEL_PREFETCH_H
 #define PM_OBJECT_CHANNEL_PREFETCH_H
 
-#include "object/channel_rows.h"
+#include "object/structures/channel_rows.h"
 
 /* Collects up to `limit` rows, starting at the first READY one, and prefetches their entries. Returns the count. */
 uint32_t pm_channel_prefetch_rows(pm_channel *channel, uint32_t limit, uint32_t *rows);

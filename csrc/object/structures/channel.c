@@ -1,13 +1,13 @@
-#include "object/channel.h"
+#include "object/structures/channel.h"
 
 #include <string.h>
 
 #include "base/error.h"
 #include "base/failpoint.h"
-#include "object/channel_prefetch.h"
+#include "object/structures/channel_prefetch.h"
 #include "object/table/object_table.h"
-#include "object/session.h"
-#include "object/structure.h"
+#include "object/structures/session.h"
+#include "object/structures/structure.h"
 #include "platform/atomic.h"
 #include "platform/clock.h"
 #include "segment/entry.h"

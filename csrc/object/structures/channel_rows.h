@@ -27,7 +27,7 @@ enum pm_message_state {
 
 /* A thread that receives, or waits to send. */
 typedef struct pm_channel_party {
-	uint64_t session; /* see object/session.h; stored last; 0: the row is free */
+	uint64_t session; /* see object/structures/session.h; stored last; 0: the row is free */
 	uint64_t ticket;  /* position in the waiting line; 0: a receiver that is not waiting */
 	uint32_t slot;    /* of the session */
 	uint32_t woken_ms;

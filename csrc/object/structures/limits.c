@@ -1,4 +1,4 @@
-#include "object/limits.h"
+#include "object/structures/limits.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
-#include "object/claims.h"
+#include "object/structures/claims.h"
 
 #include "base/error.h"
 #include "base/failpoint.h"
-#include "object/session.h"
+#include "object/structures/session.h"
 #include "platform/atomic.h"
 #include "platform/clock.h"
 #include "segment/waiters.h"

@@ -1,4 +1,5 @@
-/* channel.h - sends and receives messages through a channel; the storage is described in object/channel_rows.h.
+/* channel.h - sends and receives messages through a channel; the storage is described in
+ * object/structures/channel_rows.h.
  *
  * Senders and receivers are *parties*, each tied to its thread's session. When a receiver leaves or dies, its
  * messages go to the others. To preserve order, messages are batched only while there is a single receiver, and a
@@ -8,7 +9,7 @@
 #ifndef PM_OBJECT_CHANNEL_H
 #define PM_OBJECT_CHANNEL_H
 
-#include "object/channel_rows.h"
+#include "object/structures/channel_rows.h"
 
 /* Resolves a token to its channel. Returns 0 or an error. All functions in this file require the lock. */
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel);

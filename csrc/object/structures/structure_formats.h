@@ -9,9 +9,9 @@
 
 #include <stddef.h>
 
-#include "object/channel_rows.h"
-#include "object/claims.h"
-#include "object/limits.h"
+#include "object/structures/channel_rows.h"
+#include "object/structures/claims.h"
+#include "object/structures/limits.h"
 
 #define PM_FROZEN(condition) _Static_assert(condition, "a released structure changed: see structure_formats.h")
 #define PM_FROZEN_SIZE(type, bytes) PM_FROZEN(sizeof(type) == (bytes))

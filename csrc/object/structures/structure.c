@@ -1,4 +1,4 @@
-#include "object/structure.h"
+#include "object/structures/structure.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
-#include "object/channel_rows.h"
+#include "object/structures/channel_rows.h"
 
 #include "base/failpoint.h"
 #include "base/unwind.h"
 #include "object/lifecycle/lifecycle.h"
-#include "object/structure.h"
+#include "object/structures/structure.h"
 #include "platform/atomic.h"
 #include "segment/entry.h"
 
