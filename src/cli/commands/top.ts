@@ -1,15 +1,16 @@
 import { pause } from "../../base/race.ts";
 import { sizeText } from "../../base/size-text.ts";
+import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
+import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
 import type { NodeInfo } from "../../cluster/local-server.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import { Store } from "../../store/store.ts";
-import { formatCaches } from "../shared/caches-text.ts";
 import { formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, time, UsageError } from "../shared/command.ts";
 import { Interrupted, interruptible } from "../shared/interrupt.ts";
 import { explainEmpty, jsonText, print, printable, write } from "../shared/output.ts";
 import { noStores, type StoreOptions, storeNamesOf, withEachStore } from "../shared/store-options.ts";
-import { formatAge, OTHER_NAMESPACE } from "../shared/text.ts";
+import { formatAge, OTHER_NAMESPACE, printableTable } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   live?: true;
@@ -25,6 +26,8 @@ const ORDERS: Record<string, (a: Usage, b: Usage) => number> = {
   age: (a, b) => b.oldestMs - a.oldestMs,
   pid: (a, b) => a.pid - b.pid,
 };
+
+const COUNTERS = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 const CLEAR = "\x1b[H\x1b[J";
 const ENTER_ALT_SCREEN = "\x1b[?1049h\x1b[?25l";
@@ -119,4 +122,36 @@ function linesOf(store: Store, { json, sort }: Options): string[] {
 function line({ pid, elsewhere, kind, count, bytes, oldestMs }: Usage): string {
   const who = pid === 0 ? "-" : String(pid);
   return `  ${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)} ${sizeText(bytes).padStart(10)}  ${formatAge(oldestMs)}${elsewhere ? `  ${OTHER_NAMESPACE}` : ""}`;
+}
+
+/**
+ * Formats the statistics of the named caches (default: all) as tables or JSON Lines. Also accepts their store names.
+ */
+function formatCaches(names: readonly string[], options: { directory?: string; json?: true }): string {
+  const stores =
+    names.length > 0
+      ? names.map(name => (cacheNameOf(name) === undefined ? storeNameOf(name) : name))
+      : Store.list(options);
+  const texts: string[] = [];
+  const caches = stores.filter(name => cacheNameOf(name) !== undefined);
+  withEachStore(caches, options.directory, store => {
+    const text = formatCache(store, options.json);
+    if (text !== undefined) texts.push(text);
+  });
+  return texts.join("\n");
+}
+
+function formatCache(store: Store, json: true | undefined): string | undefined {
+  const stats = cacheStatsOf(store);
+  if (stats === undefined) return undefined;
+  const name = cacheNameOf(store.name)!;
+  const { total, processes, evicted, bytes, capacity } = stats;
+  if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
+  const row = (what: string, counters: CacheFigures) => [what, ...COUNTERS.map(counter => String(counters[counter]))];
+  const rows = [...processes].map(([pid, counters]) => row(String(pid), counters));
+  const table = printableTable(
+    ["  process", ...COUNTERS],
+    [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),
+  );
+  return `${printable(name)}: ${sizeText(bytes)} of ${sizeText(capacity)}, ${evicted} values evicted\n${table}`;
 }

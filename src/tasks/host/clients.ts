@@ -1,4 +1,4 @@
-import { startTimeout, type Timeout } from "../../base/clock.ts";
+import { coalesced } from "../../base/clock.ts";
 import type { ToClient } from "../protocol/messages.ts";
 import type { Job } from "../scheduler/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
@@ -24,7 +24,7 @@ export class Clients {
   readonly #entries = new Map<number, Entry>();
   readonly #jobs: () => ReadonlyMap<number, Job>;
   #lastNumber = 0;
-  #timer: Timeout | undefined;
+  readonly #reportLater = coalesced(() => this.#reportRunning(), RUNNING_REPORT_INTERVAL_MS);
 
   /** `jobs` returns the unfinished jobs. */
   constructor(jobs: () => ReadonlyMap<number, Job>) {
@@ -51,8 +51,7 @@ export class Clients {
 
   /** Reports the running counts periodically until all jobs are done. */
   watch(): void {
-    if (this.#entries.size > 0)
-      this.#timer ??= startTimeout(() => this.#reportRunning(), RUNNING_REPORT_INTERVAL_MS).unref();
+    if (this.#entries.size > 0) this.#reportLater();
   }
 
   ended(job: Job): void {
@@ -75,7 +74,6 @@ export class Clients {
   }
 
   #reportRunning(): void {
-    this.#timer = undefined;
     const counts = new Map<number, number>();
     for (const { owner, parent, worker, cancelAway } of this.#jobs().values())
       if (parent === undefined && (worker ?? cancelAway) !== undefined) counts.set(owner, (counts.get(owner) ?? 0) + 1);

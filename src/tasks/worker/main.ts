@@ -1,5 +1,5 @@
 /** The entry point of worker and actor processes: opens the pool's store and runs the calls sent by the host. */
-import { endWith } from "../../native/process.ts";
+import { symbols } from "../../native/symbols.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
@@ -37,7 +37,8 @@ process.on("message", receive);
 async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
   settings = open;
   early = [];
-  endWith(settings.parent);
+  // Have the kernel kill this process when its parent exits. A worker that is busy computing would not notice.
+  symbols().plasmid_end_with(settings.parent);
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
   // The store is shared by all tasks in this process, so a task's `using` block must not close it.
