@@ -272,7 +272,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal */
   protected add(call: TaskCall): void {
     if (this.#inline !== undefined) this.#inline.add(call);
-    else this.#host.submit(call, SELF);
+    else this.#host.scheduler.add(call, SELF);
   }
 
   /** @internal */
@@ -282,7 +282,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   get #jobCount(): number {
-    return this.#inline?.jobCount ?? this.#host.ownJobCount;
+    return this.#inline?.jobCount ?? this.#host.scheduler.ownCount;
   }
 
   /** @internal */

@@ -32,8 +32,7 @@ export class ProgressBar {
   constructor(terminal: Terminal, progress: () => Progress) {
     this.#line = new ProgressLine(terminal);
     this.#progress = progress;
-    this.#timer = startInterval(() => this.#draw(), REDRAW_INTERVAL_MS);
-    this.#timer.unref();
+    this.#timer = startInterval(() => this.#draw(), REDRAW_INTERVAL_MS).unref();
   }
 
   /** Draws the final counts and ends the line. */

@@ -241,8 +241,7 @@ export class Actors {
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     };
-    this.#timer ??= startInterval(poll, UNREACHABLE_ACTOR_POLL_MS);
-    this.#timer.unref();
+    this.#timer ??= startInterval(poll, UNREACHABLE_ACTOR_POLL_MS).unref();
   }
 
   #endDropped(): void {

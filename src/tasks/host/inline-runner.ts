@@ -98,8 +98,7 @@ export class InlineRunner {
     const onTimeout = () => {
       job.hasTimedOut = true;
       job.controller.abort();
-      timer = startUserTimeout(() => this.#drop(job), TIMEOUT_GRACE_MS);
-      timer.unref();
+      timer = startUserTimeout(() => this.#drop(job), TIMEOUT_GRACE_MS).unref();
     };
     let timer: Timeout | undefined;
     // As in a worker, each attempt gets the full timeout, counted from when its arguments are ready.

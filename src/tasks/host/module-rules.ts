@@ -5,22 +5,18 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 /** Restricts which code a server's clients may run. */
 export class ModuleRules {
   readonly #directories: readonly string[];
-  readonly #allowsCode: boolean;
+  readonly allowsCode: boolean;
 
   /** `directories` are those that modules may be loaded from. @throws if one does not exist */
   constructor(directories: readonly string[], allowsCode: boolean) {
     this.#directories = directories.map(directory => `${realpathSync(directory)}${sep}`);
-    this.#allowsCode = allowsCode;
-  }
-
-  get allowsCode(): boolean {
-    return this.#allowsCode;
+    this.allowsCode = allowsCode;
   }
 
   /** @throws InvalidArgumentError if the code is not allowed */
   check({ module, task, code }: { module: string; task: string; code?: boolean }): void {
     if (code) {
-      if (this.#allowsCode) return;
+      if (this.allowsCode) return;
       const what = `task "${task}" is sent as code, which this server does not allow`;
       throw new InvalidArgumentError(what, {}, "start the server with --allow-code, or define the task without `code`");
     }

@@ -21,8 +21,7 @@ import type {
 import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import type { FinishedTask } from "../protocol/trace.ts";
-import { traceOf } from "../protocol/trace.ts";
+import { type FinishedTask, traceOf } from "../protocol/trace.ts";
 import type { Job } from "../scheduler/job.ts";
 import { Scheduler } from "../scheduler/scheduler.ts";
 import { TaskHistory } from "../scheduler/task-history.ts";
@@ -117,9 +116,10 @@ export class TaskHost {
   readonly #origin = Date.now();
   /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
   readonly #released: ObjectRef[] | undefined;
-  #onEnd: () => void = () => undefined;
+  /** Called whenever a job finishes. */
+  onEnd: () => void = () => undefined;
   #isClosed = false;
-  /** Tracks `jobCount` while `stop` waits for the jobs. */
+  /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
 
   constructor(store: Store, options: HostOptions) {
@@ -181,21 +181,6 @@ export class TaskHost {
     if (!(await placement.claimName(name).catch(() => false))) this.loseActorName(name);
   }
 
-  /** The number of unfinished jobs. */
-  get jobCount(): number {
-    return this.scheduler.count;
-  }
-
-  /** The number of unfinished top-level jobs. */
-  get ownJobCount(): number {
-    return this.scheduler.ownCount;
-  }
-
-  /** Called whenever a job finishes. */
-  set onEnd(listener: () => void) {
-    this.#onEnd = listener;
-  }
-
   get report(): HostReport {
     const { jobs, workers } = this.scheduler;
     let running = 0;
@@ -207,7 +192,7 @@ export class TaskHost {
     }
     const { doneCount: done, failedCount: failed } = this.#history;
     return {
-      waiting: this.jobCount - running - sent,
+      waiting: this.scheduler.count - running - sent,
       running,
       done,
       failed,
@@ -260,10 +245,6 @@ export class TaskHost {
     this.#clients.send(owner, lines);
   }
 
-  submit(call: TaskCall, owner: number): void {
-    this.scheduler.add(call, owner);
-  }
-
   cancel(result: ObjectRef): void {
     if (!this.scheduler.cancel(result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
   }
@@ -309,7 +290,7 @@ export class TaskHost {
   async stop(ms: number): Promise<void> {
     this.scheduler.cancelWaiting();
     this.#draining ??= new WaitGroup();
-    this.#draining.set(this.jobCount);
+    this.#draining.set(this.scheduler.count);
     await this.#draining.wait(ms);
     await this.close();
   }
@@ -455,8 +436,8 @@ export class TaskHost {
   }
 
   #ended(job: Job): void {
-    this.#onEnd();
-    this.#draining?.set(this.jobCount);
+    this.onEnd();
+    this.#draining?.set(this.scheduler.count);
     this.#clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }

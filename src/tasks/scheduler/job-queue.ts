@@ -130,12 +130,7 @@ export class JobQueue {
   }
 
   #laneIn<K>(lanes: Map<K, Lane>, key: K): Lane {
-    let lane = lanes.get(key);
-    if (lane === undefined) {
-      lane = new Lane(this.#unpack);
-      lanes.set(key, lane);
-    }
-    return lane;
+    return lanes.get(key) ?? lanes.getOrInsert(key, new Lane(this.#unpack));
   }
 }
 

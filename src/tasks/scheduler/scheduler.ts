@@ -205,9 +205,7 @@ export class Scheduler {
   async ended(result: ObjectRef): Promise<void> {
     const job = this.#jobOf(result);
     if (job === undefined) return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#awaited.getOrInsert(job, []).push(resolve);
-    await promise;
+    await new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
   }
 
   /** Completes a job that ran on another node and whose results are stored. */

@@ -7,17 +7,9 @@ const MAX_TASKS = 10_000;
 export class TaskHistory {
   readonly #last: FinishedTask[] = [];
   #next = 0;
-  #doneCount = 0;
-  #failedCount = 0;
-
   /** Includes failed tasks. */
-  get doneCount(): number {
-    return this.#doneCount;
-  }
-
-  get failedCount(): number {
-    return this.#failedCount;
-  }
+  doneCount = 0;
+  failedCount = 0;
 
   /** The most recent tasks, oldest first. */
   get tasks(): FinishedTask[] {
@@ -27,8 +19,8 @@ export class TaskHistory {
   /** Records the task whose report starts at index `at`. */
   add(task: string, pid: number, reports: PackedReports, at: number): FinishedTask {
     const hasFailed = reports[at + 3] !== 0;
-    this.#doneCount++;
-    if (hasFailed) this.#failedCount++;
+    this.doneCount++;
+    if (hasFailed) this.failedCount++;
     const finished = { task, pid, start: reports[at + 1]!, duration: reports[at + 2]!, hasFailed };
     this.#last[this.#next] = finished;
     this.#next = (this.#next + 1) % MAX_TASKS;
@@ -37,7 +29,7 @@ export class TaskHistory {
 
   /** Counts a task that failed without a report from a worker. */
   failed(): void {
-    this.#doneCount++;
-    this.#failedCount++;
+    this.doneCount++;
+    this.failedCount++;
   }
 }
