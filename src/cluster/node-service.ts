@@ -10,7 +10,6 @@ import { Directory } from "./directory/directory.ts";
 import type { ClusterNode } from "./directory/node.ts";
 import { LinkServer, type SignedRequest } from "./link/link-server.ts";
 import { PROTOCOL_VERSION } from "./link/protocol.ts";
-import type { ClusterSettings } from "./objects/cluster-settings.ts";
 import { Copies } from "./objects/copies.ts";
 import { ExportedObjects } from "./objects/exported-objects.ts";
 import type { ErrorLog } from "./objects/fetcher.ts";
@@ -26,13 +25,29 @@ import {
   REF_WORDS,
   refsOf,
 } from "./objects/messages.ts";
-import { NetworkPeers } from "./objects/network-peers.ts";
 import { ObjectReader } from "./objects/object-reader.ts";
 import { PayloadSender } from "./objects/payload-sender.ts";
+import { Peers } from "./objects/peers.ts";
 import { PublishedNames } from "./objects/published-names.ts";
 import { ReadyNotices } from "./objects/ready-notices.ts";
 import { Traffic, type TrafficBytes } from "./objects/traffic.ts";
 import { COLLECTION_REQUEST_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
+
+/** A server's cluster configuration. */
+export interface ClusterSettings {
+  /** The address of the directory: `redis://user:password@host:port/database`. */
+  readonly directory: string;
+  /** The cluster's name. Several clusters may share a directory. */
+  readonly cluster: string;
+  /** This node's display name. */
+  readonly name: string;
+  /** The URL at which peers reach this node. */
+  readonly address: string;
+  /** Shared by all nodes of the cluster. */
+  readonly secret: string;
+  /** Additional trusted certificates in PEM, for peers with self-signed ones. */
+  readonly authority?: string;
+}
 
 /** A node as shown in status output. */
 export interface NodeStatus extends ClusterNode, TrafficBytes {
@@ -45,7 +60,7 @@ export interface NodeStatus extends ClusterNode, TrafficBytes {
 export class NodeService {
   readonly #store: Store;
   readonly #settings: ClusterSettings;
-  readonly #peers: NetworkPeers;
+  readonly #peers: Peers;
   readonly #exported: ExportedObjects;
   readonly #held: HeldReferences;
   readonly #notices: FreedNotices;
@@ -82,11 +97,7 @@ export class NodeService {
     this.#settings = settings;
     this.#log = log;
     const { secret, authority } = settings;
-    this.#peers = new NetworkPeers(access, {
-      node: access.number!,
-      secret,
-      ...(authority !== undefined && { authority }),
-    });
+    this.#peers = new Peers(access, { node: this.number, secret, authority });
     this.#exported = new ExportedObjects(access);
     this.#held = new HeldReferences(access, this.#peers);
     this.#notices = new FreedNotices(this.#peers);
@@ -103,7 +114,7 @@ export class NodeService {
     this.#fetcher = new Fetcher(access, this.#peers, this.#held, this.#copies, this.#traffic, capacity, log);
     this.#reader = new ObjectReader(store, this.#exported);
     this.#sender = new PayloadSender(access, this.#reader, this.#traffic);
-    this.link = new LinkServer({ node: access.number!, secret });
+    this.link = new LinkServer({ node: this.number, secret });
   }
 
   /**
@@ -199,7 +210,7 @@ export class NodeService {
   /** Returns the nodes that hold an object, its home node first. */
   async locate(text: string): Promise<string[]> {
     // Use a non-holding ref, so that locating an object does not keep it alive.
-    const ref = this.#store.internals.server.parse(text);
+    const ref = this.#store.internals.refs.parse(text);
     const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.internals.originOf(ref)!;
     const copies = await this.#directory.holders(text.slice(8, 40));
     const ask = async (other: string) => {

@@ -28,16 +28,10 @@ export class FreedNotices {
     this.#waiting.delete(node);
   }
 
-  async #send(node: string, lists: readonly Uint32Array[]): Promise<void> {
+  async #send(node: string, lists: Uint32Array[]): Promise<void> {
     this.#busy.add(node);
     this.#waiting.delete(node);
-    const words = lists.reduce((sum, { length }) => sum + length, 0);
-    const refs = new Uint32Array(words);
-    let at = 0;
-    for (const list of lists) {
-      refs.set(list, at);
-      at += list.length;
-    }
+    const refs = new Uint32Array(Bun.concatArrayBuffers(lists));
     try {
       await this.#peers.send(node, "/v1/cluster/freed", { refs }, { timeoutMs: FREED_NOTICE_TIMEOUT_MS });
     } catch {

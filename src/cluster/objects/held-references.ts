@@ -236,20 +236,11 @@ export class HeldReferences {
   }
 
   #homeOf(home: string): Home {
-    const known = this.#homes.get(home);
-    if (known !== undefined) return known;
-    const none: Home = {
-      refs: new Map(),
-      wholeAt: 0,
-      isBusy: false,
-      isLate: false,
-      retryAt: 0,
-      failures: 0,
-    };
-    this.#homes.set(home, none);
-    // A previous server of this store may have reported other refs, so start with a full list.
-    this.#resets.add(home);
-    return none;
+    return this.#homes.getOrInsertComputed(home, () => {
+      // A previous server of this store may have reported other refs, so start with a full list.
+      this.#resets.add(home);
+      return { refs: new Map(), wholeAt: 0, isBusy: false, isLate: false, retryAt: 0, failures: 0 };
+    });
   }
 }
 

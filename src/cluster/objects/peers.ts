@@ -1,5 +1,18 @@
+import { now } from "../../base/clock.ts";
+import { AbortedError, NodeUnavailableError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import type { Destination } from "../../native/receive.ts";
-import type { RequestOptions } from "../link/link-client.ts";
+import type { NodeAccess } from "../../store/node/node-access.ts";
+import type { Directory } from "../directory/directory.ts";
+import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
+import type { ClusterNode } from "../directory/node.ts";
+import { LinkClient, type LinkOptions, type RequestOptions } from "../link/link-client.ts";
+import { HOLDER_LOOKUP_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.ts";
+import { streamedDownload } from "./streamed-download.ts";
+
+/** Maximum number of unknown node ids remembered. */
+const MAX_UNKNOWN_NODES = 1000;
 
 /** Source and destination of a payload download. */
 export interface Download {
@@ -14,16 +27,129 @@ export interface Download {
   readonly bytes: number;
 }
 
-/** Access to the other nodes of the cluster, identified by node id. */
-export interface Peers {
+/** The path of an object's payload. */
+function pathOf({ id, slot, from }: Download): string {
+  return `/v1/cluster/objects/${id}?slot=${slot}&from=${from}`;
+}
+
+/** Access to the other nodes that the directory lists, by node id. */
+export class Peers {
+  readonly #access: NodeAccess;
+  readonly #options: LinkOptions;
+  readonly #links = new Map<string, { epoch: string; client: LinkClient }>();
+  /** Monotonic time at which each node left. */
+  readonly #left = new Map<string, number>();
+  /** When each node that the directory has never listed was first looked up. */
+  readonly #unknown = new Map<string, number>();
+  #directory: Directory | undefined;
+
+  constructor(access: NodeAccess, options: LinkOptions) {
+    this.#access = access;
+    this.#options = options;
+  }
+
+  use(directory: Directory): void {
+    this.#directory = directory;
+  }
+
+  joined(node: ClusterNode): void {
+    this.#left.delete(node.id);
+    this.#unknown.delete(node.id);
+  }
+
+  left(node: ClusterNode): void {
+    this.#left.set(node.id, now());
+    this.#links.get(node.id)?.client.close();
+    this.#links.delete(node.id);
+  }
+
   /** Whether the directory lists the node. */
-  isAlive(node: string): boolean;
+  isAlive(node: string): boolean {
+    return this.#find(node) !== undefined;
+  }
+
   /** Whether the node is permanently gone, according to a node list from `since` or later. False if still unknown. */
-  hasEnded(node: string, since: number): boolean;
+  hasEnded(node: string, since: number): boolean {
+    // Require a fresh list: the node may have returned since the last renewal.
+    if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
+    const time = now();
+    // A node that has just joined may not be listed until the next renewal.
+    const left = this.#left.get(node) ?? this.#firstMiss(node, time) + RENEWAL_MS;
+    // After a directory outage, give all nodes time to re-register.
+    return time - Math.max(left, this.#directory.steadySince + LIFE_MS) >= timeouts.nodeGoneMs;
+  }
+
+  /** Returns the time of the first failed lookup of a node. */
+  #firstMiss(node: string, time: number): number {
+    const since = this.#unknown.get(node) ?? time;
+    // Bound the map: refs can name any number of nonexistent nodes.
+    if (this.#unknown.size >= MAX_UNKNOWN_NODES) this.#unknown.clear();
+    this.#unknown.set(node, since);
+    return since;
+  }
+
   /** Sends a message and returns the reply. @throws NodeUnavailableError */
-  send(node: string, path: string, body: unknown, options?: RequestOptions): Promise<unknown>;
+  async send(node: string, path: string, body: unknown, options: RequestOptions = {}): Promise<unknown> {
+    const link = this.#linkTo(node);
+    const { timeoutMs = PEER_REQUEST_TIMEOUT_MS, signal } = options;
+    const onTimeout = () => {
+      // The connection may be dead without having been closed, so replace it.
+      if (this.#links.get(node)?.client === link) this.#links.delete(node);
+      link.close();
+      throw new NodeUnavailableError(`the node ${node} does not answer in time`);
+    };
+    const onAbort = () => {
+      throw new AbortedError("the request to another node was aborted", { cause: signal?.reason });
+    };
+    return await race(link.send(path, body), { timeoutMs, onTimeout, signal, onAbort });
+  }
+
   /** Downloads a payload into its destinations. Returns the verified length, which falls short if the node failed. */
-  download(node: string, download: Download, signal: AbortSignal): Promise<number>;
+  async download(node: string, download: Download, signal: AbortSignal): Promise<number> {
+    const path = pathOf(download);
+    try {
+      const link = this.#linkTo(node);
+      if (link.isEncrypted) {
+        const open = (signal: AbortSignal) => link.open("GET", path, signal);
+        return await streamedDownload(this.#access, open, download, signal);
+      }
+      const { host, port, text } = await link.requestText("GET", path);
+      const { destinations, from: offset } = download;
+      return await this.#access.download({ host, port, request: text, destinations, offset }, signal);
+    } catch (error) {
+      if (error instanceof NodeUnavailableError) return download.from;
+      throw error;
+    }
+  }
+
   /** The live nodes, other than its home, that hold a copy of an object. */
-  holders(id: string): Promise<string[]>;
+  async holders(id: string): Promise<string[]> {
+    try {
+      // If the directory is slow, report no copies and let the caller use the home node.
+      const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDER_LOOKUP_TIMEOUT_MS })) ?? [];
+      return nodes.map(node => node.id).filter(node => node !== this.#access.number);
+    } catch {
+      return [];
+    }
+  }
+
+  close(): void {
+    for (const { client } of this.#links.values()) client.close();
+    this.#links.clear();
+  }
+
+  #find(id: string): ClusterNode | undefined {
+    return this.#directory?.nodes().find(node => node.id === id);
+  }
+
+  #linkTo(id: string): LinkClient {
+    const node = this.#find(id);
+    if (node === undefined) throw new NodeUnavailableError(`the directory does not list the node ${id}`);
+    const known = this.#links.get(id);
+    if (known?.epoch === node.epoch) return known.client;
+    known?.client.close();
+    const client = new LinkClient(node.address, { ...this.#options, peer: id });
+    this.#links.set(id, { epoch: node.epoch, client });
+    return client;
+  }
 }

@@ -149,7 +149,7 @@ export class ClusterTasks implements Placement {
       const load = this.#executor.isOpen ? this.#offers.ownLoad : NO_LOAD;
       return message === ASK_LOAD ? load : load.idle;
     },
-    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.server.parse(ref))),
+    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.refs.parse(ref))),
     [TaskPath.RUN]: (calls, peer) => this.#executor.run(peer, calls),
     [TaskPath.DONE]: (calls, peer) => {
       this.#dispatcher.finish(peer, calls);

@@ -82,14 +82,12 @@ export class ModuleTexts {
   /** Bundles a module with its imports. @throws (rejects) naming the packages or files that cannot be bundled */
   bundleOf(module: string, version: string): Promise<string> {
     const key = `${version} ${module}`;
-    let bundle = this.#bundles.get(key);
-    if (bundle === undefined) {
-      bundle = build(module);
-      this.#bundles.set(key, bundle);
+    return this.#bundles.getOrInsertComputed(key, () => {
+      const bundle = build(module);
       // Don't cache failures: installing a missing package does not change the version.
       bundle.catch(() => this.#bundles.delete(key));
-    }
-    return bundle;
+      return bundle;
+    });
   }
 
   /** Returns a bundle that another node has already sent. */

@@ -214,8 +214,7 @@ export class RemoteDispatcher {
       busy.add(program);
       if (!isSent) continue;
       if (!live.has(node)) this.#lose(number, `node ${this.#node.nameOf(node)} has left`);
-      else if (numbers.has(node)) numbers.get(node)!.push(number);
-      else numbers.set(node, [number]);
+      else numbers.getOrInsert(node, []).push(number);
       this.#sendCancel(number);
     }
     this.#clients.update(live, program => !busy.has(program) && this.#host.hasEnded(program));

@@ -13,7 +13,7 @@ export class RetryOutbox {
   }
 
   add(node: string, number: number): void {
-    this.#numbers.set(node, (this.#numbers.get(node) ?? new Set<number>()).add(number));
+    this.#numbers.getOrInsert(node, new Set()).add(number);
   }
 
   /** Sends the ids that are due to the live peers. */
