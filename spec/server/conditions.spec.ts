@@ -7,7 +7,7 @@ import { Store } from "../../src/index.ts";
 import { idText } from "../../src/object/ref.ts";
 import { type Body, bodyOf } from "../../src/server/http/forms.ts";
 import { etagOf } from "../../src/server/routes/object-tags.ts";
-import { ServerAccess } from "../../src/store/admin/server-access.ts";
+import { Refs } from "../../src/store/refs.ts";
 import { SpaceReclaimer } from "../../src/store/wait/space-reclaimer.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
 import { until } from "../support/until.ts";
@@ -240,8 +240,8 @@ test.each(BODIES)("a PUT of %d elements in %s notices a program's change during 
 
 test.each(BODIES)("a PUT of %d elements in %s loses to a put just after its last check", async (_, type, body) => {
   const finish = await beginPut("a", `If-Match: ${bind("a", "first")}`, type, body);
-  const { lookUp } = ServerAccess.prototype;
-  using _race = spyOn(ServerAccess.prototype, "lookUp").mockImplementationOnce(function (this: ServerAccess, name) {
+  const { lookUp } = Refs.prototype;
+  using _race = spyOn(Refs.prototype, "lookUp").mockImplementationOnce(function (this: Refs, name) {
     const owner = lookUp.call(this, name);
     bind("a", "second");
     return owner;

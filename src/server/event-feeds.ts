@@ -52,8 +52,7 @@ class Feed {
     const subscription = this.#subscription;
     this.#readers.add(reader);
     this.#linger?.cancel();
-    const onAbort = () => notify();
-    signal.addEventListener("abort", onAbort, { once: true });
+    signal.addEventListener("abort", reader, { once: true });
     let at = after === undefined ? this.#last : this.#numberOf(after);
     try {
       while (!signal.aborted && this.#subscription === subscription) {
@@ -72,12 +71,9 @@ class Feed {
         }
       }
     } finally {
-      signal.removeEventListener("abort", onAbort);
+      signal.removeEventListener("abort", reader);
       this.#readers.delete(reader);
-      if (this.#readers.size === 0) {
-        this.#linger = startTimeout(() => this.stop(), FEED_LINGER_MS);
-        this.#linger.unref();
-      }
+      if (this.#readers.size === 0) this.#linger = startTimeout(() => this.stop(), FEED_LINGER_MS).unref();
     }
   }
 

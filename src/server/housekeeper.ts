@@ -21,14 +21,9 @@ export interface StoreConfig extends SpillThresholds {
   checkEvery: number;
 }
 
-/** A consistency check found damage, or could not lock the store. */
-export interface FailedCheck {
-  store: string;
-  reason: string;
-}
-
 export interface HousekeeperListener {
-  failed(check: FailedCheck): void;
+  /** A consistency check found damage, or could not lock the store. */
+  failed(check: { store: string; reason: string }): void;
   /** The store was destroyed, and its housekeeping has stopped. */
   destroyed(store: string): void;
 }

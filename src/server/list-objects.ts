@@ -1,6 +1,6 @@
 import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
-import type { ObjectRows } from "../store/admin/object-info.ts";
+import { type ObjectRows, pagesOf } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
@@ -58,7 +58,7 @@ function* listUnsorted(store: Store, matches: Filter, limit: number, after: stri
   if (after !== null && !isRefText(after)) throw invalidCursor();
   const objects: string[] = [];
   let last = after;
-  for (const rows of store.internals.server.objectPages(after ?? undefined)) {
+  for (const rows of pagesOf(store.internals.segment, after ?? undefined)) {
     for (let row = 0; row < rows.count; row++) {
       if (!matches(rows, row)) continue;
       if (objects.length === limit) return { objects, cursor: last };
@@ -81,7 +81,7 @@ function* listSorted(
 ): Generator<void, Page> {
   const entries: Entry[] = [];
   let more = false;
-  for (const rows of store.internals.server.objectPages()) {
+  for (const rows of pagesOf(store.internals.segment)) {
     for (let row = 0; row < rows.count; row++) {
       const key = KEYS[sort](rows, row);
       const slot = rows.word(row, ObjectRow.ref);

@@ -8,7 +8,7 @@ import { routeUpgrades } from "../rpc/accept.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { postponeBody } from "./http/body.ts";
 import { type Guard, hostsOf } from "./http/guard.ts";
-import { IdleWatch } from "./http/idle-watch.ts";
+import { watchIdle } from "./http/idle-watch.ts";
 import { Tokens } from "./http/tokens.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { OccupiedError, SettingsError } from "./settings/settings-error.ts";
@@ -128,14 +128,14 @@ function limit(server: Server, { maxConnections, idleTimeout, listen }: ServeSet
   // By default Bun closes connections 5 s after their last request. Connections that never send a request are closed
   // after 12 s regardless.
   server.keepAliveTimeout = idleTimeout * 1000;
-  const idle = new IdleWatch(server, idleTimeout);
+  const idle = watchIdle(server, idleTimeout);
   routeUpgrades(server);
   server.on("checkContinue", (request, response) => {
     postponeBody(request, response);
     server.emit("request", request, response);
   });
   return () => {
-    idle.stop();
+    idle.cancel();
     server.close();
     server.closeAllConnections?.();
   };

@@ -87,13 +87,7 @@ export class ServedStores {
   }
 }
 
-interface OpenOptions {
-  capacity?: number;
-  directory?: string;
-  spill: string[];
-  checksum: boolean;
-  maxClients?: number;
-}
+type OpenOptions = Pick<ServeSettings, "capacity" | "directory" | "spill" | "checksum"> & { maxClients?: number };
 
 function openServed(
   name: string,

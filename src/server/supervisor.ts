@@ -11,8 +11,7 @@ export class Supervisor {
     const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = environment;
     if (this.#socket === undefined || !Number(interval) || (pid && Number(pid) !== process.pid)) return;
     // systemd recommends half the interval. Sending from the event loop lets it detect a blocked server.
-    this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000);
-    this.#timer.unref();
+    this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000).unref();
   }
 
   ready(): void {

@@ -4,35 +4,25 @@ import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { IDLE_POLL_MS } from "../timeouts.ts";
 
 /** Closes idle connections after a timeout, including those whose client never finishes sending its headers. */
-export class IdleWatch {
+export function watchIdle(server: Server, timeoutS: number): Timeout {
   /** When each socket became idle. */
-  readonly #idle = new Map<Socket, number>();
-  readonly #timer: Timeout;
-
-  constructor(server: Server, timeoutS: number) {
-    server.on("connection", socket => {
-      this.#idle.set(socket, now());
-      socket.once("close", () => this.#idle.delete(socket));
+  const idle = new Map<Socket, number>();
+  server.on("connection", socket => {
+    idle.set(socket, now());
+    socket.once("close", () => idle.delete(socket));
+  });
+  server.on("request", ({ socket }, response) => {
+    idle.delete(socket);
+    response.once("close", () => {
+      if (!socket.destroyed) idle.set(socket, now());
     });
-    server.on("request", ({ socket }, response) => {
-      this.#idle.delete(socket);
-      response.once("close", () => {
-        if (!socket.destroyed) this.#idle.set(socket, now());
-      });
-    });
-    this.#timer = startInterval(() => this.#closeIdle(now() - timeoutS * 1000), IDLE_POLL_MS);
-    this.#timer.unref();
-  }
-
-  stop(): void {
-    this.#timer.cancel();
-  }
-
-  #closeIdle(before: number): void {
-    for (const [socket, since] of this.#idle) {
+  });
+  return startInterval(() => {
+    const before = now() - timeoutS * 1000;
+    for (const [socket, since] of idle) {
       if (since >= before) break; // a Map iterates in insertion order
-      this.#idle.delete(socket);
+      idle.delete(socket);
       socket.destroy();
     }
-  }
+  }, IDLE_POLL_MS).unref();
 }

@@ -56,17 +56,8 @@ export function openApi<Context>(routes: readonly Route<Context>[], version: str
   };
 }
 
-function operationOf<Context>({
-  method,
-  path,
-  about,
-  access,
-  query = [],
-  headers = [],
-  accepts,
-  answers,
-  gives,
-}: Route<Context>): object {
+function operationOf<Context>(route: Route<Context>): object {
+  const { method, path, about, access, query = [], headers = [], accepts, answers, gives } = route;
   const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) =>
     parameter({ name: name!, about: PATH_PARAMETERS[name!]! }, "path"),
   );

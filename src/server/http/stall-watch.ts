@@ -18,8 +18,7 @@ export class StallWatch {
   readonly #timer: Timeout;
 
   constructor(timeoutS: number) {
-    this.#timer = startInterval(() => this.#check(timeoutS * 1000), STALL_POLL_MS);
-    this.#timer.unref();
+    this.#timer = startInterval(() => this.#check(timeoutS * 1000), STALL_POLL_MS).unref();
   }
 
   /** Watches a transfer until the returned function is called. Calls `abort` if it stalls. */

@@ -5,7 +5,6 @@ import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import api from "./client/api.ts" with { type: "text" };
 import chart from "./client/chart.ts" with { type: "text" };
 import cluster from "./client/cluster.ts" with { type: "text" };
-import dialog from "./client/dialog.ts" with { type: "text" };
 import elements from "./client/elements.ts" with { type: "text" };
 import eventStream from "./client/event-stream.ts" with { type: "text" };
 import events from "./client/events.ts" with { type: "text" };
@@ -36,7 +35,6 @@ export default {
   "api.ts": api,
   "chart.ts": chart,
   "cluster.ts": cluster,
-  "dialog.ts": dialog,
   "elements.ts": elements,
   "event-stream.ts": eventStream,
   "events.ts": events,

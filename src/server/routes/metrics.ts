@@ -6,7 +6,7 @@ import type { ServerContext, ServerRoute } from "../context.ts";
 
 type Metric = readonly [stat: keyof StoreStats, name: string, help: string];
 
-const GAUGES: readonly Metric[] = [
+const STORE_METRICS: readonly Metric[] = [
   ["capacity", "capacity_bytes", "Size of the heap"],
   ["committed", "committed_bytes", "Heap bytes reserved in the backing file"],
   ["used", "used_bytes", "Heap bytes used by objects"],
@@ -17,9 +17,6 @@ const GAUGES: readonly Metric[] = [
   ["spilled", "spilled_objects", "Objects that are only on disk"],
   ["spilledBytes", "spilled_bytes", "Bytes of the objects that are only on disk"],
   ["diskBytes", "disk_bytes", "Bytes of all spill files"],
-];
-
-const COUNTERS: readonly Metric[] = [
   ["sealedTotal", "sealed_objects_total", "Objects that were put or sealed"],
   ["evictedTotal", "evicted_objects_total", "Objects that were evicted"],
   ["freedTotal", "freed_objects_total", "Objects that were freed"],
@@ -30,76 +27,54 @@ const COUNTERS: readonly Metric[] = [
   ["quarantinedTotal", "quarantined_objects_total", "Objects that failed checksum verification"],
 ];
 
+/** Registers a metric with one value, or one per store. By Prometheus convention, a counter's name ends in `_total`. */
+function register(registry: Registry, name: string, help: string, value: number | Map<string, number>): void {
+  const isSingle = typeof value === "number";
+  const options = { name, help, labelNames: isSingle ? [] : ["store"], registers: [registry] };
+  const metric = name.endsWith("_total") ? new Counter(options) : new Gauge(options);
+  if (isSingle) metric.inc(value);
+  else for (const [store, amount] of value) metric.inc({ store }, amount);
+}
+
 function addCluster(registry: Registry, node: NodeService): void {
-  const registers = [registry];
-  const gauge = (name: string, help: string, value: number) =>
-    new Gauge({ name: `plasmid_cluster_${name}`, help, registers }).set(value);
-  const counter = (name: string, help: string, value: number) =>
-    new Counter({ name: `plasmid_cluster_${name}_total`, help, registers }).inc(value);
+  const add = (name: string, help: string, value: number) => register(registry, `plasmid_cluster_${name}`, help, value);
   const { waiting, running, fetched, failed } = node.fetches;
   const { sentBytes, receivedBytes } = node.traffic;
-  gauge("nodes", "Live nodes, including this one", node.nodes().length);
-  gauge(
-    "directory_available",
-    "1 if the cluster directory is reachable, otherwise 0",
-    Number(node.isDirectoryAvailable),
-  );
-  gauge("needed_objects", "Local objects referenced by other nodes", node.neededObjects);
-  gauge("waiting_fetches", "Fetches from other nodes that are queued", waiting);
-  gauge("running_fetches", "Fetches from other nodes that are in progress", running);
-  counter("fetched_objects", "Objects fetched from other nodes", fetched);
-  counter("failed_fetches", "Objects that could not be fetched", failed);
-  counter("received_bytes", "Object bytes received from other nodes", receivedBytes);
-  counter("sent_bytes", "Object bytes sent to other nodes", sentBytes);
+  add("nodes", "Live nodes, including this one", node.nodes().length);
+  add("directory_available", "1 if the cluster directory is reachable, otherwise 0", Number(node.isDirectoryAvailable));
+  add("needed_objects", "Local objects referenced by other nodes", node.neededObjects);
+  add("waiting_fetches", "Fetches from other nodes that are queued", waiting);
+  add("running_fetches", "Fetches from other nodes that are in progress", running);
+  add("fetched_objects_total", "Objects fetched from other nodes", fetched);
+  add("failed_fetches_total", "Objects that could not be fetched", failed);
+  add("received_bytes_total", "Object bytes received from other nodes", receivedBytes);
+  add("sent_bytes_total", "Object bytes sent to other nodes", sentBytes);
 }
 
 function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): void {
-  const options = (name: string, help: string) => ({
-    name: `plasmid_${name}`,
-    help,
-    labelNames: ["store"],
-    registers: [registry],
-  });
-  const waiting = new Gauge(options("waiting_tasks", "Tasks not yet assigned to a worker"));
-  const running = new Gauge(options("running_tasks", "Tasks assigned to a worker"));
-  const done = new Counter(options("finished_tasks_total", "Finished tasks, including failed ones"));
-  const failed = new Counter(options("failed_tasks_total", "Tasks that failed or were cancelled"));
-  const actors = new Gauge(options("actors", "Live actors"));
-  for (const [store, { report }] of hosts) {
-    waiting.set({ store }, report.waiting);
-    running.set({ store }, report.running);
-    done.inc({ store }, report.done);
-    failed.inc({ store }, report.failed);
-    actors.set({ store }, report.actors.length);
-  }
+  const reports = [...hosts].map(([store, { report }]) => ({ store, report }));
+  const add = (name: string, help: string, read: (report: TaskHost["report"]) => number) =>
+    register(registry, `plasmid_${name}`, help, new Map(reports.map(({ store, report }) => [store, read(report)])));
+  add("waiting_tasks", "Tasks not yet assigned to a worker", report => report.waiting);
+  add("running_tasks", "Tasks assigned to a worker", report => report.running);
+  add("finished_tasks_total", "Finished tasks, including failed ones", report => report.done);
+  add("failed_tasks_total", "Tasks that failed or were cancelled", report => report.failed);
+  add("actors", "Live actors", report => report.actors.length);
 }
 
 /** Renders all metrics in the Prometheus text format. They are read on demand, so puts and gets pay nothing. */
 export function metricsText({ stores, startedMs, node, tasks }: ServerContext): Promise<string> {
   const registry = new Registry();
-  const all = [...stores.stats()].map(([store, stats]) => ({ store, stats }));
-  for (const [stat, name, help] of GAUGES) {
-    const gauge = new Gauge({ name: `plasmid_${name}`, help, labelNames: ["store"], registers: [registry] });
-    for (const { store, stats } of all) gauge.set({ store }, stats[stat]);
-  }
-  for (const [stat, name, help] of COUNTERS) {
-    const counter = new Counter({ name: `plasmid_${name}`, help, labelNames: ["store"], registers: [registry] });
-    for (const { store, stats } of all) counter.inc({ store }, stats[stat]);
-  }
+  const all = [...stores.stats()];
+  for (const [stat, name, help] of STORE_METRICS)
+    register(registry, `plasmid_${name}`, help, new Map(all.map(([store, stats]) => [store, stats[stat]])));
   if (node !== undefined) addCluster(registry, node);
   if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
-  const processGauge = (name: string, help: string, value: number) =>
-    new Gauge({ name, help, registers: [registry] }).set(value);
-  processGauge(
-    "process_start_time_seconds",
-    "Start time of the server, in seconds since the Unix epoch",
-    startedMs / 1000,
-  );
-  processGauge("process_resident_memory_bytes", "Resident memory of the server", process.memoryUsage.rss());
+  const add = (name: string, help: string, value: number) => register(registry, `process_${name}`, help, value);
   const { user, system } = process.cpuUsage();
-  new Counter({ name: "process_cpu_seconds_total", help: "CPU time used by the server", registers: [registry] }).inc(
-    (user + system) / 1e6,
-  );
+  add("start_time_seconds", "Start time of the server, in seconds since the Unix epoch", startedMs / 1000);
+  add("resident_memory_bytes", "Resident memory of the server", process.memoryUsage.rss());
+  add("cpu_seconds_total", "CPU time used by the server", (user + system) / 1e6);
   return registry.metrics();
 }
 

@@ -7,8 +7,8 @@ import type { Validators } from "../http/preconditions.ts";
 
 /** Resolves a name or ref string to a ref that does not hold the object. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {
-  const target = parseTarget(store.internals.server, text);
-  const ref = typeof target === "string" ? store.internals.server.lookUp(target) : target;
+  const target = parseTarget(store.internals.refs, text);
+  const ref = typeof target === "string" ? store.internals.refs.lookUp(target) : target;
   if (ref !== undefined) return ref;
   throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
 }

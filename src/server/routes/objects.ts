@@ -55,14 +55,14 @@ function checkedTargetOf(call: ServerCall, store: Store): string {
 function waitForObject(call: ServerCall, store: Store, text: string): Promise<unknown> | undefined {
   if (!call.query.has("wait")) return undefined;
   const timeoutMs = seconds(call.query, "wait") * 1000;
-  const target = parseTarget(store.internals.server, text);
+  const target = parseTarget(store.internals.refs, text);
   if (timeoutMs === 0 || store.contains(target)) return undefined;
   return store.wait([target], { timeoutMs, signal: requestSignal(call) });
 }
 
 /** Whether `text` is a ref to an object that this cluster node does not hold. */
 function isRemote({ context }: ServerCall, store: Store, text: string): boolean {
-  return context.node !== undefined && isRefText(text) && !store.contains(store.internals.server.parse(text));
+  return context.node !== undefined && isRefText(text) && !store.contains(store.internals.refs.parse(text));
 }
 
 /** Fetches the object of a ref from its node, and sends it. */
@@ -97,7 +97,7 @@ async function write(call: ServerCall): Promise<void> {
   const hasCondition = isConditional(request) && !onlyNew;
   const check = (owner: ObjectRef | undefined) => evaluatePreconditions(request, owner && objectValidators(owner));
   const condition = (): PutCondition => {
-    const owner = store.internals.server.lookUp(name);
+    const owner = store.internals.refs.lookUp(name);
     try {
       check(owner);
       return stillBoundTo(owner);
@@ -113,13 +113,13 @@ async function write(call: ServerCall): Promise<void> {
     [CONDITION]: hasCondition && replace ? condition : undefined,
   };
   // Check early, to spare the client an upload that would be rejected.
-  if (hasCondition) check(store.internals.server.lookUp(name));
+  if (hasCondition) check(store.internals.refs.lookUp(name));
   let ref: ObjectRef;
   try {
     ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
-    if (hasCondition && error instanceof NameTakenError) check(store.internals.server.lookUp(name));
+    if (hasCondition && error instanceof NameTakenError) check(store.internals.refs.lookUp(name));
     throw error;
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
@@ -135,7 +135,7 @@ function remove(call: ServerCall): void {
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {
-    freed = store.free(parseTarget(store.internals.server, text));
+    freed = store.free(parseTarget(store.internals.refs, text));
   } catch (error) {
     if (!(error instanceof FreedError)) throw error;
     freed = false;
@@ -213,13 +213,13 @@ const FLAGS = [
 const ACTIONS: Readonly<Record<string, Action>> = {
   pin: {
     about: "Keeps an object until it is unpinned or freed.",
-    act: (store, name) => store.pin(parseTarget(store.internals.server, name)),
+    act: (store, name) => store.pin(parseTarget(store.internals.refs, name)),
   },
   // Pass the string: an exported ref may identify its pin, which parsing would discard.
   unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(name) },
   touch: {
     about: "Marks an object as recently used, which delays its eviction.",
-    act: (store, name) => store.touch(parseTarget(store.internals.server, name)),
+    act: (store, name) => store.touch(parseTarget(store.internals.refs, name)),
   },
   evict: {
     about: "Evicts an object from memory: spills it to disk, or removes it if it is unreferenced.",

@@ -8,8 +8,7 @@ import type { ServerCall } from "../context.ts";
 import { checkArrayBytes } from "../http/body.ts";
 import { asBodyOf, typeOf } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
-import { allocateAround } from "./allocate-around.ts";
-import { copyBody, reserveBodyMemory, withWholeBody } from "./read-body.ts";
+import { allocateAround, copyBody, reserveBodyMemory, withWholeBody } from "./read-body.ts";
 
 /** Stores a table from an Arrow IPC stream or file. `length` is 0 if unknown. @throws HttpError */
 export async function putArrow(

@@ -10,7 +10,7 @@ import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, copyChunk, forEachChunk } from "../http/body.ts";
 import { asBodyOf, NPY } from "../http/forms.ts";
 import { HttpError } from "../http/http-error.ts";
-import { allocateAround } from "./allocate-around.ts";
+import { allocateAround } from "./read-body.ts";
 
 /** Headers up to this size are allowed regardless of `max-body`. It is the maximum for a version 1 header. */
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;

@@ -1,5 +1,6 @@
 import { commandOf } from "../../base/process-command.ts";
-import { holdersOf } from "../../store/admin/holders.ts";
+import { heapMapOf } from "../../store/admin/heap-map.ts";
+import { holderSteps, holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
@@ -10,6 +11,7 @@ import { sendEvents } from "./send-events.ts";
 import { sendReport } from "./send-report.ts";
 
 const storeOf = ({ context, path }: ServerCall) => context.stores.get(path.store!);
+const holderRowsOf = (call: ServerCall) => finishInTurns(holderSteps(storeOf(call).internals.segment));
 
 function reportRoute(about: string, path: string, build: (call: ServerCall) => unknown): ServerRoute {
   return {
@@ -46,17 +48,13 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
   },
   reportRoute("Returns the store's statistics.", "stats", call => storeOf(call).stats()),
   reportRoute("Returns the bytes held by each process, and the evictable bytes.", "usage", async call => ({
-    usage: usageOf(await finishInTurns(storeOf(call).internals.server.holderSteps())),
+    usage: usageOf(await holderRowsOf(call)),
   })),
   reportRoute("Lists the processes that hold objects, or the holders of the object `name`.", "holders", async call => {
     const name = call.query.get("name");
+    if (name === null) return { holders: holdersOf(await holderRowsOf(call)) };
     const store = storeOf(call);
-    return {
-      holders:
-        name === null
-          ? holdersOf(await finishInTurns(store.internals.server.holderSteps()))
-          : store.holders(parseTarget(store.internals.server, name)),
-    };
+    return { holders: store.holders(parseTarget(store.internals.refs, name)) };
   }),
   {
     method: "GET",
@@ -82,7 +80,7 @@ export const HEAP_ROUTE: ServerRoute = {
 
 function heapOf(call: ServerCall): Promise<unknown> {
   const parts = wholeNumber(call.query, "parts", DEFAULT_PARTS, MAX_PARTS);
-  return finishInTurns(storeOf(call).internals.server.heapSteps(parts));
+  return finishInTurns(heapMapOf(storeOf(call).internals.segment, parts));
 }
 
 const MAX_COMMAND_LENGTH = 1000;
@@ -93,10 +91,9 @@ export const PROCESSES_ROUTE = reportRoute(
   processesOf,
 );
 
-async function processesOf({ context, path }: ServerCall): Promise<object> {
-  const { server } = context.stores.get(path.store!).internals;
-  const holders = holdersOf(await finishInTurns(server.holderSteps()));
-  const waits = server.waits();
+async function processesOf(call: ServerCall): Promise<object> {
+  const holders = holdersOf(await holderRowsOf(call));
+  const waits = storeOf(call).internals.server.waits();
   const processes = holders
     .filter(({ pid }) => pid !== 0)
     .map(holder => ({

@@ -13,182 +13,154 @@ export interface Setting {
   readonly reloads?: true;
 }
 
-const DEFINITIONS = [
-  {
-    name: "stores",
-    kind: "list",
-    about: "the stores to serve; positional arguments on the command line",
-    defaultValue: [],
-  },
-  {
-    name: "capacity",
+const DEFINITIONS = {
+  stores: { kind: "list", about: "the stores to serve; positional arguments on the command line", defaultValue: [] },
+  capacity: {
     kind: "size",
     value: "SIZE",
     about: "size of a new store, such as 8GiB (default: 1GiB or half of the memory, whichever is less)",
   },
-  {
-    name: "directory",
-    kind: "text",
-    value: "DIR",
-    about: "store directory (default: a per-user directory in /dev/shm)",
-  },
-  {
-    name: "spill",
+  directory: { kind: "text", value: "DIR", about: "store directory (default: a per-user directory in /dev/shm)" },
+  spill: {
     kind: "list",
     value: "DIR",
     about: "directory on disk for objects that do not fit in memory; can be repeated",
     defaultValue: [],
   },
-  {
-    name: "checksum",
+  checksum: {
     kind: "flag",
     about: "checksum each object in memory, in all clients, to detect corruption",
     defaultValue: false,
   },
-  {
-    name: "socket",
-    kind: "text",
-    value: "PATH",
-    about: "Unix socket (default: serve.sock in the store directory)",
-  },
-  { name: "listen", kind: "text", value: "HOST:PORT", about: "also listen on TCP, which needs --token-file" },
-  {
-    name: "token-file",
+  socket: { kind: "text", value: "PATH", about: "Unix socket (default: serve.sock in the store directory)" },
+  listen: { kind: "text", value: "HOST:PORT", about: "also listen on TCP, which needs --token-file" },
+  "token-file": {
     kind: "text",
     value: "FILE",
     about: "file with a token per line: `read TOKEN` or `write TOKEN`; for a cluster, also `node SECRET`",
   },
-  { name: "tls-cert", kind: "text", value: "FILE", about: "TLS certificate for TCP, in PEM format" },
-  { name: "tls-key", kind: "text", value: "FILE", about: "private key of the TLS certificate, in PEM format" },
-  {
-    name: "insecure",
-    kind: "flag",
-    about: "allow listening on a non-loopback address without TLS",
-    defaultValue: false,
-  },
-  {
-    name: "allow-host",
+  "tls-cert": { kind: "text", value: "FILE", about: "TLS certificate for TCP, in PEM format" },
+  "tls-key": { kind: "text", value: "FILE", about: "private key of the TLS certificate, in PEM format" },
+  insecure: { kind: "flag", about: "allow listening on a non-loopback address without TLS", defaultValue: false },
+  "allow-host": {
     kind: "list",
     value: "HOST",
     about: "additional host name that clients may use to reach the server; can be repeated",
     defaultValue: [],
     reloads: true,
   },
-  {
-    name: "cluster",
+  cluster: {
     kind: "text",
     value: "URL",
     about: "join a cluster whose directory is this Redis or Valkey server, such as redis://10.0.0.9/0",
   },
-  {
-    name: "cluster-name",
+  "cluster-name": {
     kind: "text",
     value: "NAME",
     about: "name of the cluster, if several share a directory",
     defaultValue: "main",
   },
-  { name: "cluster-ca", kind: "text", value: "FILE", about: "CA certificate for verifying other nodes, in PEM format" },
-  { name: "node-name", kind: "text", value: "NAME", about: "display name of this node (default: the host name)" },
-  {
-    name: "advertise",
+  "cluster-ca": { kind: "text", value: "FILE", about: "CA certificate for verifying other nodes, in PEM format" },
+  "node-name": { kind: "text", value: "NAME", about: "display name of this node (default: the host name)" },
+  advertise: {
     kind: "text",
     value: "HOST:PORT",
     about: "address at which other nodes reach this one (default: the address of --listen)",
   },
-  {
-    name: "workers",
+  workers: {
     kind: "text",
     value: "COUNT",
     about: "number of worker processes per store for running clients' tasks",
     defaultValue: "0",
   },
-  {
-    name: "modules",
+  modules: {
     kind: "list",
     value: "DIR",
     about: "directory whose modules may define tasks and actors; can be repeated",
     defaultValue: [],
   },
-  {
-    name: "resources",
+  resources: {
     kind: "list",
     value: "NAME=AMOUNT",
     about: "a named resource that tasks share, such as gpu=2; can be repeated",
     defaultValue: [],
   },
-  {
-    name: "worker-tasks",
+  "worker-tasks": {
     kind: "text",
     value: "COUNT",
     about: "replace a worker after this many tasks; 0: never",
     defaultValue: "0",
   },
-  {
-    name: "worker-memory",
+  "worker-memory": {
     kind: "size",
     value: "SIZE",
     about: "replace a worker that uses more than this after a task (default: never)",
   },
-  { name: "allow-code", kind: "flag", about: "also run functions that clients send by value", defaultValue: false },
-  { name: "log", kind: "text", value: "FORMAT", about: "text or json", defaultValue: "text" },
-  {
-    name: "spill-from",
+  "allow-code": { kind: "flag", about: "also run functions that clients send by value", defaultValue: false },
+  log: { kind: "text", value: "FORMAT", about: "text or json", defaultValue: "text" },
+  "spill-from": {
     kind: "share",
     value: "PERCENT",
     about: "spill to disk when the store is this full",
     defaultValue: "80%",
     reloads: true,
   },
-  {
-    name: "spill-to",
+  "spill-to": {
     kind: "share",
     value: "PERCENT",
     about: "stop spilling when usage falls to this level",
     defaultValue: "70%",
     reloads: true,
   },
-  {
-    name: "check-every",
+  "check-every": {
     kind: "seconds",
     value: "SECONDS",
     about: "interval between consistency checks, which block the store; 0: never",
     defaultValue: "0",
   },
-  {
-    name: "max-body",
+  "max-body": {
     kind: "size",
     value: "SIZE",
     about: "largest body that must be decoded; octet streams, .npy files and Arrow streams with a length have no limit",
     defaultValue: "64MiB",
     reloads: true,
   },
-  {
-    name: "max-connections",
+  "max-connections": {
     kind: "text",
     value: "COUNT",
     about: "maximum number of concurrent connections",
     defaultValue: "20000",
   },
-  {
-    name: "idle-timeout",
+  "idle-timeout": {
     kind: "seconds",
     value: "SECONDS",
     about: "close connections that have been idle this long",
     defaultValue: "60",
   },
-  {
-    name: "stall-timeout",
+  "stall-timeout": {
     kind: "seconds",
     value: "SECONDS",
     about: "disconnect clients whose request or response makes almost no progress for this long",
     defaultValue: "30",
   },
-] as const satisfies readonly Setting[];
+} as const satisfies Record<string, Omit<Setting, "name">>;
 
-export type SettingName = (typeof DEFINITIONS)[number]["name"];
+export type SettingName = keyof typeof DEFINITIONS;
+
+type Values = { text: string; list: string[]; size: number; share: number; seconds: number; flag: boolean };
+type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
+type ValueOf<Definition extends { kind: Kind }> =
+  | Values[Definition["kind"]]
+  | ("defaultValue" extends keyof Definition ? never : undefined);
+
+/** The value of each setting, converted according to its kind. It is undefined if it is unset and has no default. */
+export type SettingValues = { [Name in SettingName as CamelCase<Name>]: ValueOf<(typeof DEFINITIONS)[Name]> };
 
 /** The settings of `plasmid serve`, in the order of the help. */
-export const SETTINGS: readonly (Setting & { readonly name: SettingName })[] = DEFINITIONS;
+export const SETTINGS = Object.entries(DEFINITIONS).map(([name, definition]): Setting & { name: SettingName } => ({
+  name: name as SettingName,
+  ...definition,
+}));
 
 /** Returns the name of the setting in `ServeSettings`. */
 export function keyOf({ name }: Setting): string {

@@ -4,44 +4,14 @@ import { PlasmidError } from "../../base/errors.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
 import { parseSize } from "../../store/size.ts";
 import { CONFIG_VARIABLE, checkVariables, readConfigFile } from "./config-file.ts";
-import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, variableOf } from "./list.ts";
+import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, type SettingValues, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
+/** The `text` settings that `validate` narrows or converts. */
+type Validated = { log: "text" | "json"; workers: number; workerTasks: number; maxConnections: number };
+
 /** The settings of a server. Sizes are in bytes, shares from 0 to 1, times in seconds. */
-export interface ServeSettings {
-  stores: string[];
-  capacity?: number;
-  directory?: string;
-  spill: string[];
-  checksum: boolean;
-  socket?: string;
-  listen?: string;
-  tokenFile?: string;
-  tlsCert?: string;
-  tlsKey?: string;
-  insecure: boolean;
-  allowHost: string[];
-  cluster?: string;
-  clusterName: string;
-  clusterCa?: string;
-  nodeName?: string;
-  advertise?: string;
-  workers: number;
-  modules: string[];
-  allowCode: boolean;
-  /** Entries such as "gpu=2". */
-  resources: string[];
-  workerTasks: number;
-  workerMemory?: number;
-  log: "text" | "json";
-  spillFrom: number;
-  spillTo: number;
-  checkEvery: number;
-  maxBody: number;
-  maxConnections: number;
-  idleTimeout: number;
-  stallTimeout: number;
-}
+export type ServeSettings = Omit<SettingValues, keyof Validated> & Validated;
 
 /** A raw value and its source: "default", "--capacity", "PLASMID_CAPACITY", or a file and line. */
 export interface Given {

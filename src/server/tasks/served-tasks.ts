@@ -6,16 +6,21 @@ import type { ErrorLog } from "../../cluster/objects/fetcher.ts";
 import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
 import { ModuleTexts } from "../../cluster/tasks/module-texts.ts";
 import type { TaskPath } from "../../cluster/tasks/task-messages.ts";
+import { accept } from "../../rpc/accept.ts";
+import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { ModuleRules } from "../../tasks/host/module-rules.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
 import { findWorkerProgram, type WorkerProgram } from "../../tasks/process/child.ts";
 import { workerVersionError } from "../../tasks/process/worker-version.ts";
+import { isClientRequest, PROTOCOL_HEADER, TASK_PROTOCOL, UNDECLARED_PROTOCOL } from "../../tasks/protocol/messages.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { ServedStores } from "../served-stores.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
-import { serveClient } from "./serve-client.ts";
+
+/** Console output for a client is dropped beyond this backlog, which would otherwise fill the server's memory. */
+const MAX_BUFFERED_BYTES = 1 << 20;
 
 /** Runs clients' tasks, with one TaskHost per served store. */
 export class ServedTasks {
@@ -78,9 +83,32 @@ export class ServedTasks {
     throw new HttpError(404, "ERR_PLASMID_TASKS", "this node runs no tasks");
   }
 
-  /** Serves a client until it disconnects or the server stops. */
+  /**
+   * Serves the task requests of one client, until it disconnects or the server stops.
+   *
+   * @throws (rejects) HttpError if the client uses another protocol version
+   */
   async connect(store: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    await serveClient(this.of(store), request, response, this.#ending.signal);
+    const host = this.of(store);
+    const protocol = request.headers[PROTOCOL_HEADER] ?? UNDECLARED_PROTOCOL;
+    if (Number(protocol) !== TASK_PROTOCOL) {
+      const what = `the client uses task protocol ${protocol}, but the server uses task protocol ${TASK_PROTOCOL}`;
+      throw new HttpError(400, "ERR_PLASMID_VERSION", what);
+    }
+    const connection = accept(response, "application/x-ndjson", this.#ending.signal);
+    const send = (message: object) => {
+      if (!("printed" in message && connection.bufferedBytes > MAX_BUFFERED_BYTES))
+        connection.write(jsonLineOf(message));
+    };
+    const owner = host.connect({ send });
+    send(host.welcome);
+    const receive = (message: unknown) => {
+      if (!isClientRequest(message)) throw new TypeError("invalid task request");
+      host.receive(message, { send }, owner);
+    };
+    connection.read(readJsonLines(receive));
+    await connection.closed;
+    host.disconnect(owner);
   }
 
   /** Cancels queued tasks and waits up to `ms` for running ones. */

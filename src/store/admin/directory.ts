@@ -141,12 +141,8 @@ export function warnCopiedInUse(name: string): void {
 
 /** Returns the sorted store names in a directory, or none if it does not exist. */
 export function listStores(directory: string): string[] {
-  const names: string[] = [];
-  for (const file of isInProcess() ? inProcessFiles(directory) : filesIn(directory)) {
-    const name = file.endsWith(SUFFIX) ? nameOf(file.slice(0, -SUFFIX.length)) : undefined;
-    if (name !== undefined) names.push(name);
-  }
-  return names.sort();
+  const files = (isInProcess() ? inProcessFiles(directory) : filesIn(directory)).filter(file => file.endsWith(SUFFIX));
+  return files.flatMap(file => nameOf(file.slice(0, -SUFFIX.length)) ?? []).sort();
 }
 
 function filesIn(directory: string): string[] {

@@ -6,9 +6,7 @@ import type { ObjectCodec } from "../../object/object-codec.ts";
 import { ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
-import { type HeapMap, heapMapOf } from "./heap-map.ts";
-import { type HolderRowSummary, holderSteps } from "./holders.ts";
-import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "./object-info.ts";
+import { type ObjectInfo, objectInfoOf } from "./object-info.ts";
 
 const CONTAINER_BATCH = 256;
 const MAX_CONTAINERS = 1000;
@@ -40,11 +38,6 @@ export class ServerAccess {
     this.#segment.core.plasmid_server(this.#segment.at, ServerChange.RESIGN);
   }
 
-  /** The rows for `holdersOf` and `usageOf`. */
-  holderSteps(): Generator<void, HolderRowSummary[]> {
-    return holderSteps(this.#segment);
-  }
-
   /** Finds the objects that contain the given one. Scans all objects, yielding after each small batch. */
   *containerSteps({ a, b, c, d }: ObjectRef): Generator<void, ObjectRef[]> {
     const cursor = new Uint32Array(2);
@@ -61,16 +54,8 @@ export class ServerAccess {
     return containers.slice(0, MAX_CONTAINERS);
   }
 
-  heapSteps(parts: number): Generator<void, HeapMap> {
-    return heapMapOf(this.#segment, parts);
-  }
-
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
     return objectInfoOf(this.#segment, ref);
-  }
-
-  objectPages(after?: string): Generator<ObjectRows, void> {
-    return pagesOf(this.#segment, after);
   }
 
   /** Returns a handle-less ref with the object's slot in this store, or undefined if the object is not here. */
@@ -96,16 +81,6 @@ export class ServerAccess {
       );
     }
     return waits;
-  }
-
-  /** Like `Store.find`, without taking a handle. */
-  lookUp(name: string): ObjectRef | undefined {
-    return this.#refs.lookUp(name);
-  }
-
-  /** Like `Store.parse`, without taking a handle. */
-  parse(text: string): ObjectRef {
-    return this.#refs.parse(text);
   }
 
   /** Calls `lease` with long strings decoded as `LongText`. */

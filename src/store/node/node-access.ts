@@ -1,6 +1,7 @@
+import { ptr } from "bun:ffi";
 import { startInterval } from "../../base/clock.ts";
-import { Code, ObjectState, ServerChange } from "../../native/code.ts";
-import { Exchange, Home } from "../../native/layout.ts";
+import { Code, ItemFlag, ObjectState, ServerChange } from "../../native/code.ts";
+import { Exchange, Home, Item, setU64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
@@ -13,7 +14,6 @@ import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type ArrivingLayout, ArrivingObject } from "./arriving-object.ts";
-import { SmallArrival } from "./small-arrival.ts";
 import { SpilledFile } from "./spilled-file.ts";
 
 /** Rows read or written per native call. */
@@ -41,7 +41,7 @@ export class NodeAccess {
   readonly #home: RefHome;
   readonly #origins: Origins;
   readonly #requested = new RemoteRows(ROWS);
-  readonly #small: SmallArrival;
+  readonly #item = new Uint32Array(Item.size / 4);
 
   constructor(segment: Segment, waits: WaitQueue, reclaimer: SpaceReclaimer, home: RefHome, origins: Origins) {
     this.#segment = segment;
@@ -49,7 +49,6 @@ export class NodeAccess {
     this.#reclaimer = reclaimer;
     this.#home = home;
     this.#origins = origins;
-    this.#small = new SmallArrival(segment);
   }
 
   /** The node's number; undefined before `join`. */
@@ -167,9 +166,21 @@ export class NodeAccess {
     return words;
   }
 
-  /** See `SmallArrival.fulfil`. */
+  /**
+   * Fulfils promised objects that have no buffers or refs. The core copies the bytes, so no view is needed.
+   * `refs` has five words per object, and `payload` their concatenated bytes; a negative length skips an object.
+   * Returns a code for each: 0, or the reason why it was not stored.
+   */
   fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
-    return this.#small.fulfil(refs, lengths, payload);
+    const { core, at } = this.#segment;
+    const codes = new Int32Array(lengths.length).fill(Code.NOT_SEALED);
+    if (payload.length === 0) return codes;
+    core.plasmid_fulfil_many(at, refs, lengths, payload, lengths.length, codes);
+    for (let i = 0, from = 0; i < lengths.length; from += Math.max(0, lengths[i++]!)) {
+      if (codes[i] !== Code.INVALID) continue;
+      codes[i] = this.#fulfilViaDraft(refs.subarray(i * 5, i * 5 + 5), payload.subarray(from, from + lengths[i]!));
+    }
+    return codes;
   }
 
   /** Creates the draft of a promised object, waiting for space. @throws StoreFullError, FreedError, ObjectLostError */
@@ -358,6 +369,22 @@ export class NodeAccess {
   free(words: ArrayLike<number>): void {
     const { core, at } = this.#segment;
     core.plasmid_free(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
+  }
+
+  // Larger objects go through a draft, so that the core copies them without holding its lock.
+  #fulfilViaDraft(words: Uint32Array, payload: Uint8Array): number {
+    const { core, at } = this.#segment;
+    const item = this.#item;
+    setU64(item, Item.inband, ptr(payload));
+    item[Item.inbandBytes >> 2] = payload.length;
+    item[Item.flags >> 2] = ItemFlag.REMOTE;
+    item.set(words, Item.ref >> 2);
+    const draft = core.plasmid_create(at, item);
+    if (draft < 0) return draft;
+    const token = core.plasmid_seal(at, draft);
+    if (token < 0) core.plasmid_abort(at, draft);
+    else core.plasmid_forget(at, token);
+    return Math.min(token, 0);
   }
 
   // Yields the core's rows for remote objects. Each batch overwrites the previous one.

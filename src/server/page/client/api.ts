@@ -1,4 +1,5 @@
 /** Requests to the server that served the page. The token is stored per tab and sent only to that server. */
+import { failure } from "./elements.ts";
 
 const TOKEN = "plasmid-token";
 
@@ -60,4 +61,10 @@ export async function repeat(pauseMs: number, signal: AbortSignal, work: () => P
     before = took;
     await new Promise(resolve => setTimeout(resolve, pause));
   }
+}
+
+/** Like `repeat`, but shows an error of `work` in `status`. */
+export function poll(pauseMs: number, signal: AbortSignal, status: HTMLElement, work: () => Promise<void>): void {
+  const report = (error: unknown) => void (signal.aborted || status.replaceChildren(failure(error)));
+  void repeat(pauseMs, signal, () => work().catch(report));
 }

@@ -1,6 +1,6 @@
-import { get, repeat } from "./api.ts";
+import { get, poll } from "./api.ts";
 import type { Cluster, ClusterNode } from "./data.ts";
-import { el, facts, failure, table } from "./elements.ts";
+import { el, facts, failure, table, tableRow } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
@@ -97,15 +97,10 @@ export const cluster: View = {
     const body = list.querySelector("tbody")!;
     const rates = new TransferRates();
     container.append(top, el("h2", {}, "Nodes"), list, finder(signal));
-    void repeat(POLL_MS, signal, async () => {
-      try {
-        const found = await get<Cluster>("v1/cluster", signal);
-        const rows = rates.rows(found.nodes);
-        body.replaceChildren(...rows.map(cells => el("tr", {}, ...cells.map(cell => el("td", {}, cell)))));
-        top.replaceChildren(summary(found));
-      } catch (error) {
-        if (!signal.aborted) top.replaceChildren(failure(error));
-      }
+    poll(POLL_MS, signal, top, async () => {
+      const found = await get<Cluster>("v1/cluster", signal);
+      body.replaceChildren(...rates.rows(found.nodes).map(tableRow));
+      top.replaceChildren(summary(found));
     });
   },
 };

@@ -19,15 +19,6 @@ export interface TaskReport {
   actors: { type: string; name?: string; pid: number; calls: number; restarts: number }[];
 }
 
-/** A finished task. Times are in microseconds. */
-export interface TraceSpan {
-  name: string;
-  ts: number;
-  dur: number;
-  pid: number;
-  args: { failed: boolean };
-}
-
 export interface ClusterNode {
   id: string;
   name: string;

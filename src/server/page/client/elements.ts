@@ -18,14 +18,17 @@ export function button(text: string, onClick: () => void, attributes: Record<str
   return element;
 }
 
+export function tableRow(cells: readonly Child[]): HTMLElement {
+  return el("tr", {}, ...cells.map(cell => el("td", {}, cell)));
+}
+
 /** A table that scrolls when it is too wide. `name` labels it for screen readers. */
 export function table(name: string, columns: readonly string[], rows: readonly (readonly Child[])[]): HTMLElement {
   const head = el("tr", {}, ...columns.map(column => el("th", { scope: "col" }, column)));
-  const body = rows.map(cells => el("tr", {}, ...cells.map(cell => el("td", {}, cell))));
   return el(
     "div",
     { class: "scroll", tabindex: "0", role: "region", "aria-label": name },
-    el("table", {}, el("thead", {}, head), el("tbody", {}, ...body)),
+    el("table", {}, el("thead", {}, head), el("tbody", {}, ...rows.map(tableRow))),
   );
 }
 
@@ -42,4 +45,21 @@ export function failure(error: unknown): HTMLElement {
 /** Returns the current value of a theme colour. */
 export function color(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
+}
+
+/** Asks the user to confirm an irreversible action. Escape and Cancel resolve to false. */
+export function confirmed(question: string, about: string, action: string): Promise<boolean> {
+  return new Promise(resolve => {
+    const title = el("h2", { id: "question" }, question);
+    const dialog = el("dialog", { "aria-labelledby": "question" }, title, el("p", {}, about));
+    const cancel = button("Cancel", () => dialog.close("no"), { autofocus: "" });
+    const go = button(action, () => dialog.close("yes"), { class: "danger" });
+    dialog.append(el("div", { class: "fields" }, cancel, go));
+    dialog.addEventListener("close", () => {
+      dialog.remove();
+      resolve(dialog.returnValue === "yes");
+    });
+    document.body.append(dialog);
+    dialog.showModal();
+  });
 }

@@ -1,6 +1,6 @@
 import { storePath } from "./api.ts";
 import type { StoreEvent } from "./data.ts";
-import { button, el, failure, table } from "./elements.ts";
+import { button, el, failure, table, tableRow } from "./elements.ts";
 import { readEvents } from "./event-stream.ts";
 import { titleOf } from "./objects.ts";
 import { bytesText, clockText, countText } from "./units.ts";
@@ -20,11 +20,7 @@ function cellsOf(
       ? `${countText(missed)} events missed`
       : ref === undefined
         ? "–"
-        : el(
-            "a",
-            { href: addressOf(store, "object", { name: ref }) },
-            titleOf({ ref, ...(name !== undefined && { name }), ...(structure !== undefined && { structure }) }),
-          );
+        : el("a", { href: addressOf(store, "object", { name: ref }) }, titleOf({ ref, name, structure }));
   return [
     time === undefined ? "" : clockText(new Date(time)),
     kind,
@@ -65,12 +61,8 @@ export const events: View = {
     };
     const timer = setInterval(() => {
       if (fresh.length === 0) return;
-      const rows = fresh
-        .slice(-MAX_ROWS)
-        .reverse()
-        .map(event => el("tr", {}, ...cellsOf(store, event).map(cell => el("td", {}, cell))));
+      for (const event of fresh.slice(-MAX_ROWS)) body.prepend(tableRow(cellsOf(store, event)));
       fresh = [];
-      body.prepend(...rows);
       while (body.childElementCount > MAX_ROWS) body.lastElementChild!.remove();
       if (reading !== undefined) status.textContent = `The last ${MAX_ROWS} events, newest first.`;
     }, DRAW_MS);

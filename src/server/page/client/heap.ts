@@ -1,6 +1,6 @@
-import { get, repeat, storePath } from "./api.ts";
+import { get, poll, storePath } from "./api.ts";
 import type { HeapMap } from "./data.ts";
-import { color, el, failure } from "./elements.ts";
+import { color, el } from "./elements.ts";
 import { bytesText, countText } from "./units.ts";
 
 const POLL_MS = 2000;
@@ -41,14 +41,10 @@ export class HeapPicture {
     const observer = new ResizeObserver(() => this.#draw());
     observer.observe(this.element);
     signal.addEventListener("abort", () => observer.disconnect());
-    void repeat(POLL_MS, signal, async () => {
-      try {
-        this.#map = await get<HeapMap>(storePath(store, "heap", { parts: String(PARTS) }), signal);
-        this.#describe(this.#map);
-        this.#draw();
-      } catch (error) {
-        if (!signal.aborted) this.#caption.replaceChildren(failure(error));
-      }
+    poll(POLL_MS, signal, this.#caption, async () => {
+      this.#map = await get<HeapMap>(storePath(store, "heap", { parts: String(PARTS) }), signal);
+      this.#describe(this.#map);
+      this.#draw();
     });
   }
 

@@ -1,8 +1,7 @@
 import { ApiError, get, request, SIGNED_OUT, storePath, useToken } from "./api.ts";
 import { holdersOf } from "./cluster.ts";
 import type { ObjectDetails, ObjectRow, Process, Related } from "./data.ts";
-import { confirmed } from "./dialog.ts";
-import { button, el, facts, failure, table } from "./elements.ts";
+import { button, confirmed, el, facts, failure, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
 import { bytesText, countText } from "./units.ts";
 import { valueElements } from "./value.ts";
@@ -21,9 +20,7 @@ const MAX_LINKS = 50;
 export const object: View = {
   id: "object",
   title: "Object",
-  async draw(context) {
-    await show(context, false);
-  },
+  draw: context => show(context, false),
 };
 
 async function show(context: ViewContext, restore: boolean): Promise<void> {

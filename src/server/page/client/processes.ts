@@ -1,6 +1,6 @@
-import { get, repeat, storePath } from "./api.ts";
+import { get, poll, storePath } from "./api.ts";
 import type { Process } from "./data.ts";
-import { el, failure, table } from "./elements.ts";
+import { el, table, tableRow } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
@@ -39,16 +39,12 @@ export const processes: View = {
       status,
       list,
     );
-    void repeat(POLL_MS, signal, async () => {
-      try {
-        const { processes } = await get<{ processes: Process[] }>(storePath(store, "processes"), signal);
-        const weight = (each: Process) => each.leasedBytes + each.handledBytes + each.draftBytes;
-        processes.sort((a, b) => weight(b) - weight(a) || a.pid - b.pid);
-        body.replaceChildren(...processes.map(each => el("tr", {}, ...rowOf(each).map(cell => el("td", {}, cell)))));
-        status.replaceChildren();
-      } catch (error) {
-        if (!signal.aborted) status.replaceChildren(failure(error));
-      }
+    poll(POLL_MS, signal, status, async () => {
+      const { processes } = await get<{ processes: Process[] }>(storePath(store, "processes"), signal);
+      const weight = (each: Process) => each.leasedBytes + each.handledBytes + each.draftBytes;
+      processes.sort((a, b) => weight(b) - weight(a) || a.pid - b.pid);
+      body.replaceChildren(...processes.map(each => tableRow(rowOf(each))));
+      status.replaceChildren();
     });
   },
 };

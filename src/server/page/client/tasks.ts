@@ -1,5 +1,6 @@
-import { get, repeat, storePath } from "./api.ts";
-import type { TaskReport, TraceSpan } from "./data.ts";
+import type { TraceEvent } from "../../../tasks/protocol/trace.ts";
+import { get, poll, storePath } from "./api.ts";
+import type { TaskReport } from "./data.ts";
 import { button, el, facts, failure, table } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
@@ -18,7 +19,7 @@ function svg(tag: string, attributes: Record<string, string | number>, text?: st
 }
 
 /** Draws recent activity, with one lane per worker and one bar per task. */
-function timeline(spans: readonly TraceSpan[]): HTMLElement {
+function timeline(spans: readonly TraceEvent[]): HTMLElement {
   const end = Math.max(0, ...spans.map(({ ts, dur }) => ts + dur));
   const from = end - TIMELINE_MS * 1000;
   const shown = spans.filter(({ ts, dur }) => ts + dur > from);
@@ -51,7 +52,7 @@ function timeline(spans: readonly TraceSpan[]): HTMLElement {
 
 /** Downloads the recent tasks in the format of Chrome's trace viewer. */
 async function download(store: string, signal: AbortSignal): Promise<void> {
-  const trace = await get<TraceSpan[]>(storePath(store, "tasks/trace"), signal);
+  const trace = await get<TraceEvent[]>(storePath(store, "tasks/trace"), signal);
   const url = URL.createObjectURL(new Blob([JSON.stringify(trace)], { type: "application/json" }));
   el("a", { href: url, download: `${store}-tasks.json` }).click();
   URL.revokeObjectURL(url);
@@ -112,18 +113,14 @@ export const tasks: View = {
       download(store, signal).catch(error => signal.aborted || status.replaceChildren(failure(error)));
     });
     container.append(status, picture, save, report);
-    void repeat(POLL_MS, signal, async () => {
-      try {
-        const [found, spans] = await Promise.all([
-          get<TaskReport>(storePath(store, "tasks"), signal),
-          get<TraceSpan[]>(storePath(store, "tasks/trace"), signal),
-        ]);
-        report.replaceChildren(...drawReport(found));
-        picture.replaceChildren(timeline(spans));
-        status.replaceChildren();
-      } catch (error) {
-        if (!signal.aborted) status.replaceChildren(failure(error));
-      }
+    poll(POLL_MS, signal, status, async () => {
+      const [found, spans] = await Promise.all([
+        get<TaskReport>(storePath(store, "tasks"), signal),
+        get<TraceEvent[]>(storePath(store, "tasks/trace"), signal),
+      ]);
+      report.replaceChildren(...drawReport(found));
+      picture.replaceChildren(timeline(spans));
+      status.replaceChildren();
     });
   },
 };
