@@ -2,30 +2,16 @@ import { now } from "../../base/clock.ts";
 import { AbortedError, NodeUnavailableError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import type { Destination } from "../../native/receive.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import type { Directory } from "../directory/directory.ts";
 import { LIFE_MS, RENEWAL_MS } from "../directory/members.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { LinkClient, type LinkOptions, type RequestOptions } from "../link/link-client.ts";
 import { HOLDER_LOOKUP_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../timeouts.ts";
-import { streamedDownload } from "./streamed-download.ts";
+import { type Download, streamedDownload } from "./streamed-download.ts";
 
 /** Maximum number of unknown node ids remembered. */
 const MAX_UNKNOWN_NODES = 1000;
-
-/** Source and destination of a payload download. */
-export interface Download {
-  /** The object's slot on the source node, or 0 if unknown. */
-  readonly slot: number;
-  /** The object id, as 32 hexadecimal digits. */
-  readonly id: string;
-  readonly destinations: readonly Destination[];
-  /** Offset to resume from, a multiple of CHUNK_BYTES. */
-  readonly from: number;
-  /** Bytes of the whole payload. */
-  readonly bytes: number;
-}
 
 /** The path of an object's payload. */
 function pathOf({ id, slot, from }: Download): string {

@@ -3,7 +3,19 @@ import { CHUNK_BYTES } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { DOWNLOAD_STALL_TIMEOUT_MS } from "../timeouts.ts";
-import type { Download } from "./peers.ts";
+
+/** Source and destination of a payload download. */
+export interface Download {
+  /** The object's slot on the source node, or 0 if unknown. */
+  readonly slot: number;
+  /** The object id, as 32 hexadecimal digits. */
+  readonly id: string;
+  readonly destinations: readonly Destination[];
+  /** Offset to resume from, a multiple of CHUNK_BYTES. */
+  readonly from: number;
+  /** Bytes of the whole payload. */
+  readonly bytes: number;
+}
 
 const SUM_BYTES = 8;
 
