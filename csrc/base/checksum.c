@@ -11,8 +11,8 @@
 
 typedef uint64_t pair __attribute__((vector_size(16)));
 
-/* Adds whole steps, keeping the sums in vector registers. The low and high half of each 64-bit word are summed
- * separately. */
+/* Adds `steps` blocks of PM_CHECKSUM_STEP bytes to the checksum, keeping the sums in vector registers. The low and high
+ * half of each 64-bit word are summed separately. */
 PM_RACY static void add_steps(pm_checksum *sum, const uint8_t *from, uint64_t steps) {
 	pair first[4], second[4], a, b;
 	memcpy(first, sum->first, sizeof first);

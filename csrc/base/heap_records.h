@@ -9,7 +9,7 @@ enum {
 	PM_HEAP_GRANULE = 64,     /* bytes */
 	PM_HEAP_PAGE = 64,        /* granules */
 	PM_HEAP_SMALL_BINS = 127, /* an extent of 127 granules always contains a whole page */
-	PM_HEAP_TREE_BINS = 52,   /* two per octave, from key 2^7 to key 2^33 */
+	PM_HEAP_TREE_BINS = 52,   /* two per power of two, for size keys from 2^7 to 2^33 */
 	PM_HEAP_MIN_NODES = 2,    /* slot 0 is the null node and list head; slot 1 is the top */
 };
 
@@ -54,7 +54,7 @@ typedef struct pm_heap {
 	uint32_t limit, maximum;         /* granules */
 	uint32_t used, free;             /* granules, including the top */
 	uint32_t used_count, free_count; /* extents, not including the top */
-	uint32_t dv;                     /* node of the designated victim, 0 = none */
+	uint32_t dv;                     /* node of the designated victim (see heap/heap.h), 0 = none */
 	uint32_t node_reserved;          /* number of usable slots, including slot 0 */
 	uint32_t node_high;              /* high-water mark: slots from this index on have never been used */
 	uint32_t node_free;              /* head of the list of free slots, 0 = none */

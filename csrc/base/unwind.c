@@ -12,7 +12,8 @@ static pm_once once = PM_ONCE_INIT;
 static pm_thread_key key;
 static uint32_t ready; /* nonzero once `key` has been created */
 
-/* Runs at thread exit. A later destructor that acquires a lock registers the unwind point again. */
+/* Runs at thread exit. If another thread-exit destructor later acquires a lock, the unwind point is registered
+ * again. */
 static void unregister(void *unwind) {
 	((pm_unwind *)unwind)->known = false;
 }

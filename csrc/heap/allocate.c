@@ -1,8 +1,8 @@
 /* allocate.c - allocating and freeing extents. */
 #include "heap/bins.h"
 
-/* Returns whether a small request breaks up fewer whole pages when split from the end of the extent, which is the case
- * if it does not fit in the lead and the tail is longer. */
+/* Returns whether splitting a small request off the end of the extent breaks up fewer whole pages than splitting it off
+ * the front. `lead` and `tail` are the granules before the extent's first whole page and after its last one. */
 static inline bool saves_pages_from_back(const pm_extent *extent, uint32_t size) {
 	uint32_t lead = -extent->start & (PM_HEAP_PAGE - 1);
 	uint32_t tail = (extent->start + extent->size) & (PM_HEAP_PAGE - 1);
@@ -53,17 +53,17 @@ static uint32_t take_from_top(pm_heap *heap, pm_extent *nodes, uint32_t size, ui
 }
 
 /* Returns whether to split the request from the end of the extent. Page-aligned requests are placed next to the larger
- * neighbour, leaving the remainder next to the smaller one. Over 1,000 traces of perf/heap.c this raised mean occupancy
- * from 0.925 to 0.928 at p = 0.45, and from 0.888 to 0.898 at p = 0.48; the opposite rule lowered it to 0.921 and
- * 0.878. */
+ * neighbour, leaving the remainder next to the smaller one. Over 1,000 traces of two workloads
+ * (perf/native/programs/heap.c, p = 0.45 and 0.48), this raised the mean heap occupancy from 0.925 to 0.928 and from
+ * 0.888 to 0.898. The opposite rule lowered it to 0.921 and 0.878. */
 static inline bool splits_from_back(const pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	if (align == 1)
 		return saves_pages_from_back(&nodes[node], size);
 	return nodes[nodes[node].next].size > nodes[nodes[node].prev].size;
 }
 
-/* Allocates from a binned extent. The remainder becomes the designated victim if the request is small, and otherwise
- * goes back to a bin. */
+/* Allocates from a free extent that is in a bin. After a small request, the remainder becomes the designated victim,
+ * which serves the next small requests. Otherwise the remainder goes back to a bin. */
 static uint32_t take_from_bin(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	uint32_t rest = node;
 	verify_neighbours(heap, nodes, node); /* splits_from_back reads the neighbours */
@@ -116,8 +116,8 @@ void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	heap->used -= size;
 	heap->free += size;
 	heap->used_count--;
-	/* When merging, the top and the designated victim keep their node and grow. Otherwise the freed extent's node
-	 * survives. */
+	/* Merge with free neighbours. If one of them is the top or the designated victim, its node absorbs the others.
+	 * Otherwise the freed extent's node does. */
 	if (next == TOP || (next == heap->dv && next)) {
 		merge_previous(heap, nodes, next);
 		if (!is_free(nodes, previous))

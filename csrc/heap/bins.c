@@ -16,9 +16,10 @@ static inline uint32_t small_at_least(const pm_heap *heap, uint32_t size) {
 	return word ? first_in_bin(heap, 64 + (uint32_t)__builtin_ctzll(word)) : 0;
 }
 
-/* Finds the best fit for `size` unaligned granules. An extent with p whole pages has at most 64 * p + 126 granules, so
- * the search starts at the smallest page count that could hold `size`. If the best match is too short, the search is
- * repeated with that extent's page count. It ends at pages_for(size) at the latest, after at most three rounds. */
+/* Returns the best-fitting free extent for a request of `size` granules with no alignment, or 0. The tries are ordered
+ * by whole pages, and an extent can have up to 126 granules besides those pages. So the search starts at the lowest
+ * page count that could hold `size`. If the match is too short, the search repeats from the match's page count. This
+ * takes at most three rounds, because an extent with pages_for(size) pages always fits. */
 static uint32_t best_unaligned(const pm_heap *heap, const pm_extent *nodes, uint32_t size) {
 	uint32_t node = small_at_least(heap, size);
 	if (node || !heap->tree_map)
@@ -44,8 +45,8 @@ uint32_t pm_bins_best(const pm_heap *heap, const pm_extent *nodes, uint32_t size
 	PM_VERIFY(!node || fits(&nodes[node], size, align));
 	if (dv && fits(&nodes[dv], size, align) && (!node || key_of(&nodes[dv]) <= key_of(&nodes[node])))
 		node = dv;
-	/* Prefer the ring's most recently freed extent: it is likeliest to be cached, and removing it leaves the tree
-	 * unchanged. */
+	/* Among extents with the same key, prefer the most recently freed one, which heads the tree node's ring. It is
+	 * likeliest to be in the CPU cache, and removing it leaves the tree unchanged. */
 	if (node && nodes[node].link[KIND] < FIRST_TAG && nodes[node].link[NEXT])
 		node = valid_node(heap, nodes[node].link[NEXT]);
 	return node;

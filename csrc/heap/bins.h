@@ -11,7 +11,7 @@ static inline void bin_insert(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	nodes[node].link[KIND] = IN_BIN;
 	nodes[node].link[UP] = 0;
 	nodes[node].link[NEXT] = next;
-	nodes[valid_node(heap, next)].link[UP] = node; /* if next is 0, this harmlessly writes to the anchor */
+	nodes[valid_node(heap, next)].link[UP] = node; /* if next is 0, this harmlessly writes to the dummy node 0 */
 	heap->small[size] = node;
 	heap->small_map[size / 64] |= 1ull << size % 64;
 }

@@ -15,7 +15,7 @@ typedef struct checker {
 	const pm_heap *heap;
 	const pm_extent *nodes;
 	uint32_t node;   /* the node that is being checked */
-	uint32_t binned; /* extents in bins according to the address list, minus those found in bins */
+	uint32_t binned; /* free extents that the bin walk has yet to find; must end at 0 */
 	uint32_t dv_count;
 } checker;
 
@@ -116,7 +116,8 @@ typedef struct trie_position {
 
 #define TRIE_LEVELS 32 /* the largest key has 31 path bits */
 
-/* Returns whether an ancestor has the same key, in which case this node belongs in that ancestor's ring. */
+/* Returns whether an ancestor in the trie has the same key as `node`. That is invalid: extents with equal keys must
+ * share one tree node, through its ring. */
 static bool ancestor_has_key(const pm_extent *nodes, uint32_t node) {
 	uint64_t key = key_of(&nodes[node]);
 	while ((node = nodes[node].link[UP]))

@@ -17,7 +17,8 @@ enum {
 	NEXT = 3
 };
 
-/* State tags, stored in link[KIND]. A smaller value means that the node is in a tree, and is its left child's index. */
+/* State tags, stored in link[KIND]. A value below FIRST_TAG is not a tag: the node is then in a tree, and the value is
+ * the index of its left child. */
 #define FIRST_TAG 0xfffffff0u
 #define IS_SLOT 0xfffffff0u /* unused slot */
 #define IS_USED 0xfffffff1u
@@ -39,8 +40,9 @@ static inline uint32_t pages_in(const pm_extent *extent) {
 	return end > first ? (uint32_t)(end - first) : 0;
 }
 
-/* key = size + 64 * pages = 128 * pages + (size - 64 * pages). The last term is at most 126, so keys order extents by
- * whole pages, then by granules. The smallest key >= 128 * p is the best fit for p pages. */
+/* Returns the sort key of a free extent. Keys order extents by their number of whole pages, then by size, so the best
+ * fit for p pages is the smallest key >= 128 * p. The size is in granules, 64 to a page. The key equals 128 * pages
+ * plus the granules in the two partial pages at the ends, which are at most 2 * 63. */
 static inline uint64_t key_of(const pm_extent *extent) {
 	return extent->size + (uint64_t)PM_HEAP_PAGE * pages_in(extent);
 }

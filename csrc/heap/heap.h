@@ -41,12 +41,12 @@ void pm_heap_init(pm_heap *heap, pm_extent *nodes, uint32_t node_reserved, uint3
 /* Extends the top to new_limit (limit <= new_limit <= maximum). The caller must have committed the memory. */
 void pm_heap_grow(pm_heap *heap, pm_extent *nodes, uint32_t new_limit);
 
-/* Returns the limit needed for the request to fit in the top, or 0 if that exceeds the maximum. If the request already
- * fits, the result is at most the current limit. */
+/* Returns the limit to which the heap must grow for the request to fit in the top extent, or 0 if that exceeds the
+ * maximum. If the request already fits, the result is at most the current limit. */
 uint32_t pm_heap_wanted_limit(const pm_heap *heap, const pm_extent *nodes, uint32_t size, uint32_t align);
 
-/* Lowers the limit to the end of the last used extent + keep granules, rounded up to a page. Returns the released
- * granules: the caller may now decommit [limit, limit + returned). */
+/* Shrinks the heap so that `keep` free granules remain after the last used extent, rounded up to a page. Returns the
+ * number of granules released. The caller may then decommit that many granules, starting at the new limit. */
 uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep);
 
 /* Makes more slots of the side table available. */
@@ -72,7 +72,7 @@ void pm_heap_widen(pm_heap *heap, pm_extent *nodes, uint32_t node);
 /* Shrinks a used extent to the non-empty range [from, to) and frees the rest. Needs two spare slots. */
 void pm_heap_cut(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t from, uint32_t to);
 
-/* Returns the size of the top in granules. */
+/* Returns the size in granules of the top, the free extent at the end of the heap. */
 uint32_t pm_heap_top(const pm_extent *nodes);
 
 /* Returns the size of the largest free extent in granules, including the committed part of the top. */

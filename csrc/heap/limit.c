@@ -53,7 +53,8 @@ uint32_t pm_heap_largest(const pm_heap *heap, const pm_extent *nodes) {
 	if (node) {
 		if (nodes[node].size > largest)
 			largest = nodes[node].size;
-		/* An extent with one page fewer can still be longer, thanks to its partial pages; one with two fewer cannot. */
+		/* The extent with the most whole pages may not be the longest. One with a page fewer can be longer thanks to the
+		 * partial pages at its ends, so check that too. */
 		node = pm_trie_at_most(heap, nodes, 2 * PM_HEAP_PAGE * (uint64_t)pages_in(&nodes[node]) - 1);
 		if (node && nodes[node].size > largest)
 			largest = nodes[node].size;

@@ -67,8 +67,8 @@ void pm_trie_remove(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	PM_VERIFY(link[KIND] < FIRST_TAG);
 	PM_VERIFY(link[UP] != 0 || heap->tree[bin] == node);
 	PM_VERIFY(replacement == 0 || (nodes[replacement].link[KIND] == IN_RING && nodes[replacement].link[UP] == node));
-	/* Replace the node with an extent of the same key or, failing that, any descendant leaf: all of them share this
-	 * position's prefix. */
+	/* Replace the node with an extent of the same key or, failing that, with any leaf below it. Either is valid here,
+	 * because its key starts with the path bits that lead to this position. */
 	if (!replacement)
 		replacement = leaf_remove(heap, nodes, node);
 	if (replacement) {
@@ -121,8 +121,8 @@ static uint32_t trie_max(const pm_heap *heap, const pm_extent *nodes, uint32_t a
 	}
 }
 
-/* Follows the path of `wanted`. Every right subtree that the path skips holds only larger keys, and the deepest of
- * those subtrees holds the smallest. */
+/* Walks down the trie along the bits of `wanted`. Whenever the walk goes left, the right subtree holds only larger
+ * keys. The deepest such subtree holds the smallest of those keys. */
 uint32_t pm_trie_at_least(const pm_heap *heap, const pm_extent *nodes, uint64_t wanted) {
 	if (wanted > MAX_KEY)
 		return 0;

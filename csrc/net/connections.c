@@ -13,7 +13,8 @@ static bool matches_host(const pm_idle_connection *entry, const char *host, uint
 }
 
 static void close_connection(pm_idle_connection *entry) {
-	/* pm_file_close checks the identity first: the application may have closed the descriptor by mistake. */
+	/* pm_file_close checks that the descriptor is still our socket, since the application may have closed it by
+	 * mistake. */
 	if (entry->socket != 0)
 		pm_file_close(entry->socket, entry->id);
 	entry->socket = 0;

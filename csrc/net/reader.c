@@ -7,7 +7,7 @@
 #include "platform/socket.h"
 
 #define LINE_BYTES 64u   /* read size for the framing lines of a chunked body */
-#define BATCH_MS 50u     /* timeout for one batch; a longer one would delay detecting a stalled sender */
+#define BATCH_MS 50u     /* receive timeout while batching; a longer one would delay detecting a stalled sender */
 #define MAX_TRAILERS 64u /* maximum number of trailer fields after a chunked body */
 
 static int32_t malformed(const char *what) {

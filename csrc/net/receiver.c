@@ -12,8 +12,8 @@
 #include "platform/thread.h"
 
 #define MAX_REQUEST_BYTES 65536u
-#define MAX_DESTINATIONS (1u << 20) /* per order */
-#define CONNECT_MS 3000u            /* default timeouts */
+#define MAX_DESTINATIONS (1u << 20) /* per download */
+#define CONNECT_MS 3000u            /* default timeout, as is IDLE_MS */
 #define IDLE_MS 5000u
 #define MAX_TIMEOUT_MS 3600000u
 #define MAX_THREADS_PER_HOST 6u /* so that one unresponsive host cannot block all others */
@@ -33,7 +33,7 @@ typedef struct order {
 	pm_receive_user *user;
 	uint64_t number;       /* sequence number; the oldest order runs first */
 	void *memory;          /* one allocation: the destinations, followed by the request */
-	bool wake_on_progress; /* wake the user after each chunk */
+	bool wake_on_progress; /* wake the store that ordered the download after each chunk */
 	uint16_t port;
 	char host[PM_HOST_BYTES];
 	char detail[512];
@@ -47,8 +47,8 @@ typedef struct worker {
 	bool detached; /* will never be joined */
 } worker;
 
-/* The mutex protects the whole pool. It is held while notifying a user of a finished order, so that the user cannot
- * leave during the call. */
+/* The download threads and their queue. The mutex protects all fields. It is held during the `notify` call for a
+ * finished download, so that the notified store cannot leave the pool during the call. */
 static struct {
 	pm_mutex mutex;
 	pm_condition work, ended;
@@ -113,7 +113,7 @@ static void clear(order *entry) {
 	}
 }
 
-/* Returns whether the order is waiting and its host is below the concurrency limit. */
+/* Returns whether a download can start now: it is waiting, and its host is below the concurrency limit. */
 static bool is_runnable(const order *entry) {
 	uint32_t busy = 0;
 	if (entry->state != WAITING)
@@ -143,8 +143,8 @@ static bool proceed(void *context) {
 	return entry->user->notify(entry->user, entry->wake_on_progress);
 }
 
-/* Resolves the order's host. Returns false if the order was abandoned meanwhile. Called with the mutex held; releases
- * it during a DNS lookup. */
+/* Resolves a download's host name. Returns false if the download was abandoned meanwhile. Called with the mutex held;
+ * releases it during a DNS lookup. */
 static bool resolve(worker *self, order *entry) {
 	pm_transfer *transfer = &entry->transfer;
 	transfer->address_count = pm_address_parse(entry->host, entry->port, transfer->addresses);
@@ -160,7 +160,7 @@ static bool resolve(worker *self, order *entry) {
 	return entry->state != ABANDONED;
 }
 
-/* Runs an order. Called with the mutex held; releases it during the transfer. */
+/* Runs a download. Called with the mutex held; releases it during the transfer. */
 static void process(worker *self, order *entry) {
 	pm_transfer *transfer = &entry->transfer;
 	if (!resolve(self, entry)) {
@@ -211,7 +211,7 @@ static void *run(void *argument) {
 	return NULL;
 }
 
-/* Starts a thread if there are more runnable orders than idle threads. Fails only if the pool has no thread at all. */
+/* Starts a thread if more downloads are ready than threads are idle. Fails only if the pool has no thread at all. */
 static int32_t start(void) {
 	worker *unused = NULL;
 	uint32_t waiting, running = 0;
@@ -255,7 +255,7 @@ static void stop(void) {
 
 /* ---- orders ---------------------------------------------------------------------------------------- */
 
-/* Validates an order and stores the total size of its destinations in *bytes. Returns 0 or INVALID. */
+/* Validates a download request and stores the total size of its destinations in *bytes. Returns 0 or INVALID. */
 static int32_t check(const plasmid_receive *spec, uint64_t *bytes) {
 	static const char end[] = "\r\n\r\n";
 	const char *host = (const char *)(uintptr_t)spec->host, *request = (const char *)(uintptr_t)spec->request;
@@ -285,7 +285,7 @@ static uint32_t limit_ms(uint32_t ms, uint32_t default_ms) {
 	return ms < MAX_TIMEOUT_MS ? ms : MAX_TIMEOUT_MS;
 }
 
-/* Copies the order, because the caller's memory may change after the call. */
+/* Copies a download request into `entry`, because the caller's memory may change after the call. */
 static int32_t fill(order *entry, const plasmid_receive *spec, uint64_t bytes) {
 	size_t span_bytes = spec->destination_count * sizeof(plasmid_span);
 	char *memory = malloc(span_bytes + spec->request_bytes);
@@ -313,7 +313,7 @@ static int32_t fill(order *entry, const plasmid_receive *spec, uint64_t bytes) {
 	return 0;
 }
 
-/* Registers the user. The caller holds the mutex. */
+/* Registers a store as a user of the pool. The caller holds the mutex. */
 static void join(pm_receive_user *user) {
 	while (pool.stopping)
 		pm_condition_wait(&pool.ended, &pool.mutex);
@@ -347,7 +347,7 @@ int32_t pm_receiver_order(pm_receive_user *user, const plasmid_receive *spec) {
 	return r != 0 || unused == NULL ? r : (int32_t)(unused - pool.orders) + 1;
 }
 
-/* The caller holds the mutex. */
+/* Returns this user's download with the given number, or NULL. The caller holds the mutex. */
 static order *find(const pm_receive_user *user, uint32_t number) {
 	order *entry = number - 1 < PM_RECEIVE_ORDERS ? &pool.orders[number - 1] : NULL;
 	return entry != NULL && entry->state != FREE && entry->state != ABANDONED && entry->user == user ? entry : NULL;
@@ -372,7 +372,7 @@ int32_t pm_receiver_poll(const pm_receive_user *user, uint32_t number, plasmid_r
 	return code;
 }
 
-/* Cancels and frees an order. Called with the mutex held; releases it while waiting for the order's thread. */
+/* Cancels and frees a download. Called with the mutex held; releases it while waiting for the download's thread. */
 static void end(order *entry) {
 	if (entry->state == RESOLVING) {
 		entry->state = ABANDONED;

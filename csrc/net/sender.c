@@ -13,8 +13,8 @@
 #include "platform/thread.h"
 
 #define MAX_PARTS (1u << 20)    /* per payload */
-#define IDLE_MS 10000u          /* default */
-#define MIN_SPLICE_BYTES 65536u /* shorter runs are copied rather than spliced */
+#define IDLE_MS 10000u          /* default timeout for a connection that makes no progress */
+#define MIN_SPLICE_BYTES 65536u /* shorter byte ranges are copied to the socket rather than spliced */
 #define SUM_BYTES sizeof(uint64_t)
 #define SUM_PENDING 1u /* placeholder for a checksum that a thread is computing */
 
@@ -37,8 +37,8 @@ typedef struct order {
 	char detail[256];
 } order;
 
-/* The mutex protects the order states. It is held while notifying a user of a finished order, so that the user cannot
- * leave during the call. */
+/* The payloads being sent. The mutex protects their states. It is held during the `notify` call for a finished send, so
+ * that the notified store cannot leave during the call. */
 static struct {
 	pm_mutex mutex;
 	order orders[PM_SEND_ORDERS];
@@ -99,7 +99,7 @@ static const uint8_t *address_of(plasmid_span run) {
 static uint64_t sum_of(cursor from, uint64_t bytes) {
 	pm_checksum sum;
 	uint8_t step[PM_CHECKSUM_STEP];
-	uint32_t filled = 0; /* bytes buffered in `step`, which spans two parts */
+	uint32_t filled = 0; /* bytes gathered in `step`, for a checksum step that spans two payload parts */
 	pm_checksum_begin(&sum);
 	while (bytes > 0) {
 		plasmid_span run =
@@ -126,8 +126,8 @@ static int32_t send_failed(void) {
 	return pm_fail_errno("sending a payload");
 }
 
-/* Returns a chunk's checksum, computing it once and caching it for all orders. Returns 0 if another thread is computing
- * it. */
+/* Returns a chunk's checksum. It is cached in *cached, which all sends of this payload share. Returns 0 if another
+ * thread is still computing it. */
 static uint64_t cached_sum(uint64_t *cached, cursor at, uint64_t bytes) {
 	uint64_t sum = 0;
 	if (!pm_cas(cached, &sum, SUM_PENDING))
@@ -196,7 +196,7 @@ static void *run(void *argument) {
 
 /* ---- orders ---------------------------------------------------------------------------------------- */
 
-/* Validates an order and stores the total size of its parts in *bytes. Returns 0 or INVALID. */
+/* Validates a send request and stores the total size of its parts in *bytes. Returns 0 or INVALID. */
 static int32_t check(const plasmid_send *spec, uint64_t *bytes) {
 	const plasmid_span *parts = (const plasmid_span *)(uintptr_t)spec->parts;
 	if (spec->part_count > MAX_PARTS || (spec->part_count > 0 && parts == NULL) || spec->sums == 0)
@@ -221,7 +221,7 @@ static int find_socket(const plasmid_send *spec) {
 	return pm_socket_find(&peer, (uint16_t)spec->own_port);
 }
 
-/* The caller holds the mutex. */
+/* Sets up `it` for a send request and starts its thread. The caller holds the mutex. */
 static int32_t begin(order *it, pm_send_user *user, const plasmid_send *spec, uint64_t bytes) {
 	size_t part_bytes = spec->part_count * sizeof(plasmid_span);
 	*it = (order){.user = user, .socket = find_socket(spec), .bytes = bytes, .sent = spec->offset};
@@ -260,7 +260,7 @@ int32_t pm_sender_order(pm_send_user *user, const plasmid_send *spec) {
 	return r;
 }
 
-/* The caller holds the mutex. */
+/* Returns this user's send with the given number, or NULL. The caller holds the mutex. */
 static order *find(const pm_send_user *user, uint32_t number) {
 	order *it = number - 1 < PM_SEND_ORDERS ? &pool.orders[number - 1] : NULL;
 	return it != NULL && it->state != FREE && it->user == user ? it : NULL;

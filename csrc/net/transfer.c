@@ -177,7 +177,7 @@ static int32_t receive_payload(pm_transfer *transfer, pm_reader *reader) {
 	cursor at = cursor_at(transfer->destinations, from);
 	while (rest > 0) {
 		uint64_t bytes = rest < PLASMID_CHUNK_BYTES ? rest : PLASMID_CHUNK_BYTES;
-		/* Batch only while more than a full batch follows this chunk. */
+		/* Batching delays wake-ups until a full batch has arrived, so turn it off near the end of the payload. */
 		if (response->has_length && rest > 2 * PLASMID_CHUNK_BYTES)
 			pm_reader_begin_batches(reader, transfer->idle_ms);
 		else
@@ -220,7 +220,8 @@ static int32_t exchange(pm_transfer *transfer, pm_reader *reader) {
 int32_t pm_transfer_run(pm_transfer *transfer) {
 	pm_reader reader;
 	reader.begun = reader.ended = false;
-	/* The sender of a zero-copy transfer holds the object until the connection closes, so don't reuse the connection. */
+	/* A large payload is sent zero-copy, and its sender retains the object until the connection closes. Such a connection
+	 * must not be reused. */
 	bool is_zero_copy = transfer->bytes - transfer->received >= PLASMID_LENT_BYTES;
 	int32_t r = PLASMID_E_NODE_UNAVAILABLE;
 	if (transfer->socket >= 0)

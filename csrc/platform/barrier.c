@@ -11,7 +11,7 @@ void pm_barrier_prepare(void) {
 
 void pm_barrier_everywhere(void) {
 	const struct timespec delay = {.tv_nsec = 50000000};
-	/* If membarrier is unavailable, sleep instead: no CPU buffers a store for 50 ms. */
+	/* If membarrier is unavailable, sleep for 50 ms instead. By then every CPU has flushed its pending writes. */
 	if (syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0)
 		nanosleep(&delay, NULL);
 }

@@ -198,8 +198,8 @@ int pm_file_directory(const char *directory, bool create) {
 	return fd;
 }
 
-/* Any user who can read a directory can flock it, and so block every open. If others can read the directory, lock a
- * private file inside it instead. */
+/* Returns the descriptor to flock in order to lock the directory. Any user who can read a directory can flock it, which
+ * would stop stores from opening. So if others can read it, a private file inside it is locked instead. */
 static int lock_file_of(int dir_fd) {
 	struct stat info;
 	if (fstat(dir_fd, &info) != 0)
@@ -242,7 +242,8 @@ int pm_file_is_at(pm_file_id id, int dir_fd, const char *path) {
 	return id.inode == named.st_ino && id.device == named.st_dev;
 }
 
-/* gVisor supports only mode 0, which would extend a file that is too short. */
+/* Allocates a range without changing the file's length. gVisor does not support FALLOC_FL_KEEP_SIZE, so there this
+ * falls back to a plain fallocate, provided that the range is already inside the file. */
 static int allocate_once(int fd, uint64_t from, uint64_t bytes) {
 	struct stat info;
 	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes) == 0)
@@ -259,8 +260,8 @@ static int punch_once(int fd, uint64_t from, uint64_t bytes) {
 	return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes);
 }
 
-/* Before Linux 6.11, tmpfs rolls back the whole call when a signal arrives. Halve the step after each interruption
- * until one completes between two signals. */
+/* Applies `once` to the range [from, to) in steps. Before Linux 6.11, tmpfs rolls back a whole fallocate call when a
+ * signal arrives. So the step is halved after each interruption, until it is short enough to finish between signals. */
 static int in_steps(int (*once)(int fd, uint64_t from, uint64_t bytes), int fd, uint64_t from, uint64_t to) {
 	for (uint64_t step = PM_RESERVE_STEP; from < to;) {
 		uint64_t bytes = to - from < step ? to - from : step;

@@ -4,7 +4,7 @@
 
 #include "platform/platform.h"
 
-#define PM_RESERVE_STEP (16u << 20) /* maximum per system call, to bound how long the call blocks */
+#define PM_RESERVE_STEP (16u << 20) /* maximum bytes reserved per system call, to bound how long the call blocks */
 
 #define PM_WORKING_DIRECTORY (-100) /* pass as `dir_fd` for the working directory */
 

@@ -73,7 +73,8 @@ static long fault_count(void) {
 	return usage.ru_minflt + usage.ru_majflt;
 }
 
-/* Populates one page per window and lets fault-around map the rest, which is twice as fast as populating every page. */
+/* Prefaults a range by populating one page per FAULT_WINDOW; the kernel maps the rest of each window by itself. This is
+ * twice as fast as populating every page. */
 static int prefault_windows(uint8_t *from, uint64_t bytes, uint64_t page) {
 	for (uint64_t at = 0; at < bytes; at += FAULT_WINDOW)
 		if (madvise(from + at, page, MADV_POPULATE_READ) != 0)

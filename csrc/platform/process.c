@@ -38,9 +38,9 @@ void pm_process_die_with_parent(uint32_t parent) {
 
 #ifdef __GLIBC__
 
-/* The packaged core is built against glibc but must also run on musl. Only glibc exports the first function of each
- * pair, and only musl the second. Weak references stop the linker from statically linking glibc's version of the
- * second, which depends on the first. */
+/* The packaged core is built against glibc but must also run on musl. In each pair below, only glibc exports the first
+ * function and only musl exports the second. The references are weak because the linker would otherwise link in glibc's
+ * static wrapper for the second function, which calls the first. */
 extern int __register_atfork(void (*)(void), void (*)(void), void (*)(void), void *library) __attribute__((weak));
 extern __typeof__(pthread_atfork) pthread_atfork __attribute__((weak));
 extern int __cxa_at_quick_exit(void (*)(void *), void *library) __attribute__((weak));

@@ -7,7 +7,7 @@
 #include "platform/atomic.h"
 
 #define SIGNALS 2u
-#define MAX_OTHERS 16u    /* foreign handlers tracked per signal; beyond this we stop reinstalling ours */
+#define MAX_OTHERS 16u    /* foreign handlers tracked per signal; beyond this we stop reinstalling our own */
 #define MAX_FORWARDED 32u /* signals being forwarded concurrently */
 
 /* A signal that the core handles. One thread writes this; handlers may read it at any time. */
@@ -15,7 +15,7 @@ static struct handled_signal {
 	int number;
 	pm_fault_handler *handler;
 	uint32_t count;                           /* entries in `others` */
-	struct sigaction others[MAX_OTHERS + 1u]; /* [0] preceded our handler; the rest replaced it later */
+	struct sigaction others[MAX_OTHERS + 1u]; /* foreign handlers: [0] was installed before ours, the rest after */
 } signals[SIGNALS];
 
 static uint32_t terminating;                 /* a signal is about to terminate the process */
@@ -37,7 +37,7 @@ static void install(int number) {
 	struct sigaction action;
 	memset(&action, 0, sizeof action);
 	action.sa_sigaction = handle;
-	action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER; /* a handler may raise the other fault */
+	action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER; /* SA_NODEFER: our handler may itself fault */
 	sigemptyset(&action.sa_mask);
 	sigaction(number, &action, NULL);
 }
@@ -87,7 +87,7 @@ static void reinstall(struct handled_signal *entry) {
 }
 
 void pm_signal_reinstall(void) {
-	static uint32_t busy; /* another thread runs this function */
+	static uint32_t busy; /* set while a thread is running this function */
 	if (pm_exchange(&busy, 1) != 0)
 		return;
 	for (uint32_t i = 0; i < SIGNALS && pm_load(&terminating) == 0; i++)
@@ -99,7 +99,7 @@ static void terminate(int number, const siginfo_t *info) {
 	pm_store(&terminating, 1);
 	signal(number, SIG_DFL);
 	if (info->si_code <= 0)
-		raise(number); /* sent by a process, so returning would not trigger it again */
+		raise(number); /* the signal came from a process, not a fault, so returning would not raise it again */
 }
 
 void pm_signal_terminate(const pm_fault *fault) {
@@ -114,7 +114,7 @@ static uint32_t find_forwarded(const void *context) {
 	return at;
 }
 
-/* Returns MAX_FORWARDED if the table is full. */
+/* Adds the context to `forwarded`. Returns its index, or MAX_FORWARDED if the table is full. */
 static uint32_t begin_forwarding(const void *context) {
 	for (uint32_t at = 0; at < MAX_FORWARDED; at++) {
 		const void *none = NULL;

@@ -208,7 +208,8 @@ pm_page_pipe pm_page_pipe_open(void) {
 	pm_page_pipe pipe;
 	if (pipe2(pipe.ends, O_CLOEXEC | O_NONBLOCK) != 0)
 		return PM_NO_PAGE_PIPE;
-	/* If the pipe got the number of a closed standard stream, writes to that stream would be sent to the peer. */
+	/* Discard a pipe that got the descriptor of a closed stdin, stdout or stderr. Otherwise the application's output
+	 * could end up in the connection. */
 	if (pipe.ends[0] <= STDERR_FILENO)
 		pm_page_pipe_close(&pipe);
 	else

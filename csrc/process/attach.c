@@ -49,8 +49,8 @@ static int32_t try_slots(pm_client *client) {
 	return 0;
 }
 
-/* Acquires a client slot. Retries for a last-close store, because a process that is destroying an abandoned store
- * briefly holds all slots (pm_segment_destroy_if_unused). */
+/* Acquires a client slot. For a last-close store (one that is destroyed when its last client closes it), this retries
+ * if all slots are taken: pm_segment_destroy_if_unused briefly holds them all. */
 static int32_t acquire_slot(pm_client *client) {
 	uint32_t attempts = (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 ? REMOVAL_ATTEMPTS : 1;
 	for (uint32_t attempt = 0; attempt < attempts; attempt++) {
@@ -86,9 +86,9 @@ static bool is_abandoned(const pm_client *client) {
 	return (client->plan.flags & PLASMID_OPEN_LAST_CLOSE) != 0 && ever_had_clients(client) && !others_active(client);
 }
 
-/* Publishes the client record. The lock resolves two races: a reaper of the slot's previous owner has either finished
- * or will see the new epoch; and a process destroying a last-close store either sees this client, or this client sees
- * the store as destroyed. */
+/* Publishes the client record. Doing so under the lock prevents two races. First, a process that is reaping the slot's
+ * previous owner has either finished, or sees the new epoch and stops. Second, a process that is destroying a
+ * last-close store either sees this client, or has already marked the store as destroyed. */
 static int32_t register_client(pm_client *client, uint64_t key) {
 	pm_client_record *record = &client->records[client->slot];
 	int32_t r = pm_lock(client);
@@ -112,7 +112,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		record->opened_ms = pm_unix_ms();
 		record->collect = pm_load(&client->super->collect);
 		record->quota = client->quota;
-		record->charge = (uint64_t)client->epoch << 32; /* the new epoch disowns the previous client's charged objects */
+		record->charge = (uint64_t)client->epoch << 32; /* resets the quota usage of the slot's previous owner */
 		record->oldest = 0;
 		record->subscriptions = 0;
 		record->serves = 0;
@@ -141,8 +141,8 @@ static int32_t repair(pm_client *client) {
 	return r;
 }
 
-/* Returns whether the file was copied from a store with attached clients, in which case its parts may be inconsistent.
- * Clients that were killed before the copy are indistinguishable from live ones. */
+/* Returns whether this file is a copy that was made while clients were attached to the original. Such a copy may be
+ * inconsistent. A client that was killed before the copy also counts as attached. */
 static bool was_copied_in_use(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		uint32_t file = pm_load_relaxed(&client->records[i].file);
@@ -165,7 +165,7 @@ int32_t pm_attach(pm_client *client) {
 		return r;
 	pm_process_self(&client->process);
 	pm_client_record *record = &client->records[client->slot];
-	/* From here on, a lock word with the previous epoch identifies a dead client. */
+	/* Increment the slot's epoch, so that any lock still held by the slot's previous owner is recognized as stale. */
 	client->epoch = pm_load(&record->epoch) + 1;
 	pm_store(&record->epoch, client->epoch);
 	client->lock_word = pm_lock_word(client->slot, client->epoch);

@@ -14,8 +14,8 @@ static plasmid_store *closed; /* closed stores that the application still refere
 static pm_client *detached;   /* clients still referenced by a store or a pending token deallocator */
 static pm_client *spare;
 
-/* Called by the garbage collector on any thread, at any time. The holder of the registry mutex may free the store as
- * soon as it is pushed. */
+/* Queues a store for cleanup once the garbage collector has finalized it. May be called on any thread, at any time.
+ * Another thread may free the store as soon as it is on the `dropped` stack. */
 PLASMID_API void plasmid_drop(void *bytes, void *context) {
 	(void)bytes;
 	plasmid_store *store = context, *head = pm_load(&dropped);
@@ -26,8 +26,8 @@ PLASMID_API void plasmid_drop(void *bytes, void *context) {
 	while (!pm_cas(&dropped, &head, store));
 	if (!open)
 		return;
-	/* Only set a flag: the client may already be detached and its record unmapped. The notifier thread polls the flag
-	 * every 250 ms. */
+	/* The store is still open, so ask the notifier thread to close it. That thread polls this flag every 250 ms. It
+	 * cannot be woken from here, because the client may already be detached and its record unmapped. */
 	pm_store(&client->late, 1);
 }
 

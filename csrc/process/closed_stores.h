@@ -16,10 +16,11 @@ pm_client *pm_client_new(void);
 /* Queues a detached (or never attached) client for reuse. */
 void pm_client_recycle(pm_client *client);
 
-/* Processes the stores dropped since the last call, and frees the stores and clients that are no longer needed. */
+/* Processes the stores that were garbage collected since the last call, and frees the stores and clients that are no
+ * longer needed. */
 void pm_closed_stores_free(void);
 
-/* Called once a store is fully closed. Frees it now if it has been dropped, and otherwise after it is. */
+/* Called once a store is fully closed. Frees it now if the garbage collector has finalized it, and otherwise later. */
 void pm_store_release(plasmid_store *store);
 
 #endif

@@ -19,8 +19,8 @@ static void close_client(pm_client *client) {
 	pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
 }
 
-/* Times out if exit was called from a signal handler while the mutex was held. Other processes then treat this one as a
- * dead client. */
+/* Marks all of this process's clients as closed. Gives up if the registry mutex stays locked, as when exit is called
+ * from a signal handler that interrupted its holder. Other processes then treat this one as a dead client. */
 static void close_all(void) {
 	if (!pm_mutex_lock_within(&pm_registry_mutex, EXIT_TIMEOUT_MS * 1000000ull))
 		return;

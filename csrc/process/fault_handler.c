@@ -59,7 +59,8 @@ static bool covers(const pm_client *client, uint32_t slot, uint32_t granule) {
 	return !pm_oversize(client, entry) && granule >= start && granule - start < pm_load_relaxed(&entry->granules);
 }
 
-/* Returns the slot of the object at this granule that this process has leased (so it cannot move), or 0. */
+/* Returns the slot of the object that contains this granule, or 0. Only objects leased by this process are considered,
+ * since those cannot move. */
 static uint32_t leased_at(const pm_client *client, uint32_t granule) {
 	/* Don't use `entries_used`: it is briefly 0 while the tables are rebuilt. */
 	uint32_t last = pm_load_relaxed(&client->super->entries_reserved);
@@ -78,7 +79,8 @@ static uint32_t written_slot(const pm_mapping *mapping, uintptr_t address) {
 	return mapping->kind == PM_MAPPING_HEAP ? leased_at(mapping->client, (uint32_t)(offset / PM_GRANULE)) : mapping->slot;
 }
 
-/* Returns true if the fault was handled: the instruction can be retried, or the process is about to terminate. */
+/* Handles a write to a read-only view. Returns true if the instruction can be retried or the process is about to
+ * terminate, and false if the fault is not ours. */
 static bool on_write(const pm_mapping *mapping, const pm_fault *fault) {
 	pm_client *client = mapping->client;
 	if (mapping->kind == PM_MAPPING_FILE || mapping->kind == PM_MAPPING_PEEK || client->held.leases == NULL)

@@ -23,7 +23,7 @@
 #define IDLE_NS 250000000ull /* interval for checking the file and signal handlers while no event loop waits */
 #define PREFAULT_STEP (16u << 20)
 #define LINGER_NS 500000000ull
-#define COMPACT_DELAY_NS 500000000ull /* during this delay, dead spill files can still be reused */
+#define COMPACT_DELAY_NS 500000000ull /* delay before a compaction, during which unused spill files can be reused */
 
 static void notify_store(plasmid_store *store, uint32_t events) {
 	__atomic_fetch_or(&store->events, events, __ATOMIC_SEQ_CST);
@@ -31,8 +31,8 @@ static void notify_store(plasmid_store *store, uint32_t events) {
 		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->notifier.wake_key);
 }
 
-/* Returns whether any event loop is armed. A loop that was just woken is not, until it has rechecked its object and
- * armed again. The caller holds the registry mutex. */
+/* Returns whether any event loop is armed, i.e. waiting to be woken. A loop that was just woken does not count until it
+ * waits again. The caller holds the registry mutex. */
 static bool loop_waits(const pm_client *client) {
 	for (const plasmid_store *store = client->stores.first; store != NULL; store = store->next)
 		if (pm_load(&store->armed) != 0)
@@ -50,7 +50,7 @@ static bool seems_idle(const pm_client *client) {
 	return idle;
 }
 
-/* Delivers pending events to the event loops. `woken`: an awaited object may have arrived. */
+/* Delivers pending events to the event loops. Set `woken` if an awaited object may have arrived. */
 static void notify_stores(pm_client *client, bool woken) {
 	pm_superblock *super = client->super;
 	pm_client_record *record = &client->records[client->slot];
@@ -61,7 +61,7 @@ static void notify_stores(pm_client *client, bool woken) {
 	pm_mutex_lock(&pm_registry_mutex);
 	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		uint32_t events = collect_requested ? PLASMID_EVENT_COLLECT : 0;
-		/* Set the event before clearing `armed`: a thread with neither would appear not to be waiting. */
+		/* Set the event before clearing `armed`. In the other order, the store would briefly appear not to be waiting. */
 		if (woken && pm_load(&store->armed) != 0) {
 			__atomic_fetch_or(&store->events, PLASMID_EVENT_WAKE, __ATOMIC_SEQ_CST);
 			if (pm_exchange(&store->armed, 0) != 0)
@@ -80,7 +80,8 @@ static void notify_stores(pm_client *client, bool woken) {
 
 static void drain(pm_client *client) {
 	uint32_t drained;
-	/* The lock can never be acquired again, so release the remaining tokens in process-local memory only. */
+	/* This client is disabled and can never acquire the lock again, so release its remaining tokens without touching
+	 * shared memory. */
 	if (pm_load(&client->refused) != 0 && pm_load(&client->closing) != 0) {
 		pm_drain_released(client, UINT32_MAX);
 		return;
@@ -89,17 +90,17 @@ static void drain(pm_client *client) {
 		if ((pm_load(&client->tokens.released) == 0 && pm_load(&client->tokens.draining) == 0) || pm_lock(client) != 0)
 			return;
 		drained = pm_drain_released(client, PM_DRAIN_BATCH);
-		/* This may have released the last view of an object on disk, and there may be no later API call to trigger
-		 * compaction. */
+		/* The released tokens may have included the last view of an object on disk. Request compaction here, because there
+		 * may be no later API call to do it. */
 		if (client->spill != NULL && pm_load_relaxed(&client->spill->needs_compaction) != 0)
 			pm_store(&client->notifier.compaction_requested, 1);
 		pm_unlock(client);
 	} while (drained > 0);
 }
 
-/* Clears `loop_waiting` after an idle period, so that other processes stop waking this thread. A loop that arms
- * concurrently is either seen here, or sees the cleared flag and sets it again (pm_notify_arm). If it is seen here, it
- * is notified, because its object may have arrived while the flag was clear. */
+/* Clears `loop_waiting` after an idle period, so that other processes stop waking this thread. An event loop may start
+ * waiting at the same moment. Either that loop sees the cleared flag and sets it again (pm_notify_arm), or this
+ * function sees the loop and wakes it, in case its object arrived while the flag was clear. */
 static void stop_waiting(pm_client *client) {
 	pm_client_record *record = &client->records[client->slot];
 	pm_store(&record->loop_waiting, 0);
@@ -168,8 +169,8 @@ void pm_prefault(pm_client *client, enum pm_ahead mapping, uint64_t at, uint64_t
 }
 
 /* Checks ten times per second for dead clients, and for clients that were stopped before they could wake their waiters.
- * Returns how long the thread may sleep. This runs based on `loop_waiting` rather than `armed`, because a busy loop
- * could be between two waits at every check. */
+ * Returns how many nanoseconds the thread may sleep. The caller runs this while `loop_waiting` is set. Testing `armed`
+ * would not work, because a busy event loop could be between two waits at every check. */
 static uint64_t check_other_clients(pm_client *client) {
 	uint64_t last = pm_load_relaxed(&client->reaped_ns), due = pm_reap_when_due(client);
 	if (pm_load_relaxed(&client->reaped_ns) != last && pm_wakeups_pending(client))
@@ -247,15 +248,15 @@ void pm_notify_sockets_changed(pm_client *client) {
 void pm_notify_arm(plasmid_store *store) {
 	pm_client *client = store->client;
 	pm_client_record *record = &client->records[client->slot];
-	/* If there is only one event loop, other processes wake it directly, bypassing the notifier thread. A second loop
-	 * disables this before it checks for its object. */
+	/* If this process has only one event loop, publish its socket so that other processes can wake it directly, bypassing
+	 * the notifier thread. A second event loop clears the published socket before it starts waiting. */
 	uint64_t wake_socket = pm_load(&store->wake_socket_name) != 0 ? pm_load(&client->stores.only_socket) : 0;
 	pm_store(&store->armed, 1);
 	if (pm_load_relaxed(&record->wake_socket) != wake_socket)
 		pm_store(&record->wake_socket, wake_socket);
 	pm_fence();
-	/* Another thread has just opened the store. If it is already waiting, its wake-up may have gone to this loop's
-	 * socket, so wake it to recheck. */
+	/* If another thread has just opened the store, withdraw the socket. A wake-up meant for that thread may already have
+	 * gone to this socket, so wake all of this process's waiters. */
 	if (wake_socket != 0 && pm_load(&client->stores.only_socket) != wake_socket) {
 		pm_store(&record->wake_socket, 0);
 		pm_wake_own(client);

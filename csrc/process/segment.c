@@ -30,7 +30,7 @@
 #include "spill/orphan_directories.h"
 
 #define LOCK_TIMEOUT_MS 5000u
-#define MAX_ATTEMPTS 64 /* retries of open racing with destroy; some process makes progress each time */
+#define MAX_ATTEMPTS 64 /* bounds retries when open races with another process's create or destroy */
 
 /* ---- mapping ---------------------------------------------------------------------------------- */
 
@@ -150,7 +150,7 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	uint32_t nodes = pm_max_nodes(plan->max_objects) < PM_FIRST_SLOTS ? pm_max_nodes(plan->max_objects) : PM_FIRST_SLOTS;
 	uint64_t end = pm_plan_tables_end(plan);
 	if (pm_file_reserve(client->file.fd, 0, plan->names_at) != 0 ||
-	    pm_file_reserve(client->file.fd, end - PM_PAGE, end) != 0 || /* see pm_lock */
+	    pm_file_reserve(client->file.fd, end - PM_PAGE, end) != 0 || /* pm_lock reads this page */
 	    pm_file_write(client->file.fd, plan, sizeof *plan, 0) != 0)
 		return pm_fail_errno("reserving space for the store");
 	if (plan->spill_at != 0 && pm_file_reserve(client->file.fd, plan->spill_at, plan->locations_at) != 0)
@@ -267,8 +267,8 @@ static int open_named(int dir_fd, const pm_client *client) {
 	return pm_file_open(dir_fd, pm_store_file_name(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW);
 }
 
-/* Converts a store with an older layout. Other processes close the file and wait for the directory lock meanwhile. Sets
- * *retry on success. */
+/* Converts a store with an older layout, holding the directory lock. Other processes that open the store meanwhile
+ * close its file and wait for that lock. Sets *retry on success. */
 static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
 	pm_store_directory locked;
 	if (pm_page_bytes() > PM_PAGE)
@@ -310,7 +310,7 @@ static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *re
 		pm_directories_repair_hash(client);
 	pm_directories_attach(client, false);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED) {
-		/* The process that destroyed it may have died before the unlink. */
+		/* The store is marked as destroyed, but the destroying process may have died before unlinking its file. */
 		r = pm_segment_destroy(client);
 		*retry = r == 0;
 	}
@@ -453,8 +453,8 @@ int32_t pm_segment_destroy(pm_client *client) {
 	pm_store(&client->super->destroyed, PM_DESTROYED);
 	pm_wake_all(client);
 	PM_FAILPOINT("destroy:published");
-	/* The directory lock serializes destroyers. Without it, the name could refer to a new store between the check and the
-	 * unlink. */
+	/* The directory lock lets only one process at a time destroy a store. Without it, a new store could take this name
+	 * between the check and the unlink, and be removed by mistake. */
 	pm_store_directory at;
 	int32_t r = pm_store_directory_lock(client, &at);
 	if (r != 0)

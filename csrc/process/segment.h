@@ -15,8 +15,8 @@ int32_t pm_segment_path(const char *directory, const char *name, char **path);
  * client. Errors: BAD_NAME, BAD_SEGMENT, VERSION, NO_SPACE, NO_STORE, LOCK_TIMEOUT, SYSTEM, INVALID. */
 int32_t pm_segment_open(const char *directory, const char *name, const plasmid_options *options, pm_client *client);
 
-/* Returns 0, or CAPACITY or SPILL_OPTIONS if the store was created with different options. Call this after attaching,
- * which may find that the store is abandoned and its options are irrelevant. */
+/* Checks that the store was created with these options. Returns 0, CAPACITY or SPILL_OPTIONS. Call this only after
+ * attaching: attaching may find the store abandoned, and then its old options don't matter. */
 int32_t pm_segment_matches(const pm_client *client, const plasmid_options *options);
 
 /* Destroys a last-close store if no process has it open, and returns whether it did. `client` must not be attached. */

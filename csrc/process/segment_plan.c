@@ -15,8 +15,8 @@
 
 #define MAX_OBJECTS (1u << 30)
 
-/* A store can grow to GROWTH times its initial capacity or to MIN_CAPACITY_LIMIT, whichever is larger. Each process
- * reserves that much address space three times, so 1,365 open stores use at most a quarter of its 128 TiB. */
+/* A store can grow to GROWTH times its initial capacity or to MIN_CAPACITY_LIMIT, whichever is larger. A process maps
+ * that range three times per store. At 8 GiB, 1,365 open stores fit in a quarter of its 128 TiB address space. */
 #define GROWTH 16u
 #define MIN_CAPACITY_LIMIT (8ull << 30)
 #define TABLE_GROWTH 4u /* table slots, as a multiple of the initial object limit */
@@ -46,7 +46,8 @@ void pm_plan_fit_limit(pm_plan *plan) {
 	pm_plan_compute_offsets(plan);
 	if (plan->file_bytes <= pm_file_max_bytes())
 		return;
-	/* The tables of a growable store can be longer than its heap, although they are mostly a hole. */
+	/* The file is too long, so drop the room for growth. That shrinks the tables, which in a growable store can be longer
+	 * than the heap. */
 	bool converted = !pm_heap_is_last(plan);
 	plan->capacity_limit = plan->capacity;
 	plan->max_objects = plan->first_objects;

@@ -16,7 +16,7 @@
 
 #define SUFFIX ".plasmid"
 #define INTERVAL_NS 60000000000ull
-#define MAX_ENTRIES 512u /* per directory and sweep; each store takes about 10 µs */
+#define MAX_ENTRIES 512u /* directory entries checked per sweep; each store takes about 10 µs */
 #define RECENT_SWEEPS 16u
 
 /* ---- one store ------------------------------------------------------------------------------------ */
@@ -64,7 +64,8 @@ static uint32_t remove_orphans(const pm_client *client, uint32_t max_entries) {
 	return removed;
 }
 
-/* Returns 1 if it removed the store, otherwise twice the number of orphaned spill directories removed. */
+/* Removes the store if it has ended, and otherwise its orphaned spill directories. In the result, bit 0 is set if the
+ * store was removed, and the higher bits count the directories removed. */
 static int32_t sweep_store(const char *directory, const char *name, enum condition condition) {
 	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS};
 	pm_client *client = calloc(1, sizeof *client);

@@ -8,8 +8,8 @@
 
 #include "segment/client.h"
 
-/* Removes the named store if it is abandoned or destroyed, and otherwise the orphans in its spill directories. Returns
- * 1 if it removed the store, otherwise twice the number of orphans removed. */
+/* Removes the named store if it is abandoned or destroyed, and otherwise the orphans in its spill directories. In the
+ * result, bit 0 is set if the store was removed, and the higher bits count the orphans removed. */
 int32_t pm_sweep_store(const char *directory, const char *name);
 
 /* Sweeps a bounded part of the directory, and removes orphans in the spill directories of `client`. Every open calls

@@ -26,7 +26,7 @@ typedef struct file {
 
 typedef struct lock {
 	uint64_t inode, byte;
-	int fd; /* the owner; 0 = unused slot */
+	int fd; /* the descriptor that holds the lock; 0 = unused slot */
 } lock;
 
 static file *files;
@@ -396,7 +396,7 @@ int pm_bytelock_held(int fd, uint64_t byte, uint32_t count) {
 }
 
 int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count) {
-	/* no need to record them: no other code runs until they are dropped */
+	/* The locks need not be recorded, because no other code runs until they are dropped. */
 	return pm_bytelock_held(fd, byte, count) == 0 ? 0 : fail(EAGAIN);
 }
 

@@ -72,7 +72,7 @@ static void sleep(uint64_t timeout_ns) {
 	host_sleep((double)timeout_ns / 1e6);
 }
 
-/* There is only one real thread, so the word cannot change during the sleep. */
+/* There is only one real thread, so nothing can change `word` while this function blocks. */
 int pm_futex_wait(uint32_t *word, uint32_t seen, uint64_t timeout_ns) {
 	if (*word != seen)
 		return 0;

@@ -82,7 +82,7 @@ typedef struct range {
 	uint64_t from, to;
 } range;
 
-/* Reserves the ranges that the conversion writes and those that the first client's rebuild needs. `reserve_range` is
+/* Reserves file space for the new tables, including the parts that the first client will rebuild. `reserve_range` is
  * pm_file_allocate or pm_file_reserve. */
 static int reserve(int fd, const pm5_superblock *old, const pm_plan *plan,
                    int (*reserve_range)(int, uint64_t, uint64_t)) {
@@ -128,12 +128,12 @@ static int move(int fd) {
 	if (r == 0)
 		r = pm_file_write(fd, bytes + header_bytes, PM_MOVE_BYTES - header_bytes, header_bytes);
 	PM_FAILPOINT("migrate:moved");
-	/* The next write admits clients of the new layout, which need these byte locks. Old clients are kept out by the
-	 * version number. */
+	/* Committing this step lets clients of the new layout attach, and they need these byte locks. Old clients are kept
+	 * out by the version number. */
 	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 	if (r == 0)
 		r = commit_step(fd, plan->version, plan->page);
-	/* Free the staging copy, except for the last page, which must stay allocated (see pm_lock). */
+	/* Free the staged copy of the new superblock. The file's last page must stay allocated, because pm_lock reads it. */
 	if (r == 0)
 		pm_file_punch(fd, from, from + PM_MOVE_BYTES - PM_PAGE);
 	free(bytes);

@@ -29,7 +29,8 @@ void pm_migrate_plan(const pm5_plan *from, pm_plan *to) {
 	to->page = PM_PAGE;
 	to->fingerprint = pm_fingerprint();
 	to->capacity = from->capacity;
-	/* The hole before the tables counts towards the file's apparent size, so don't make it as large as possible. */
+	/* Limit growth to a multiple of the current capacity. The room for growth is a hole before the tables, and counts
+	 * towards the file's apparent size. */
 	to->capacity_limit = from->capacity * GROWTH < PM_MAX_CAPACITY ? from->capacity * GROWTH : PM_MAX_CAPACITY;
 	to->first_objects = from->max_objects;
 	to->max_objects = pm_plan_slots(to, from->max_objects);
