@@ -19,10 +19,11 @@
 #define SLOTS_PER_SECTION 2048u /* slots per critical section */
 #define INTERVAL_NS 100000000ull
 #define SERVER_INTERVAL_NS 50000000ull
-#define CLAIM_INTERVAL_NS 10000000ull /* while a thread waits for a claim, whose owner may die */
+#define CLAIM_INTERVAL_NS 10000000ull /* reap interval while waiting for a claim, whose owner may die */
 #define PREFETCH_DISTANCE 32u         /* in slots; the table is usually not in the CPU cache */
 
-/* Releases or weakens the pin in `slot` if the client in `record` owns it. Returns whether the slot held a pin. */
+/* If `slot` holds a pin owned by the client in `record`, releases the pin or turns it into a weak pin. Returns whether
+ * the slot held a pin. */
 static bool release_pin(pm_client *client, uint32_t slot, uint32_t record) {
 	uint64_t word = pm_load(&pm_entry_at(client, slot)->word);
 	if (pm_word_state(word) != PM_PIN)
@@ -86,8 +87,8 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 			if (pm_load(&dead->state) != PM_CLIENT_LINGERING)
 				pm_event_death(client, record);
 			if (client->spill != NULL)
-				pm_store(&client->spill->needs_compaction, 1); /* it may have left a partial file */
-			pm_store(&dead->preallocated, 0);                /* its count may be off if it died mid-update */
+				pm_store(&client->spill->needs_compaction, 1); /* the dead client may have left a partial spill file */
+			pm_store(&dead->preallocated, 0);                /* reset outright: the client may have died while updating it */
 			pm_queue_drop(client, record);
 			pm_store(&dead->awaited_groups, 0);
 			super->servers += dead->serves != 0;

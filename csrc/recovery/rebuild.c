@@ -43,7 +43,7 @@
  *   become GONE or ABSENT above
  *   anything else                                  ABSENT */
 
-#define RESTORE_TARGET 0x80000000u /* flag in pm_used.owner: the extent is a restore's target */
+#define RESTORE_TARGET 0x80000000u /* flag in pm_used.owner: an object is being restored into this extent */
 
 typedef struct list {
 	pm_used *used;
@@ -110,7 +110,8 @@ static void rebuild_disk_location(pm_client *client, uint32_t slot) {
 		pm_store(&location->file_offset, 0);
 	if (state != PLASMID_SPILLED && (state != PLASMID_CREATED || !valid))
 		pm_store(&location->trailer, 0);
-	/* Keep a restore's target only while it is in progress. Once the object is SEALED, the extent is the object's own. */
+	/* Keep the extent that a restore is reading into (`target`) only while that restore is in progress. Once the object
+	 * is SEALED, the extent is recorded in its entry instead. */
 	bool reader = state != PLASMID_ABSENT && state != PLASMID_SEALED && pm_word_alive(client, location->restorer) &&
 	              is_committed(client, location->target);
 	if (!reader) {
@@ -123,7 +124,7 @@ static void rebuild_disk_location(pm_client *client, uint32_t slot) {
 	}
 }
 
-/* Removes or weakens a pin whose owner is dead. */
+/* If the pin's owner is dead, removes the pin or turns it into a weak pin. */
 static void rebuild_pin(const pm_client *client, pm_entry *record, const uint8_t *living) {
 	uint32_t owner = pm_word_creator(pm_load(&record->word));
 	if (owner != 0 &&
@@ -168,7 +169,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		word = pm_word(pm_word_version(word), 0, state);
 		pm_store(&entry->word, word);
 	}
-	/* A name's length is either 0 (unbound) or its full capacity. */
+	/* `name_bytes` must be either 0 (the name is unbound) or equal to `name_capacity`. */
 	if (entry->name_bytes != 0 && entry->name_bytes != entry->name_capacity)
 		pm_store(&entry->name_bytes, entry->name_capacity);
 	if (state == PLASMID_CREATED) {
@@ -177,7 +178,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		if (kept && pm_oversize(client, entry) && pm_disk_location_reserved(client, slot) &&
 		    pm_trailer_in_heap(client, slot))
 			return false;
-		if (pm_word_preallocated(word)) /* its owner may be reading it without the lock */
+		if (pm_word_preallocated(word)) /* the entry's owner may be reading `linked` without the lock */
 			pm_store_relaxed(&entry->linked, 0);
 		if (kept && (pm_word_preallocated(word) ? pm_entry_in_heap(client, entry) : pm_entry_in_bounds(client, entry)))
 			return true;
@@ -226,8 +227,8 @@ static int by_start(const void *a, const void *b) {
 	return x->start < y->start ? -1 : x->start > y->start;
 }
 
-/* Chooses which of two overlapping extents to drop: `at` or its predecessor. The less recently used one is assumed to
- * be a stale entry that a corrupt state word revived. */
+/* Returns which of two overlapping extents to drop: `at` or its predecessor. The less recently used one is dropped,
+ * because it probably belongs to a freed object whose state word was corrupted. */
 static uint32_t stale_of(const pm_client *client, const list *extents, uint32_t at) {
 	const pm_used *used = extents->used;
 	if (at == 0 || pm_entry_at(client, used[at].owner & ~RESTORE_TARGET)->stamp <
@@ -363,7 +364,7 @@ static void clear_derived(pm_superblock *super) {
 	pm_store_relaxed(&super->clock, 0);
 	super->order = 0;
 	super->queue.ticket = 0;
-	super->expiring = super->expiry_cursor = 1; /* assume that some objects expire; the next scan finds out */
+	super->expiring = super->expiry_cursor = 1; /* assume that some objects expire; the next expiry scan corrects this */
 }
 
 static void clear_charges(pm_client *client) {
@@ -373,7 +374,8 @@ static void clear_charges(pm_client *client) {
 	}
 }
 
-/* Adds the extents of an object on disk: its trailer, and the target of a restore. */
+/* Adds the heap extents of a spilled object to `extents`: the one holding its references and name (the trailer), and
+ * the one that a restore is reading into. */
 static void add_spilled(pm_client *client, uint32_t slot, list *extents) {
 	rebuild_disk_location(client, slot);
 	const uint64_t spans[] = {client->locations[slot].trailer, client->locations[slot].target};
@@ -384,9 +386,9 @@ static void add_spilled(pm_client *client, uint32_t slot, list *extents) {
 			                                            .owner = slot | (i == 1 ? RESTORE_TARGET : 0)};
 }
 
-/* Repairs a file table row with a bad checksum, which would otherwise lose every object in its file. A single flipped
- * bit is found by brute force. Failing that, the row is accepted as it is: its writer died mid-update, so no object
- * refers to the file. */
+/* Repairs a file table row with a bad checksum; otherwise every object in that file would be lost. A single flipped bit
+ * is found by brute force. Failing that, the row's writer is assumed to have died mid-update. No object refers to the
+ * file in that case, so the row is accepted as it is. */
 static void repair_file(pm_spill_file *file) {
 	if (file->number == 0 && file->check == 0) {
 		pm_store(&file->state, PM_FILE_FREE); /* the row has never been used */
@@ -401,8 +403,8 @@ static void repair_file(pm_spill_file *file) {
 	file->check = pm_file_check(file);
 }
 
-/* Repairs the file table. A spilled object is always in a complete file, so any other state for its file must be
- * corruption. */
+/* Repairs the table of spill files. A file that holds a spilled object is always COMPLETE, so any other state in its
+ * row must be corruption. */
 static void repair_files(pm_client *client) {
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		repair_file(&client->spill_files[i]);

@@ -16,8 +16,8 @@
 #define MAX_PAUSES 2000u
 #define MAX_STAT_ATTEMPTS 8u
 
-/* Stats the store's file. Retries if the descriptor refers to a different file, since another thread may have reused it
- * between the two calls. */
+/* Stats the store's file. Retries if the result describes a different file, because another thread may have closed and
+ * reused the descriptor just before the stat. */
 static bool stat_file(const pm_client *client, pm_file_info *info) {
 	for (uint32_t i = 0; i < MAX_STAT_ATTEMPTS; i++) {
 		if (pm_file_stat(pm_store_fd(client), info) != 0)
@@ -39,9 +39,9 @@ static bool wait_for_release(const pm_client *client) {
 	return false;
 }
 
-/* Maps a zero page over one that was just trimmed from the heap but is still being read. This cannot hide live data: a
- * thread acquiring a lease either waits for `hole_faults` to reach 0, or its pages were committed before this function
- * read `committed`. */
+/* Maps zeros over a page that was just trimmed from the heap while a lock-free reader was accessing it. Returns whether
+ * it did. The zeros cannot hide a leased object. Either the leasing thread waits for `hole_faults` to reach 0, or the
+ * object's pages were committed before this function read `committed`. */
 static bool map_hole(const pm_mapping *mapping, uint64_t at) {
 	pm_client *client = mapping->client;
 	pm_store(&client->truncation.hole_seen, 1);

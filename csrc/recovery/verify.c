@@ -100,7 +100,7 @@ static int32_t check_entry(const pm_client *client, uint32_t slot) {
 		FAULT("slot %u: wrong checksum", slot);
 	if (state != PLASMID_ABSENT && check_promise(client, slot, state) != 0)
 		return PLASMID_E_CORRUPT;
-	/* A spilled object's references are in a separate extent; see check_disk_location. */
+	/* A spilled object's references are in a separate extent, which check_disk_location checks. */
 	bool on_disk = state == PLASMID_SPILLED || (spills && client->locations[slot].trailer != 0);
 	bool extent = !on_disk &&
 	              (state == PLASMID_CREATED || state == PLASMID_SEALED || (state != PLASMID_ABSENT && entry->node != 0));
@@ -298,7 +298,7 @@ static int32_t check_lists(const pm_client *client, totals *sums) {
 
 /* Checks each client's `oldest` hint: no older evictable object may be charged to that client. */
 static int32_t check_oldest(const pm_client *client, totals *sums) {
-	uint32_t *passed = sums->charged; /* reused: set once a client's `oldest` has been passed */
+	uint32_t *passed = sums->charged; /* reuses the array: passed[i] is set once the walk reaches client i's `oldest` */
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		if (sums->charged[i] != pm_charged(&client->records[i]))
 			FAULT("client %u: %u granules charged, counted %u", i, pm_charged(&client->records[i]), sums->charged[i]);

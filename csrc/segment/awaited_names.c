@@ -11,7 +11,7 @@ void pm_awaited_notify(const pm_client *client, uint32_t record, uint32_t hash) 
 	pm_client_record *at = &client->records[record];
 	uint64_t awaited_groups = pm_load(&at->awaited_groups);
 	if (pm_load(&at->waiting) == 0)
-		return; /* the bit in the bucket was left over from an earlier wait */
+		return; /* the client is not waiting; its waiter bit was left over from an earlier wait */
 	do {
 		if ((uint32_t)awaited_groups == 0) {
 			pm_store_relaxed(&at->awaited_since, (uint32_t)pm_load_relaxed(&client->super->clock));
@@ -77,7 +77,8 @@ bool pm_awaited_lookup_end(plasmid_store *store) {
 	return false;
 }
 
-/* Recomputes the union of the unexpired groups. A sealer updates the record before the union, so no group is lost. */
+/* Recomputes `awaited_groups_any` from the clients whose protection has not expired. A concurrent seal cannot be
+ * missed, because it updates the client's record before `awaited_groups_any`. */
 static void recompute_groups(const pm_client *client, uint32_t now) {
 	uint32_t groups = 0;
 	pm_store(&client->super->awaited_groups_any, 0);

@@ -10,7 +10,8 @@ uint64_t pm_capacity_of(const pm_plan *plan, uint64_t word) {
 	return possible && word == pm_capacity_word(bytes) ? bytes : 0;
 }
 
-/* The table is sized for the largest heap, but the object limit scales with the current capacity. */
+/* Returns the object limit for a heap of `capacity` bytes. The limit grows in proportion to the capacity, up to the
+ * size of the table. */
 static uint32_t objects_for(const pm_plan *plan, uint64_t capacity) {
 	uint64_t objects = plan->first_objects * (capacity / PM_PAGE) / (plan->capacity / PM_PAGE);
 	return objects < plan->max_objects ? (uint32_t)objects : plan->max_objects;

@@ -35,11 +35,11 @@ enum pm_token_kind {
 
 #define PM_TOKEN_WRITABLE 0x80u /* the draft's pages are writable in the mapping of its view */
 
-/* The lease, handle or draft behind a native-owned buffer. It is ended exactly once (`slot` becomes 0), and the
- * token is reused after the buffer's deallocator has run. */
+/* A token represents the lease, handle or draft that backs a native-owned JavaScript buffer. It is ended exactly once,
+ * which sets `slot` to 0. It is reused only after the buffer's deallocator has run. */
 typedef struct pm_token {
 	uint32_t next; /* in the free list, or in the stack of released tokens */
-	uint32_t slot; /* 0: ended; PM_TOKEN_SUBSCRIPTION: its number */
+	uint32_t slot; /* the object's slot, or a subscription's number; 0 once the token has ended */
 	union {
 		uint32_t *group;                  /* PM_TOKEN_GROUP: the slots of `count` handles */
 		struct pm_private_copy *copy;     /* PM_TOKEN_COPY: the memory of its view */
@@ -47,25 +47,25 @@ typedef struct pm_token {
 		uint64_t extent;                  /* PM_TOKEN_PREALLOCATION: the extent of its entry when it was reserved */
 		uint64_t promised;                /* PM_TOKEN_DRAFT: entry word of a promised object's draft; 0 if not promised */
 	};
-	uint32_t count;  /* PM_TOKEN_PREALLOCATION: version of the entry; _LEASE, _DRAFT: mapping of the view */
+	uint32_t count;  /* for a preallocation, the entry's version; for a lease or draft, its view's mapping index */
 	uint32_t store;  /* index of the plasmid_store that created it */
-	uint32_t viewed; /* PM_TOKEN_DRAFT: slot of the bytes under its view, until that view's deallocator has run */
+	uint32_t viewed; /* for a draft, the slot that its view points into, until the view's deallocator has run */
 	uint8_t kind;
 	uint8_t flags;    /* PM_TOKEN_DRAFT: flags of its item, and PM_TOKEN_WRITABLE */
-	uint8_t buffered; /* PM_TOKEN_DRAFT, _SUBSCRIPTION: recycled by the deallocator of its buffer */
+	uint8_t buffered; /* for a draft or subscription, set if its buffer's deallocator will recycle this token */
 	uint8_t shared;   /* enum pm_token_sharing */
 } pm_token;
 
 enum pm_token_sharing {
 	PM_TOKEN_SINGLE = 0,
 	PM_TOKEN_SHARED = 1,  /* a second buffer represents the token too, and neither has been released */
-	PM_TOKEN_DETACHED = 2 /* the view was detached; only the second buffer retains the bytes */
+	PM_TOKEN_DETACHED = 2 /* the view was detached, so only the token's second buffer retains the bytes */
 };
 
 enum pm_refusal {
 	PM_REFUSED_FORKED = 1,
 	PM_REFUSED_TRUNCATED, /* see recovery/truncation.h */
-	PM_REFUSED_REAPED     /* its lock byte was lost, so other clients reaped it while it was alive */
+	PM_REFUSED_REAPED     /* this client lost its byte lock, so other clients reaped it as if it had died */
 };
 
 #define PM_WRITE_FAULTS 16u
@@ -106,7 +106,7 @@ typedef struct pm_client_size {
 	uint64_t heap_mapped;   /* length of the `heap`, `heap_peek` and `heap_writable` mappings; may exceed the heap */
 } pm_client_size;
 
-/* The last allocation that failed, which determines what to spill or move. */
+/* The last allocation that failed. It determines which objects are spilled or moved to make room. */
 typedef struct pm_client_shortage {
 	uint32_t wanted;     /* granules that exceeded the heap or the quota; or PM_WANTED_SLOT */
 	uint32_t usable;     /* heap granules usable for that allocation; below the capacity if the file system is full */
@@ -130,7 +130,7 @@ typedef struct pm_client_held {
 	uint32_t *leases, *handles;
 	uint32_t *fixed_leases;         /* leases that use the core's own mapping, and therefore cannot be moved */
 	uint64_t array_bytes;           /* size of each array */
-	uint8_t blocks[PM_HELD_BLOCKS]; /* by slot >> block_shift: this process may have leases or handles there */
+	uint8_t blocks[PM_HELD_BLOCKS]; /* [slot >> block_shift] is set if this process may hold objects in that range */
 	uint32_t block_shift;
 } pm_client_held;
 
@@ -138,7 +138,7 @@ typedef struct pm_client_held {
 typedef struct pm_client_views {
 	uint32_t *cow_states;   /* by slot */
 	uint32_t cow_count;     /* number of times that an object became copy-on-write */
-	uint32_t covers;        /* PRIVATE mappings over the heap; this and private_bytes are under the store's lock */
+	uint32_t covers;        /* number of PRIVATE mappings over the heap; under the store's lock, like private_bytes */
 	uint64_t private_bytes; /* total size of the PRIVATE mappings */
 } pm_client_views;
 
@@ -154,8 +154,8 @@ typedef struct pm_client_truncation {
 	const uint8_t *last_table_byte;
 	uint64_t at;          /* zeros are mapped in place of the file from this offset */
 	uint32_t hole_seen;   /* `heap` may contain zero pages, so lock-free reads must not use it */
-	uint32_t hole_faults; /* threads that may be mapping those zeros */
-	uint32_t faults;      /* faults that retrying the instruction should have resolved */
+	uint32_t hole_faults; /* number of threads that may be mapping zero pages into `heap` */
+	uint32_t faults;      /* number of faults treated as transient and retried; bounds the retries */
 } pm_client_truncation;
 
 /* The token table; see object/holders/token.h. Under the store's lock, except `released`. */
@@ -171,7 +171,7 @@ typedef struct pm_client_tokens {
 /* This process's open stores on the segment. Under the registry's mutex. */
 typedef struct pm_client_stores {
 	struct plasmid_store *first;
-	uint64_t only_socket; /* the wake socket if these stores have exactly one among them, else 0 */
+	uint64_t only_socket; /* if exactly one of these stores has a wake socket, its name; otherwise 0 */
 	uint32_t count;
 	uint32_t last_index;
 } pm_client_stores;
@@ -239,10 +239,10 @@ typedef struct pm_client {
 	pm_pending_wakeups pending_wakeups; /* under the store's lock */
 	uint32_t quota;                     /* granules; 0: none */
 	uint32_t index;                     /* in the registry of this process */
-	bool enlisted;                      /* the record is ours until this client detaches */
+	bool enlisted;                      /* this client's record is published; true from attach to detach */
 	bool has_detached;                  /* some token has been PM_TOKEN_DETACHED */
 	bool owns_pins;                     /* there may be pins to release when this process exits */
-	bool copied_in_use;                 /* see process/attach.c; cleared once plasmid_open has reported it */
+	bool copied_in_use;                 /* the file was copied while in use; cleared once plasmid_open has reported it */
 	uint32_t refused;                   /* enum pm_refusal: the reason why all calls fail, or 0 */
 	/* Rebuilds the derived tables after a crash or a fault under the lock. A function pointer, set by plasmid_open,
 	 * because segment/lock.c is in a lower layer than recovery/rebuild.c. */
@@ -263,7 +263,7 @@ typedef struct pm_client {
 	struct {
 		uint64_t until_ns;
 		uint32_t servers;
-	} server_seen;       /* see pm_server_fetches; under the lock */
+	} server_seen;       /* cache for pm_server_fetches; under the lock */
 	uint64_t claimed_ns; /* when a thread of this process last waited for a claim; see object/structures/claims.h */
 
 	pm_client_prefault prefault;
@@ -271,8 +271,8 @@ typedef struct pm_client {
 	struct pm_io_thread *io_thread; /* performs blocking disk I/O; NULL until needed */
 	pm_client_registration registration;
 
-	/* These come last because a late deallocator may still read or increment them after the struct is reused, which is
-	 * harmless. */
+	/* These fields come last because a late deallocator may still read or increment them after the struct has been reused
+	 * for another client. Such an access is harmless. */
 	uint32_t late;           /* a store was dropped, or closed without the lock: the notifier thread must finish it */
 	uint32_t closing;        /* only leases remain, so the deallocator wakes the notifier thread */
 	uint32_t notifier_wakes; /* process-private futex */
@@ -284,13 +284,13 @@ typedef struct pm_client {
 /* Reserved entries of one size for later puts; see object/space/reservation.h. */
 typedef struct pm_preallocation {
 	uint32_t count, puts;
-	uint32_t summed; /* replaces `count` in a store with checksums, so puts in other stores need no extra check */
+	uint32_t summed; /* used instead of `count` in a store with checksums, so that the fast path sees no entries */
 	uint32_t tokens[PM_PREALLOCATION_SLOTS];
 } pm_preallocation;
 
 #define PM_DEFERRED_TOUCHES 1024u /* reads that a store buffers until it next holds the lock */
 
-/* An object that was read while another thread held the lock. */
+/* A read whose recency update was deferred because another thread held the lock. */
 typedef struct pm_use {
 	uint32_t slot, version;
 } pm_use;
@@ -301,14 +301,14 @@ typedef struct pm_subscription {
 	uint32_t token; /* counts as one of the client's tokens, so the client stays attached while subscribed */
 	uint32_t kinds; /* bits of enum plasmid_event_kind */
 	uint32_t walk;  /* the next slot to check for existing objects; 0: done */
-	uint64_t cell;  /* position of the next record; it was overwritten if its number is not `number` */
+	uint64_t cell;  /* ring position of the next event; if that cell's number is not `number`, it was overwritten */
 	uint64_t number;
 } pm_subscription;
 
-/* See plasmid_put_if. */
+/* The condition of a conditional put; see plasmid_put_if. */
 typedef struct pm_put_condition {
 	bool given;
-	uint32_t structure; /* the structure's token; 0: only the name is checked */
+	uint32_t structure; /* token of the shared structure to check; if 0, only the name is checked */
 	uint32_t word;
 	uint64_t max;
 	bool bound;
@@ -322,7 +322,7 @@ struct plasmid_store {
 	uint32_t index;
 	uint32_t closed;
 	bool late;     /* closed, but its tokens are not ended yet because the lock was busy */
-	bool kept;     /* its exchange must outlive it */
+	bool kept;     /* do not recycle this store's exchange buffer when the store closes */
 	bool claimed;  /* a thread is about to close it; this and the next four are under the registry's mutex */
 	bool dropped;  /* the application no longer references it; see process/closed_stores.h */
 	bool finished; /* closed and fully cleaned up */

@@ -40,12 +40,12 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	if (!claim(word))
 		return 0;
 	if (pm_load(&pm_mapping_table[seen->index].kind) !=
-	    seen->kind) { /* it moved to private memory while this thread waited */
+	    seen->kind) { /* the mapping was moved to private memory while this thread waited */
 		pm_cow_set(word, PM_COW_SHARED);
 		return 0;
 	}
-	/* Increment first: once the range is remapped, another thread can write without faulting, and its next get must see
-	 * the new count. */
+	/* Increment `cow_count` before remapping. Afterwards another thread can write without faulting, and that thread's
+	 * next get must see the new count. */
 	pm_add(&seen->client->views.cow_count, 1);
 	uint64_t at = seen->at + (address - seen->address);
 	int file = pm_store_fd(seen->client);
@@ -54,7 +54,7 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	return error;
 }
 
-/* For mappings whose pages are already private and only need to become writable. */
+/* Handles a write fault in a mapping whose pages are already private, by making them writable. */
 static int map_private(const pm_mapping *seen) {
 	uint32_t *word = &pm_mapping_table[seen->index].cow_state;
 	if (!claim(word))

@@ -12,8 +12,8 @@ typedef struct pm_heap_range {
 	uint64_t at, bytes;
 } pm_heap_range;
 
-/* Returns an empty range if the extent is outside the heap. A mapping of this range replaces the present one, so a
- * damaged entry must not lead out of the heap. */
+/* Returns the byte range of the object's extent, or an empty range if it is outside the heap. Callers remap this range,
+ * so a damaged entry must not make them overwrite unrelated memory. */
 static inline pm_heap_range pm_heap_range_of(const pm_client *client, uint32_t slot) {
 	uint64_t extent = pm_load_relaxed(&pm_entry_at(client, slot)->extent);
 	pm_heap_range in_heap = {.at = (uint64_t)pm_packed_extent_start(extent) * PM_GRANULE,
@@ -28,7 +28,7 @@ bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot);
  * an errno. Called from the signal handler, which then retries the faulting instruction. */
 int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 
-/* Sets the state in the low bits of the word. */
+/* Sets the copy-on-write state (enum pm_cow_state) in the low bits of *word. */
 void pm_cow_set(uint32_t *word, uint32_t cow_state);
 
 /* Waits briefly for another thread that has claimed a mapping and is inside a system call. Sleeps instead of

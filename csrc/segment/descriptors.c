@@ -52,7 +52,7 @@ int pm_wake_sender_fd(const pm_client *client) {
 	int fd = pm_load(&client->file.wake_sender);
 	if (__builtin_expect(fd == CLOSED || pm_file_is(fd, client->file.wake_sender_id), 1))
 		return fd;
-	/* Threads may race here. Each new socket has its own identity, so only the first thread replaces it. */
+	/* The socket was closed by mistake, so open a new one. The mutex ensures that only one thread does. */
 	static pm_mutex mutex = PM_MUTEX_INIT;
 	pm_client *own = (pm_client *)(uintptr_t)client;
 	pm_mutex_lock(&mutex);
@@ -102,7 +102,7 @@ void pm_descriptors_close(pm_client *client) {
 		int fd = *files[i];
 		if (fd >= 0)
 			pm_file_close(fd, pm_client_file_id(client));
-		/* Another of these descriptors may have reused the number of a lost one. */
+		/* Don't close the same number twice: a descriptor that was reopened may have the number of one that was lost. */
 		for (int k = i; k < 3; k++)
 			if (*files[k] == fd)
 				*files[k] = CLOSED;

@@ -4,7 +4,7 @@ bool pm_entry_in_heap(const pm_client *client, const pm_entry *entry) {
 	return entry->granules > 0 && (uint64_t)entry->start + entry->granules <= client->super->committed;
 }
 
-/* The fields may have any value, so no term here may overflow. */
+/* The entry may be corrupt, so the arithmetic here must not overflow for any field values. */
 bool pm_entry_fits(const pm_entry *entry) {
 	uint64_t extent = (uint64_t)entry->granules * PM_GRANULE, bytes = pm_load_relaxed(&entry->bytes);
 	uint64_t table_end = entry->buffers == 0 ? 0 : pm_table_at(entry->inband) + entry->buffers * sizeof(pm_buffer);

@@ -15,7 +15,7 @@ static inline uint16_t pm_entry_location_checksum(uint64_t bytes, uint64_t exten
 }
 
 /* Returns the checksums of the fields that never change after the seal: the location in the lower half, the name in the
- * upper half. Under the lock, or for an entry of this client. */
+ * upper half. Requires the lock, unless this client is creating the entry. */
 static inline uint32_t pm_entry_checksum(const pm_entry *entry) {
 	uint64_t name = pm_mix((uint64_t)entry->id[0] << 32 | entry->id[1], 0x9e3779b97f4a7c15ull);
 	name ^= pm_mix((uint64_t)entry->id[2] << 32 | entry->id[3], 0xa0761d6478bd642full);

@@ -10,7 +10,7 @@ typedef struct fact {
 
 /* clang-format off */
 #define F(field) {offsetof(T, field), sizeof(((T *)0)->field)}
-#define BIT(field) {0, 0} /* has no offset, but its position in the list counts */
+#define BIT(field) {0, 0} /* a bit field has no offset, so only its position in the list is hashed */
 #define ALL {0, sizeof(T)}
 
 /* A field added in a released layout's padding, which that release can ignore. Does not affect the fingerprint. */

@@ -6,7 +6,7 @@
 #include "platform/atomic.h"
 #include "platform/memory.h"
 
-/* Maps the file again in HEAP, at the extent of the object. */
+/* Maps the store's file back over the object's extent in the HEAP mapping. */
 static bool map_file_again(const pm_client *client, uint32_t slot) {
 	pm_heap_range of = pm_heap_range_of(client, slot);
 	uint64_t page = client->plan.page, from = of.at & ~(page - 1), to = pm_align(of.at + of.bytes, page);
@@ -32,8 +32,8 @@ uint32_t pm_cover_of(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-/* Replaces a cover with the file mapping. If the kernel refuses, the cover's memory is discarded and
- * pm_covers_remove_empty retries later. */
+/* Replaces a cover (a private copy mapped over part of the heap) with the file mapping. If the kernel refuses, the
+ * cover's memory is discarded and pm_covers_remove_empty retries later. */
 static void remove_cover(pm_client *client, uint32_t cover) {
 	void *at = (void *)pm_mapping_table[cover].address;
 	uint64_t bytes = pm_mapping_table[cover].bytes;

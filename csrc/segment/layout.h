@@ -28,8 +28,8 @@
  *   derived   everything else: chains, free lists, the order of recency, containment counts, heap nodes and bins,
  *             statistics
  *
- * pm_rebuild() computes the derived data from the primary data. An operation commits by ONE store to the primary
- * data. After a death between its other changes, a rebuild corrects the derived data.
+ * pm_rebuild() computes the derived data from the primary data. Every operation commits with a single write to the
+ * primary data. If a process dies partway through an operation's other writes, a rebuild corrects the derived data.
  *
  * The segment contains offsets, slots and node numbers, but no pointers, because each process maps it at another
  * address. */
@@ -59,8 +59,8 @@
 #define PM_FIRST_SLOTS 1024u /* entries and nodes that a new store reserves, unless its maximum is lower */
 #define PM_MIN_CAPACITY (1u << 20)
 #define PM_MAX_CAPACITY (1ull << 37) /* 2^31 granules */
-#define PM_NO_OLDEST UINT32_MAX      /* see object/space/quota.h */
-#define PM_DESTROYED 0x64616564u     /* a value that no single flipped bit produces */
+#define PM_NO_OLDEST UINT32_MAX      /* special value of pm_client_record.oldest; see object/space/quota.h */
+#define PM_DESTROYED 0x64616564u     /* marks a destroyed store; no single flipped bit produces this value */
 #define PM_SPILL_DIRECTORIES 8u
 #define PM_SPILL_PATH 256u                  /* bytes of a directory's path, including the terminator */
 #define PM_SPILL_FILES 4096u                /* maximum number of files at a time */
@@ -80,9 +80,9 @@ typedef struct pm_client_record {
 	uint32_t epoch;
 	uint32_t state; /* enum pm_client_state */
 	uint32_t pid;   /* for diagnostics; liveness is determined by the OFD lock */
-	uint32_t file;  /* low bits of the inode it has open; differs in a copy of the file */
+	uint32_t file;  /* low bits of the inode that the client opened; reveals that a file is a copy */
 	uint64_t opened_ms;
-	uint64_t charge;        /* derived: granules of its objects, packed with its epoch; see object/space/quota.h */
+	uint64_t charge;        /* derived; granules that its objects use, packed with its epoch; see object/space/quota.h */
 	uint32_t quota;         /* maximum granules of its objects; 0: no limit */
 	uint32_t oldest;        /* derived: a hint for its oldest evictable object */
 	uint32_t subscriptions; /* number of its stores' subscriptions; super.subscribers is the sum */
@@ -93,14 +93,14 @@ typedef struct pm_client_record {
 	uint32_t notifier_seq; /* futex for the notifier thread; incremented when an event loop should recheck */
 	uint32_t loop_waiting; /* an event loop is waiting; the notifier thread is not woken otherwise */
 	uint32_t collect;      /* the last value of superblock.collect that this client has handled */
-	uint32_t preallocated; /* its reserved entries, which superblock.objects and sealed_total already include */
+	uint32_t preallocated; /* entries reserved by this client; already counted in superblock.objects and sealed_total */
 	uint64_t wake_socket;  /* socket of the only waiting event loop; 0: the notifier thread wakes all loops */
 	uint64_t wake_key;     /* key of all wake sockets of this client */
 	uint32_t wake_seq;     /* incremented when another client wakes the notifier thread to wake the loops */
 	uint32_t notifying;    /* the client has released the lock but not yet notified the waiters */
 	uint64_t started;      /* process start time in clock ticks; with pid and namespace, a fallback liveness check */
 	uint32_t pid_namespace;
-	uint32_t awaited_ms;     /* monotonic time of the first name in awaited_groups; see segment/awaited_names.h */
+	uint32_t awaited_ms;     /* monotonic time when the first group was added to awaited_groups */
 	uint64_t awaited_groups; /* groups of names for which this client was woken, but which it has not read yet */
 	uint32_t awaited_since;  /* superblock.clock when the first of those groups was added */
 	uint32_t serves;         /* enum pm_serves; see api/server.c */
@@ -145,8 +145,8 @@ enum pm_client_state {
  *                          SPILLED: only the extent of its trailer, if it has one
  *                          oversize: only the extent of its trailer, if CREATED or SPILLED; `start` is PM_ON_DISK
  *
- * The version grows when a slot is taken. So a reader that sees the same word before and after its copy has copied one
- * object. */
+ * The version is incremented whenever the slot is reused. So a lock-free reader that sees the same word before and
+ * after copying knows that the object did not change in between. */
 typedef struct pm_entry {
 	uint64_t word;
 	uint32_t id[4];
@@ -166,7 +166,7 @@ typedef struct pm_entry {
 		uint64_t parts;
 	};
 	uint32_t references; /* count; pm_reference[] follows the payload, 8-aligned */
-	uint32_t linked;     /* number of references that are counted in `contained` of their objects */
+	uint32_t linked;     /* how many of its references have been added to their targets' `contained` counts */
 	uint32_t check;      /* checksums of the immutable fields, written before SEALED: see segment/entry.h */
 	uint32_t creator_epoch;
 	uint64_t name_order; /* if two SEALED objects have the same name, the greater value wins */
@@ -174,9 +174,9 @@ typedef struct pm_entry {
 	uint32_t pins;
 	uint16_t name_bytes;    /* the name follows the references; 0: none, or unbound */
 	uint16_t name_capacity; /* bytes of name written at creation (immutable) */
-	uint32_t made_s;        /* Unix time */
+	uint32_t made_s;        /* creation time, in Unix seconds */
 	/* the remaining fields are derived */
-	uint32_t contained; /* number of linked containers with a ref to it */
+	uint32_t contained; /* number of container objects that hold a ref to this one */
 	uint32_t node;      /* heap node of the extent, 0: none */
 	union {
 		uint32_t free_next;   /* ABSENT: the free list */
@@ -187,7 +187,7 @@ typedef struct pm_entry {
 			list_next;     /* evictable objects; list_next also links the containers that release their references */
 	uint8_t evictable; /* enum pm_evictable_state */
 	uint8_t in_drop;
-	uint8_t named : 1, charged : 1, marked : 1; /* marked: `oldest` of some client's record may refer to it */
+	uint8_t named : 1, charged : 1, marked : 1; /* marked: some client's `oldest` hint may point to this entry */
 	uint8_t name_pins : 1;                      /* primary: its name pins the object while it is bound */
 	uint8_t promised : 1;                       /* it has a row in the table of promises */
 	uint8_t expires : 1;                        /* primary: the object expires at `expires_at` */
@@ -228,14 +228,14 @@ typedef struct pm_event {
 /* ---- a promised object (40 bytes per slot) --------------------------------------------------------
  * The checksum covers the id and the home, so it also proves that the entry in this slot is a promised object. */
 typedef struct pm_promise {
-	uint64_t node;  /* the object's home; 0: a local process will create it */
-	uint32_t slot;  /* its slot at the home; without a home, 1 + the slot of the responsible client */
+	uint64_t node;  /* the node that owns the object (its home); 0 if a local process will create it */
+	uint32_t slot;  /* the object's slot on that node; if `node` is 0, 1 + the responsible client's slot */
 	uint32_t check; /* 0: the row is free */
 	/* the remaining fields are derived */
 	uint32_t next; /* in the index by id */
 	uint32_t list_next, list_prev;
 	uint32_t server;    /* superblock.servers at the last request */
-	uint32_t failed_ms; /* monotonic time of `failure`; a free row keeps the last `check`, to find a lost object's home */
+	uint32_t failed_ms; /* monotonic time of `failure`; a free row keeps its old `check` here, to validate `node` */
 	int16_t failure;    /* error code of the last request, or 0 */
 	uint8_t priority;   /* priority of the pending request; 0: none */
 	uint8_t list;       /* enum pm_promise_list */
@@ -245,7 +245,7 @@ enum pm_promise_list {
 	PM_PROMISE_UNLISTED = 0,
 	PM_PROMISE_AWAITED = 1,    /* requested, and a thread is waiting for it */
 	PM_PROMISE_PREFETCHED = 2, /* requested, with no waiter yet */
-	PM_PROMISE_COPIES = 3      /* a sealed local copy of an object that its home also has */
+	PM_PROMISE_COPIES = 3      /* a sealed local copy of an object that another node owns */
 };
 #define PM_PROMISE_LISTS 3u
 
@@ -259,20 +259,20 @@ typedef struct pm_promise_ends {
  *   file_offset != 0  <=>  a file has the payload: the object is SPILLED, or SEALED and was restored;
  *                          or it is oversize, and CREATED or still leased
  *
- * An extent is start | granules << 32, so one store changes it. A SPILLED object keeps its references and its name in
- * memory, in an extent of their own, the trailer. During a restore it has a second extent, the target, for the whole
- * object. */
+ * An extent is packed as start | granules << 32, so that it can be changed atomically. A SPILLED object keeps its
+ * references and its name in memory, in an extent of their own: the trailer. During a restore it has a second extent,
+ * the target, into which the whole object is read. */
 typedef struct pm_disk_location {
 	uint64_t file_offset; /* file << 48 | offset of the payload */
 	uint64_t sum;         /* checksum of the payload */
 	uint64_t trailer;
-	uint64_t target;   /* in use while `restorer` lives */
+	uint64_t target;   /* extent being restored into; valid while the `restorer` client is alive */
 	uint32_t restorer; /* lock word of the client that restores it, or 0 */
-	uint32_t check;    /* of the sum and the immutable fields of the entry */
+	uint32_t check;    /* checksum of `sum` and the entry's immutable fields */
 	/* the remaining fields are derived, or hints */
 	uint32_t target_node;
 	uint32_t used_version; /* the version of the object to which `used` belongs */
-	uint64_t used;         /* superblock.clock at its last use, as of the previous pass: see spill/victims.h */
+	uint64_t used;         /* superblock.clock at its last use, updated once per spill pass; see spill/victims.h */
 	uint64_t reserved;
 } pm_disk_location;
 
@@ -290,7 +290,7 @@ typedef struct pm_spill_file {
 	uint64_t bytes;
 	uint32_t state;
 	uint32_t owner; /* lock word, or 0 */
-	uint32_t check; /* of number and bytes: see pm_file_check */
+	uint32_t check; /* checksum of `number` and `bytes`; see pm_file_check */
 	uint32_t live;  /* derived: disk locations that refer to it */
 	uint64_t live_bytes;
 } pm_spill_file;
@@ -304,7 +304,7 @@ typedef struct pm_spill {
 	uint64_t numbers;          /* the last number used */
 	uint32_t busy;             /* lock word of the client that is spilling */
 	uint32_t needs_compaction; /* less than half of some file is live */
-	uint64_t mark;             /* superblock.clock when the last pass began */
+	uint64_t mark;             /* superblock.clock when the last spill pass began */
 	uint64_t spilled_total, restored_total;
 	/* derived */
 	uint64_t disk_bytes;
@@ -346,7 +346,7 @@ typedef struct pm_waiter {
 	uint32_t ticket; /* ticket of the thread's oldest waiter; 0: the row is free */
 	uint32_t owner;  /* lock word */
 	uint64_t thread;
-	uint32_t granules, align; /* its request; 0: not known yet, or only a slot */
+	uint32_t granules, align; /* size and alignment that it needs; 0 if not known yet, or if it needs only a slot */
 	uint32_t seen_ms;         /* monotonic time of its last attempt */
 	uint32_t trying;          /* the thread's current allocation is for this waiter */
 	uint32_t needs_slot;
@@ -357,8 +357,8 @@ typedef struct pm_waiter {
 
 typedef struct pm_queue {
 	uint32_t tickets;   /* the last ticket issued */
-	uint32_t ticket;    /* the waiter that owns the zone */
-	uint32_t from, to;  /* the zone, in granules of the heap */
+	uint32_t ticket;    /* ticket of the waiter for which the zone is reserved */
+	uint32_t from, to;  /* the zone: a range of heap granules set aside for that waiter */
 	uint32_t chosen_ms; /* monotonic time when the zone was chosen */
 	uint32_t reserved;
 	pm_waiter waiters[PM_QUEUE_ROWS];
@@ -369,7 +369,7 @@ typedef struct pm_queue {
 typedef struct pm_superblock {
 	pm_plan plan; /* immutable after creation */
 
-	/* See segment/lock.c. These two share no cache line with other words, because every writer changes the lock. */
+	/* The lock (segment/lock.c). These two words have a cache line to themselves, because every writer changes `lock`. */
 	uint32_t lock __attribute__((aligned(64)));
 	uint32_t waking; /* a release woke a thread that has not yet tried to take the lock */
 
@@ -378,7 +378,7 @@ typedef struct pm_superblock {
 	uint32_t damaged;     /* a thread unwound, or died, during a change: see base/unwind.h */
 	uint32_t recovered;   /* statistics that a rebuild keeps */
 	uint32_t reaped, quarantined;
-	uint32_t pin_records;        /* derived, as the next two: number of pin records; see object/holders/pin.h */
+	uint32_t pin_records;        /* number of pin records; derived, like the next two fields; see object/holders/pin.h */
 	uint32_t timed_pins;         /* head of the list of pins with a deadline, which every locked call checks */
 	uint64_t pins_due_ms;        /* monotonic clock: no pin expires earlier */
 	uint32_t awaited_groups_any; /* groups of names for which clients were woken: see segment/awaited_names.h */
@@ -390,7 +390,8 @@ typedef struct pm_superblock {
 	uint32_t tombstone_cursor;
 	uint32_t collect_ms;       /* monotonic time of the last request; see plasmid_collection_due */
 	uint32_t collect_pause_ms; /* pause before the next request */
-	/* Derived: replaces pins_due_ms while that is PM_PINS_WEAK; see object/holders/pin.h. Padding in release c123aaf0. */
+	/* Derived. Used instead of pins_due_ms while that field is PM_PINS_WEAK; see object/holders/pin.h. This was padding
+	 * in release c123aaf0. */
 	uint64_t strong_pins_due_ms;
 
 	/* high-water marks: primary data about the file, lowered only by a trim */
@@ -409,7 +410,7 @@ typedef struct pm_superblock {
 	uint32_t objects;                                /* slots in use */
 	uint32_t names;                                  /* bound names */
 	uint32_t newest, oldest, evictable;              /* the list of evictable objects; see object/eviction/policy.h */
-	uint32_t hand, behind_hand; /* of the SIEVE policy: its position, and the number of older objects */
+	uint32_t hand, behind_hand; /* position of the SIEVE eviction hand, and the number of objects older than it */
 	uint64_t clock;             /* logical clock for recency; incremented by each use */
 	uint64_t order;             /* the last name_order */
 	uint64_t sealed_total, evicted_total;
@@ -419,7 +420,7 @@ typedef struct pm_superblock {
 	uint32_t expiry_cursor;                      /* next slot in the scan for expired objects; 0: no scan in progress */
 	uint32_t expiry_next;                        /* no object expires earlier */
 	uint32_t drop_head, drop_tail;               /* containers whose references are being released, a few per call */
-	uint64_t hand_returned;                      /* evicted_total when the hand was last at the old end */
+	uint64_t hand_returned;                      /* evicted_total when the hand was last at the oldest object */
 	uint64_t event_head, event_tail, event_next; /* see object/lifecycle/event_log.h */
 	uint64_t freed_total;
 	pm_heap heap;
@@ -451,7 +452,8 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
  * the states of objects. */
 #define PM_PIN 0x78u
 
-/* `start` of an object that was larger than the heap when it was created, and stays on disk when the heap grows. */
+/* The value of pm_entry.start for an object that was larger than the heap when it was created. Such an object stays on
+ * disk even if the heap grows. */
 #define PM_ON_DISK UINT32_MAX
 
 /* Flags in the word of a CREATED entry. */

@@ -22,14 +22,16 @@
 #define CHECKS_PER_CLOCK 8 /* reading the clock costs as much as one check */
 #define SPIN_NS 20000u
 
-/* How long to wait for a woken thread to take the lock; it may be stopped or dead. */
+/* How long to wait for a woken thread to take the lock. The wait is bounded because that thread may be stopped or
+ * dead. */
 #define HANDOFF_NS 300000u
 
 #ifdef PLASMID_DEBUG_CHECK
 __thread const void *pm_unwind_frame;
 #endif
 
-/* Fallback liveness check for a client whose lock byte is free. Ignores pids from other namespaces. */
+/* Returns whether a client's process is still running even though its byte lock was released. Returns false for a
+ * process in another pid namespace. */
 static __attribute__((noinline, cold)) bool runs_without_lock(const pm_client *client, const pm_client_record *record) {
 	const pm_process process = {.started = pm_load_relaxed(&record->started),
 	                            .pid = pm_load_relaxed(&record->pid),
@@ -57,7 +59,7 @@ void pm_refuse(pm_client *client) {
 
 bool pm_reaped_alive_slow(pm_client *client) {
 	uint32_t none = 0;
-	/* All zeros mean that the file was truncated and extended again. */
+	/* A missing magic number means that the file was truncated and then extended with zeros. */
 	if (client->super->plan.magic != PM_MAGIC)
 		pm_refuse(client);
 	else
@@ -102,8 +104,9 @@ static __attribute__((noinline, cold)) int32_t update_capacity(pm_client *client
 	return r;
 }
 
-/* Completes an acquisition. A thread that sets `refused` runs a process-wide barrier before it reads `lock_thread`
- * (recovery/truncation.c), so either it sees this thread there, or this thread sees `refused`. */
+/* Finishes acquiring the lock: records this thread in `lock_thread` and checks that the client is still usable. No
+ * fence is needed between the two, because a thread that sets `refused` runs a process-wide barrier before it reads
+ * `lock_thread` (recovery/truncation.c). */
 static int32_t finish_acquire(pm_client *client) {
 	pm_store_relaxed(&client->lock_thread, pm_thread_self());
 	__atomic_signal_fence(__ATOMIC_SEQ_CST);
@@ -131,8 +134,8 @@ int32_t pm_refusal(const pm_client *client) {
 			client->file.path);
 }
 
-/* Takes the lock if it is free. It first reads the last byte of the tables, which raises SIGBUS if the file was
- * truncated, before any table is in use. `bits` is 0 or PM_LOCK_WAITERS. */
+/* Takes the lock if it is free, and returns whether it did. `bits` is 0 or PM_LOCK_WAITERS. Reading the last byte of
+ * the tables first makes a truncated file raise SIGBUS now, rather than in the middle of an update. */
 static bool take_free(pm_client *client, uint32_t bits) {
 	uint32_t expected = 0;
 	(void)*(const volatile uint8_t *)client->truncation.last_table_byte;
@@ -162,7 +165,7 @@ static int32_t take_over(pm_client *client) {
 	return finish_acquire(client);
 }
 
-/* Spins briefly to take the lock, setting `bits` along with the client's word. */
+/* Spins briefly to take the lock, and returns whether it succeeded. `bits` is ORed into the new lock word. */
 static bool spin(pm_client *client, uint32_t bits) {
 	uint64_t from = pm_monotonic_ns();
 	do {
@@ -194,10 +197,11 @@ static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
 	bool late;
 	do {
 		uint32_t seen = announce_sleep(&super->lock);
-		/* Re-enable wake-ups on release. If the woken thread died, another one gets here when its sleep times out. */
+		/* Clear `waking`, so that the next release wakes a waiter again. If the thread that was woken has died, another
+		 * waiter gets here when its sleep times out. */
 		pm_store(&super->waking, 0);
 		bool timed_out = seen != 0 && pm_futex_wait(&super->lock, seen, CHECK_OWNER_NS) != 0;
-		/* An owner that lost the tables to a truncation never releases the lock. */
+		/* If the file was truncated under the lock's owner, the lock is never released. */
 		if (timed_out && pm_truncated(client))
 			pm_refuse(client);
 		if (pm_load(&client->refused) != 0)
@@ -209,7 +213,7 @@ static int32_t lock_contended(pm_client *client, uint64_t timeout_ns) {
 		/* Check the deadline before the last attempt, because the lock may have been released while this thread was
 		 * descheduled. */
 		late = pm_monotonic_ns() > deadline;
-		/* Other threads may still sleep, so the bit stays set, and the release wakes one of them. */
+		/* Other threads may still be asleep, so take the lock with the waiters bit set. Releasing it then wakes one. */
 		if (spin(client, PM_LOCK_WAITERS)) {
 			pm_store(&super->waking, 0);
 			return finish_acquire(client);

@@ -41,7 +41,7 @@ extern __thread const void *pm_unwind_frame;
 		unwound_;                                \
 	})
 
-/* Returns the error of a call after an unwind. */
+/* Returns the error that the interrupted call should report after an unwind. */
 int32_t pm_unwound(pm_client *client);
 
 /* Takes the lock. Returns 0, LOCK_TIMEOUT, a recovery error, or the error from pm_refusal. */
@@ -50,7 +50,7 @@ int32_t pm_unwound(pm_client *client);
 /* Like pm_lock, with an explicit timeout. */
 #define pm_lock_within(client, timeout_ns) PM_UNWIND_POINT(client, pm_relock_within(client, timeout_ns))
 
-/* Reacquires a lock that the caller held and this function released. */
+/* Like pm_lock, but sets no unwind point. For a function that has temporarily released its caller's lock. */
 int32_t pm_relock(pm_client *client);
 int32_t pm_relock_within(pm_client *client, uint64_t timeout_ns);
 
@@ -70,8 +70,8 @@ static inline __attribute__((always_inline)) void pm_unlock(pm_client *client) {
 	pm_lock_release(client);
 }
 
-/* Between two chunks of a long operation, briefly waits for the thread that the release woke. That thread needs
- * longer to wake up than the caller needs to relock, so it would otherwise starve. */
+/* Call after releasing the lock between two chunks of a long operation. Waits briefly for a woken thread to take the
+ * lock. Otherwise that thread would starve, because waking up takes longer than relocking. */
 void pm_lock_await_handoff(pm_client *client);
 
 /* Lets other threads take the lock. Returns like pm_relock; on error the lock is not held. */
@@ -91,8 +91,8 @@ static inline bool pm_reaped_alive(pm_client *client) {
 	return __builtin_expect(!intact, 0) && pm_reaped_alive_slow(client);
 }
 
-/* Makes all later calls fail because the file was truncated. A thread that is acquiring the lock either appears in
- * `lock_thread` or sees the flag. Async-signal-safe. */
+/* Makes all later calls fail because the file was truncated, by setting `refused`. A thread that is concurrently
+ * acquiring the lock either appears in `lock_thread` or sees that flag. Async-signal-safe. */
 void pm_refuse(pm_client *client);
 
 /* Returns true if the file is shorter than expected. Costs one system call. */

@@ -18,7 +18,8 @@ void pm_map_for_write_close(pm_client *client);
 /* Maps [at, at + bytes) of the heap for the core's writes, unless this process has mapped it before. */
 void pm_map_for_write(pm_client *client, uint64_t at, uint64_t bytes);
 
-/* The kernel's windows are aligned to addresses, not to offsets in the heap. */
+/* Returns the index of the window that contains heap offset `at`. The kernel aligns windows to addresses, not to heap
+ * offsets. */
 static inline uint64_t pm_window_of(const pm_client *client, uint64_t at) {
 	uintptr_t heap = (uintptr_t)client->heap_writable;
 	return (heap + at) / PM_WINDOW_BYTES - heap / PM_WINDOW_BYTES;

@@ -126,7 +126,7 @@ bool pm_mapping_find(uintptr_t address, pm_mapping *seen) {
 		*seen = mapping;
 		found = true;
 		if (mapping.kind != PM_MAPPING_HEAP)
-			break; /* HEAP is the result only if no cover replaces this part of it */
+			break; /* a HEAP match is not final, because a private mapping may cover this part of it */
 	}
 	return found;
 }

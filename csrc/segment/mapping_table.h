@@ -5,7 +5,7 @@
 #include "segment/client.h"
 
 #define PM_MAPPINGS 4096u /* per process, across all its stores */
-/* reserved for FILE, HEAP and PEEK, so private mappings never prevent the opening of a store */
+/* Rows reserved for FILE, HEAP and PEEK mappings, so that per-object mappings never prevent opening a store. */
 #define PM_MAPPINGS_OF_STORES 512u
 
 enum pm_mapping_kind {
@@ -43,7 +43,7 @@ typedef struct pm_mapping_row {
 	uint32_t version; /* odd during a change */
 	uint32_t kind, slot;
 	uint32_t cow_state; /* for OBJECT, DISK and PRIVATE mappings */
-	uint32_t leases;    /* likewise, except for covers; under the store's lock */
+	uint32_t leases;    /* for the same kinds, unless the mapping covers HEAP; under the store's lock */
 	uintptr_t address;
 	uint64_t bytes, at;
 	pm_client *client;

@@ -8,7 +8,7 @@
 #include "platform/file.h"
 #include "segment/map_for_write.h"
 
-#define COLD_STEP (16u << 20) /* bytes written between checks of the descriptor */
+#define COLD_STEP (16u << 20) /* bytes written between checks that the descriptor still refers to our file */
 #define MAP_STEP (256u << 10) /* bytes prefaulted per step, small enough for another thread to prefault ahead */
 #define COLD_MIN 65536u       /* size at which a system call costs less than the page faults it saves */
 
@@ -50,7 +50,7 @@ bool pm_item_has_reserved_buffer(const plasmid_item *item) {
 	return false;
 }
 
-/* Writes through the file, starting at `offset` in the object. Returns the number of bytes written. */
+/* Writes bytes at `offset` in the object with system calls, to avoid page faults. Returns the number written. */
 static uint64_t write_cold(const pm_destination *destination, uint64_t offset, const uint8_t *from, uint64_t bytes) {
 	uint64_t done = 0;
 	while (done < bytes && pm_file_is(destination->file, destination->file_id)) {

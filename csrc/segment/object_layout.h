@@ -17,8 +17,8 @@ typedef struct pm_object_layout {
 	uint32_t granules, align;
 } pm_object_layout;
 
-/* Computes the layout of an item. `page` is the plan's. Returns 0, INVALID, or STORE_FULL if the object is larger than
- * any store. */
+/* Computes the layout of an item. `page` is the store's page size in bytes. Returns 0, INVALID, or STORE_FULL if the
+ * object is too large for any store. */
 int32_t pm_object_layout_of(const plasmid_item *item, uint32_t page, pm_object_layout *layout);
 
 /* Returns the granules of an object that has only in-band bytes, and fewer than PM_LARGE_BYTES. */
@@ -44,7 +44,7 @@ typedef struct pm_destination {
 	int file;
 	pm_file_id file_id; /* nothing is written if the descriptor refers to another file */
 	uint64_t at;        /* offset of the object's first byte in the file */
-	uint64_t cold;      /* the object's pages are cold from this offset */
+	uint64_t cold;      /* offset in the object at which its never-touched pages begin */
 	bool is_unmapped;   /* its warm pages may not be mapped yet, so the copy maps each part before it writes there */
 } pm_destination;
 

@@ -17,7 +17,8 @@ static uint32_t *cow_state_of(const pm_client *client, uint32_t slot, uint32_t m
 	return mapping == 0 ? &client->views.cow_states[slot] : &pm_mapping_table[mapping].cow_state;
 }
 
-/* Like `claim` in copy_on_write.c, but also claims a mapping that is copy-on-write, and then sets *was_private. */
+/* Claims a mapping's copy-on-write state for this thread, like `claim` in copy_on_write.c. Also accepts a mapping that
+ * is already copy-on-write, and sets *was_private in that case. */
 static void claim_any(uint32_t *word, bool *was_private) {
 	for (;;) {
 		uint32_t seen = pm_load(word);
@@ -119,7 +120,8 @@ void pm_privatize_end(pm_client *client, pm_privatizing *it) {
 			pm_mapping_clear(part->cover);
 		if (part->was_private && !moved)
 			pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_WRITE);
-		/* A blocked writer finds the cover when it retries. In HEAP, the object counts as copy-on-write. */
+		/* Release the claim, so that blocked writers retry. If the object's part of HEAP was replaced by a private copy,
+		 * the object counts as copy-on-write there. */
 		pm_cow_set(cow_state, part->was_private || (moved && part->mapping == 0) ? PM_COW_PRIVATE : PM_COW_SHARED);
 	}
 }

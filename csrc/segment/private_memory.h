@@ -25,8 +25,8 @@ typedef struct pm_privatizing {
 	pm_private_part parts[PM_PRIVATE_PARTS];
 } pm_privatizing;
 
-/* Returns false if the object has too many mappings or no row is free for a cover; `end` must not be called in that
- * case. */
+/* Starts moving the object in `slot`. Returns false if it has too many mappings or the mapping table is full;
+ * pm_privatize_end must not be called in that case. */
 bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it);
 
 /* Returns false if out of memory. */

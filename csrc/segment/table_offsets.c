@@ -14,7 +14,7 @@ uint64_t pm_plan_checksum(const pm_plan *plan) {
 	return hash;
 }
 
-/* A conversion does not move the heap. */
+/* The heap is last except in a store converted from an older layout, whose new tables were placed after it. */
 bool pm_heap_is_last(const pm_plan *plan) {
 	return plan->heap_at == 0 || plan->heap_at >= plan->tables_at;
 }

@@ -7,8 +7,8 @@
 #define PM_MOVE_BYTES 65536u /* at the file's end, for the new superblock during a conversion */
 _Static_assert(sizeof(pm_superblock) <= PM_MOVE_BYTES, "superblock");
 
-/* Computes all offsets from the sizes. In a converted store, whose heap comes first, the caller sets `tables_at` and
- * `heap_at`. Otherwise both are 0 at first, and are computed too. */
+/* Computes all offsets in the plan from its sizes. For a converted store, the caller must set `tables_at` and
+ * `heap_at`. For a new store, it leaves both 0 and they are computed too. */
 void pm_plan_compute_offsets(pm_plan *plan);
 
 uint64_t pm_plan_checksum(const pm_plan *plan);

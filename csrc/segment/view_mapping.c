@@ -126,8 +126,8 @@ static int protect(const pm_client *client, uint32_t slot, uint32_t mapping, enu
 	return pm_memory_protect(pm_mapping_payload(client, slot, mapping), bytes, access) == 0 ? 0 : errno;
 }
 
-/* A movable draft has the protection of all its pages changed twice, which pays off only if a few drafts can fill
- * the store. */
+/* Returns whether a draft should be movable to private memory. That costs two protection changes of all its pages,
+ * which pays off only for drafts so large that a few of them can fill the store. */
 static bool may_move(const pm_client *client, uint32_t slot) {
 	uint64_t bytes = pm_heap_range_of(client, slot).bytes;
 	return bytes <= MOVABLE_DRAFT_MAX && bytes >= pm_capacity(client) / MOVABLE_DRAFT_FRACTION;

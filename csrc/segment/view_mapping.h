@@ -50,8 +50,8 @@
  * available. Requires the lock. The caller holds a lease on the object or is about to take one. */
 const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *mapping);
 
-/* Adds a DISK mapping of the object in `slot` with one lease, and takes over its memory. Returns 0 if there are too
- * many. No other view shares the mapping of a draft. Requires the lock. */
+/* Registers `address` as a DISK mapping of the object in `slot`, with one lease, and takes ownership of the memory.
+ * Returns the mapping's index, or 0 if the table is full. A draft's mapping is never shared. Requires the lock. */
 uint32_t pm_mapping_add(pm_client *client, uint32_t slot, void *address, uint64_t bytes, bool draft);
 
 /* Returns true if the object has an unmodified DISK mapping. Requires the lock. */

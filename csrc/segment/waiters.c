@@ -45,14 +45,15 @@ bool pm_wakeups_pending(const pm_client *client) {
 	return false;
 }
 
-/* A waiter increments `blocked` or `loop_waiting` before setting its bit, so the thread that clears the bit sees the
- * count. `force` ignores both counts. */
+/* Wakes a client's blocked threads and event loops. Unless `force` is set, each wake-up is skipped if `blocked` or
+ * `loop_waiting` is 0. That is safe because a waiter updates those fields before setting its waiter bit. */
 static void wake_client(pm_client *client, uint32_t record, bool force) {
 	pm_client_record *at = &client->records[record];
 	if (force)
 		pm_store(&at->woken_groups, UINT32_MAX);
 	pm_add(&at->wake, 1);
-	/* The bit may have been set by another thread's wait, so it does not order the read of this count. */
+	/* `blocked` must be read after `wake` is incremented. Clearing the waiter bit does not guarantee that, because
+	 * another thread's wait may have set the bit. */
 	pm_fence_after_update();
 	if (force || pm_load(&at->blocked) != 0)
 		pm_futex_wake(&at->wake, INT32_MAX);
@@ -89,8 +90,8 @@ void pm_notify_server(pm_client *client) {
 	client->pending_wakeups.groups |= PM_WAKE_SERVER;
 }
 
-/* A client without a record would not be reaped if it died before delivering, so it notifies immediately, under the
- * lock. */
+/* Wakes all clients once the lock is released. A client that has no record yet wakes them immediately instead: if it
+ * died before delivering, no process would notice and wake them. */
 void pm_notify_all(pm_client *client) {
 	if (client->enlisted)
 		client->pending_wakeups.groups |= PM_WAKE_EVERYONE;
@@ -107,7 +108,7 @@ static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
 		/* A corrupt bit must not cause a write beyond the records. */
 		if (record >= client->plan.max_clients)
 			return taken & ~left;
-		/* Must precede the wake-up, because the client clears the group once it wakes. */
+		/* Record the group before waking the client, because the client clears it once it wakes. */
 		if (index < PM_WAIT_BUCKETS)
 			pm_awaited_notify(client, record, index);
 		pm_or(&client->records[record].woken_groups, index < PM_WAIT_BUCKETS ? pm_name_group(index) : UINT32_MAX);
@@ -130,7 +131,7 @@ static __attribute__((noinline)) void notify_buckets(pm_client *client, pm_pendi
 	}
 }
 
-/* Fast check: nearly all named puts have no waiters. */
+/* Returns whether any client waits on these buckets. This is the fast path, since most named puts have no waiters. */
 static bool has_waiters(pm_client *client, uint64_t buckets) {
 	uint64_t any = 0;
 	for (uint64_t left = buckets; left != 0; left &= left - 1) {
@@ -153,8 +154,8 @@ static void notify_waiters(pm_client *client, pm_pending_wakeups pending_wakeups
 		notify_buckets(client, pending_wakeups);
 	if ((pending_wakeups.groups & PM_WAKE_EVERYONE) == 0)
 		return;
-	/* Cleared only now, because until this point any process that freed space had to notify the waiters. A client that
-	 * sets the flag again is woken by the next line. */
+	/* Clear the flag only now, so that until this point any other process that frees space also notifies the waiters. A
+	 * client that sets the flag again is woken by the next line. */
 	pm_store_relaxed(&client->super->space_watchers, 0);
 	pm_wake_all(client);
 }

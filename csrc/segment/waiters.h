@@ -19,7 +19,7 @@ void pm_wait_register(pm_client *client, uint32_t hash);
 void pm_wait_register_events(pm_client *client);
 /* Registers the server for requests of promised objects. */
 void pm_wait_register_requests(pm_client *client);
-/* Registers for any release of space, which pm_notify_all announces. */
+/* Registers this client to be woken whenever space is freed (by pm_notify_all). */
 void pm_wait_register_space(pm_client *client);
 
 /* Returns true if some client has undelivered notifications. Delivery takes microseconds unless that client is

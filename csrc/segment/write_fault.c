@@ -6,7 +6,7 @@
 
 #define VERSION_SHIFT 2u /* in pm_client.views.cow_states; the lower bits belong to segment/mapping_table.h */
 
-/* Returns true to the first caller for this object. The stored version is never 0. */
+/* Returns true only on the first call for this object. It stores the object's version + 1, so that 0 means none. */
 static bool first_time(pm_client *client, uint32_t slot) {
 	uint32_t *word = &client->views.cow_states[slot], seen = pm_load(word);
 	uint32_t version = ((pm_word_version(pm_load(&pm_entry_at(client, slot)->word)) + 1) << VERSION_SHIFT);

@@ -13,14 +13,15 @@
 
 #include "segment/client.h"
 
-/* Records or counts the object in `slot`, at most once per object. Returns false if no wake-up is needed, because it
- * was already recorded or joins a pending count. Called from the signal handler. */
+/* Records a write fault on the object in `slot`, at most once per object. If all records are in use, it only counts the
+ * object. Returns whether the store must be woken to report it. Called from the signal handler. */
 bool pm_write_fault_note(pm_client *client, uint32_t slot);
 
 /* Returns true if a record or a count has yet to be reported. */
 bool pm_write_fault_pending(const pm_client *client);
 
-/* Takes the oldest record, or else the count (write_fault->more). Returns false if there is neither. */
+/* Removes the oldest record and stores it in *write_fault. If no records remain, stores the number of unrecorded
+ * objects in write_fault->more instead. Returns false if there is nothing to report. */
 bool pm_write_fault_next(pm_client *client, pm_write_fault *write_fault);
 
 #endif

@@ -23,7 +23,7 @@ enum dead_fraction {
 	ONE_EIGHTH = 1,
 	ONE_QUARTER = 2,
 	HALF = 4,
-	SEVEN_EIGHTHS = 7, /* used only when no caller is waiting */
+	SEVEN_EIGHTHS = 7, /* used only for background compaction, when no caller is waiting */
 	NEVER = 8
 };
 

@@ -110,7 +110,7 @@ int32_t pm_directories_match(const pm_client *client, const plasmid_options *opt
 /* Formats the subdirectory name prefix, "NAME.HASH-". */
 static void prefix_of(const pm_client *client, char to[PREFIX_BYTES]) {
 	const char *name = strrchr(client->file.path, '/') + 1;
-	/* The local copy is 0 if the store was still being created when this process opened it. */
+	/* This process's copy of the hash is 0 if the store was still being created when the process opened it. */
 	uint32_t hash = client->spill_settings.path_hash;
 	snprintf(to, PREFIX_BYTES, "%.*s.%08x-", MAX_NAME_BYTES, name, hash != 0 ? hash : client->spill->path_hash);
 }
@@ -142,7 +142,7 @@ int32_t pm_directories_failed(const pm_client *client, uint64_t number, const ch
 	return pm_fail(PLASMID_E_SPILL, "%s %s: %s", what, path, strerror(error));
 }
 
-/* Returns the hash from the name of the subdirectory that has this store's generation, or 0 if there is none. */
+/* Finds this store's subdirectory (NAME.HASH-GENERATION) by its generation, and returns the HASH part, or 0. */
 static uint32_t hash_on_disk(const pm_client *client) {
 	char end[32];
 	uint32_t hash = 0;
@@ -194,7 +194,7 @@ static void remove_stale(const pm_client *client, uint32_t index) {
 		if (strncmp(name, prefix, length) != 0 || strlen(name) != length + 16)
 			continue;
 		snprintf(path, sizeof path, "%s/%s", client->spill_settings.directories[index], name);
-		/* A store in another container may have the same path. */
+		/* Skip a subdirectory that is in use: it may belong to a store with the same path in another container. */
 		if (strcmp(path, mine) != 0 && !pm_directory_in_use(path))
 			pm_directories_remove_at(path);
 	}

@@ -33,8 +33,8 @@ int pm_directories_create_file(const pm_client *client, const char *path);
 /* Creates the store's subdirectories and removes those of earlier stores with its name. Errors: SPILL. */
 int32_t pm_directories_create(const pm_client *client);
 
-/* Called after opening a store. The stored path hash has no checksum, so if it names no existing subdirectory, this
- * recovers it from the names on disk. */
+/* Repairs the path hash that is part of the spill subdirectory's name. The stored hash has no checksum, so if no
+ * subdirectory matches it, it is recovered from the names on disk. Called after opening a store. */
 void pm_directories_repair_hash(pm_client *client);
 
 /* Formats the path of the store's subdirectory in spill directory `index`. */

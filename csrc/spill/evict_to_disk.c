@@ -27,15 +27,16 @@
 #include "spill/file_writer.h"
 
 #define PUBLISH_BATCH 64u         /* objects per critical section */
-#define NODES_PER_TRAILER 2u      /* heap nodes needed for one object's trailer */
+#define NODES_PER_TRAILER 2u      /* heap nodes needed for a spilled object's references and name */
 #define MIN_SPARE_NODES 4u        /* spare heap nodes needed by any allocation or free */
-#define POLL_NS 10000000u         /* how often a waiter checks that the pass's owner is alive */
-#define TAKEOVER_NS 1000000000ull /* after this, a waiter takes over; it is harmless if the old owner resumes */
-#define MIN_PASS_DIVISOR 16u      /* a pass frees at least 1/16 of the capacity, to amortize its scan */
+#define POLL_NS 10000000u         /* how often a waiter checks that the spilling process is alive */
+#define TAKEOVER_NS 1000000000ull /* after this wait, take over spilling; harmless if the old owner resumes */
+#define MIN_PASS_DIVISOR 16u      /* a spill pass frees at least 1/16 of the capacity, to amortize its scan */
 
 /* ---- one pass at a time ---------------------------------------------------------------------------- */
 
-/* Returns 0 if this process now owns the pass, or 1 after waiting for another process's pass to finish. */
+/* Lets only one process spill at a time. Returns 0 if this process may now run a spill pass, or 1 after waiting for
+ * another process's pass to finish. */
 static int32_t begin_pass(pm_client *client) {
 	uint32_t *busy = &client->spill->busy;
 	uint64_t deadline = pm_monotonic_ns() + TAKEOVER_NS;
@@ -59,7 +60,8 @@ static void end_pass(pm_client *client) {
 
 /* ---- switching an object to SPILLED --------------------------------------------------------------- */
 
-/* Copies the trailer to a new extent and returns its node, or 0 if the heap is full. */
+/* Copies the object's trailer (its references and name) to a new extent. Returns that extent's node, or 0 if the heap
+ * is full. */
 static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granules) {
 	uint32_t node = pm_heap_allocate(&client->super->heap, client->nodes, granules, 1);
 	if (node == 0 || node == PM_HEAP_NEEDS_NODES)
@@ -70,9 +72,9 @@ static uint32_t move_trailer(pm_client *client, pm_entry *entry, uint32_t granul
 	return node;
 }
 
-/* Fallback for a full heap: moves the trailer to the front of the object's own extent and frees the rest. The object is
- * already SPILLED, with its trailer at the old position; one atomic write publishes the new one. pm_victim_can_spill
- * guarantees that the two do not overlap. */
+/* Fallback for a full heap: moves the trailer (references and name) to the front of the object's own extent and frees
+ * the rest. The object is already SPILLED, and one atomic write switches it to the new position. pm_victim_can_spill
+ * guarantees that the old and new positions do not overlap. */
 static uint32_t move_within(pm_client *client, const pm_entry *entry, uint32_t granules) {
 	pm_disk_location *location = &client->locations[entry - client->entries];
 	uint8_t *to = client->heap_writable + (uint64_t)entry->start * PM_GRANULE;
@@ -149,7 +151,8 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 		int32_t r = pm_lock(client);
 		if (r != 0)
 			return r;
-		/* Trailers need heap nodes. If reserving them fails, evict only as many objects as the remaining nodes allow. */
+		/* Each spilled object needs heap nodes for its references and name. If reserving them fails, evict only as many
+		 * objects as the remaining nodes allow. */
 		r = pm_space_reserve_nodes(client, PUBLISH_BATCH * NODES_PER_TRAILER + MIN_SPARE_NODES, &locked);
 		if (!locked)
 			return r;
@@ -158,8 +161,8 @@ static int32_t publish_all(pm_client *client, const pm_victim *victims, uint32_t
 				done += try_publish(client, &victims[i], file);
 				n++;
 			}
-		/* This wakes all waiters for space, including the one running this pass. Skip it if nothing was freed, or that
-		 * waiter would spin. */
+		/* Wake the threads that wait for space, but only if something was freed. The thread running this pass is one of
+		 * them, and would otherwise spin. */
 		if (done > before)
 			pm_space_released(client);
 		pm_unlock(client);

@@ -11,7 +11,7 @@
 #include "spill/directories.h"
 
 #define SWEEP_BATCH 64u     /* files per critical section */
-#define RESERVE_DIVISOR 16u /* 1/16 of the limit is reserved for compaction */
+#define RESERVE_DIVISOR 16u /* 1/16 of the disk limit is reserved for compaction */
 
 /* Returns whether the file has no live owner and no object references it. */
 static bool is_dead(const pm_client *client, const pm_spill_file *file) {

@@ -26,7 +26,7 @@ int32_t pm_file_writer_begin(const pm_client *client, uint32_t file, pm_file_wri
 	writer->buffer = malloc(BUFFER_BYTES);
 	if (writer->buffer == NULL)
 		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while allocating a spill buffer");
-	/* Reuse the dead file with this number, if there is one. */
+	/* If an unreferenced file with this number still exists, overwrite it to reuse its disk blocks. */
 	bool reused = pm_file_rename(dead, path) == 0;
 	PM_FAILPOINT("spill:again");
 	writer->fd = reused ? pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW)

@@ -16,7 +16,7 @@
 #include "segment/waiters.h"
 #include "segment/view_mapping.h"
 
-#define RESTORE_TIMEOUT_NS 60000000000ull /* timeout for a restore, including waiting for another process's */
+#define RESTORE_TIMEOUT_NS 60000000000ull /* includes waiting for another process to restore the same object */
 #define MAX_ATTEMPTS 8u                   /* the object may be spilled again before we can lease it */
 
 enum order_state {
@@ -40,7 +40,7 @@ typedef struct pm_io_thread {
 	pm_mutex mutex; /* protects all fields; never held together with the segment lock */
 	pm_condition work, ended;
 	pm_thread thread;
-	bool running, stop, compact, compacting, full; /* full: an order was refused */
+	bool running, stop, compact, compacting, full; /* full: a restore was refused because the queue was full */
 	uint64_t count;
 	order orders[PM_IO_ORDERS];
 } pm_io_thread;
@@ -58,7 +58,7 @@ static int32_t lease_locked(pm_client *client, order *it, uint32_t slot, bool *l
 	return 0;
 }
 
-/* Leases an order's object. Returns SPILLED if it must be restored first. */
+/* Leases the object of a restore request. Returns SPILLED if it must be restored first. */
 static int32_t lease(pm_client *client, order *it) {
 	uint32_t found;
 	bool locked = true;
@@ -106,7 +106,7 @@ static order *oldest(pm_io_thread *io_thread) {
 	return first;
 }
 
-/* Runs an order. Called with the mutex held; releases it during the restore. */
+/* Runs a restore request. Called with the mutex held; releases it during the restore. */
 static void process(pm_client *client, pm_io_thread *io_thread, order *it) {
 	it->state = READING;
 	pm_mutex_unlock(&io_thread->mutex);
@@ -119,7 +119,7 @@ static void process(pm_client *client, pm_io_thread *io_thread, order *it) {
 	else
 		it->state = ENDED;
 	pm_condition_broadcast(&io_thread->ended);
-	/* A lost object may leave a dead file. */
+	/* If the object turned out to be lost, its spill file may now be unreferenced and need removing. */
 	if (pm_load_relaxed(&client->spill->needs_compaction) != 0)
 		pm_store(&client->notifier.compaction_requested, 1);
 	pm_wake_own(client);
@@ -148,7 +148,7 @@ static void *run(void *argument) {
 	return NULL;
 }
 
-/* The caller holds the mutex. */
+/* Starts the I/O thread unless it is running. The caller holds the mutex. */
 static int32_t start(pm_client *client, pm_io_thread *io_thread) {
 	if (io_thread->running)
 		return 0;
@@ -206,7 +206,7 @@ int32_t pm_io_thread_order(pm_client *client, uint32_t store, uint32_t slot, con
 	return number;
 }
 
-/* The caller holds the mutex. */
+/* Returns this store's restore request with the given number, or NULL. The caller holds the mutex. */
 static order *find(pm_io_thread *io_thread, uint32_t store, uint32_t number) {
 	order *it = number - 1 < PM_IO_ORDERS ? &io_thread->orders[number - 1] : NULL;
 	return it != NULL && it->state != FREE && it->state != ABANDONED && it->store == store ? it : NULL;

@@ -1,8 +1,8 @@
 /* orphan_files.h - removes spill files left by dead processes: incomplete files, and files with no row in the file
  * table.
  *
- * A row is allocated before its file is created, and the numbers of removed rows are never reused. So a file that is
- * listed first and then found to have no row belongs to no client. */
+ * The directory is listed before the table is read. A row is allocated before its file is created, and file numbers are
+ * never reused. So a listed file that has no row cannot belong to any client. */
 #ifndef PM_SPILL_ORPHAN_FILES_H
 #define PM_SPILL_ORPHAN_FILES_H
 

@@ -62,8 +62,8 @@ int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, con
 
 /* ---- the file -------------------------------------------------------------------------------------- */
 
-/* Corruption cannot be reported without the lock, so a bad index is wrapped into range; operations on the wrong file
- * then fail. */
+/* Returns the file table row of the object's file. This runs without the lock, so it cannot report a corrupt index. It
+ * wraps the index into range instead, and operations on the wrong file then fail. */
 static const pm_spill_file *file_of(const pm_client *client, uint32_t slot) {
 	return &client->spill_files[pm_file_offset_file(client->locations[slot].file_offset) % PM_SPILL_FILES];
 }
@@ -84,7 +84,7 @@ static int32_t create_file(const pm_client *client, uint32_t slot, int *fd) {
 	const pm_spill_file *file = file_of(client, slot);
 	const pm_spill_header header = {
 			.magic = PM_SPILL_FILE_MAGIC, .bytes = file->number, .generation = client->plan.generation};
-	/* If this row was reused, its dead file may still exist. */
+	/* If this table row was reused, the unreferenced file that it described may still exist. */
 	char path[PM_SPILL_PATH_MAX];
 	pm_directories_file_path(client, file->number, false, path);
 	pm_file_remove(PM_WORKING_DIRECTORY, path);
@@ -292,8 +292,8 @@ static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool
 	if (r == 0)
 		pm_memory_free(at, pm_align(want.bytes, PM_PAGE));
 	else if (r == PLASMID_E_LOST && relocked == 0 && pm_load(&entry->word) == word) {
-		/* If the file table row is corrupt, we read the wrong file and the object is not lost. pm_file_of unwinds in that
-		 * case. */
+		/* Before declaring the object lost, rule out a corrupt file table row, which would have made us read the wrong
+		 * file. pm_file_of unwinds if the row is corrupt. */
 		pm_file_of(client, client->locations[slot].file_offset);
 		pm_quarantine(client, slot);
 	}

@@ -19,8 +19,8 @@ static int32_t check_result(pm_client *client, const pm_payload_reader *reader, 
 		return r;
 	if (pm_load(&pm_entry_at(client, found)->word) != reader->word)
 		return PLASMID_E_SPILLED; /* restored meanwhile, so its file may be gone */
-	/* If the file table row is corrupt, we read the wrong file and the object is not lost. pm_file_of unwinds in that
-	 * case. */
+	/* Before declaring the object lost, rule out a corrupt file table row, which would have made us read the wrong file.
+	 * pm_file_of unwinds if the row is corrupt. */
 	pm_file_of(client, client->locations[found].file_offset);
 	pm_quarantine(client, found);
 	return r;

@@ -23,16 +23,16 @@
 #include "spill/payload_reader.h"
 #include "segment/waiters.h"
 
-#define POLL_NS 10000000u /* how often a waiter checks whether the reader is alive */
+#define POLL_NS 10000000u /* how often a waiter checks that the restoring process is alive */
 #define WAIT 1            /* another thread is reading the object */
 
 /* ---- claim ----------------------------------------------------------------------------------------- */
 
-/* Returns 0 if the object can be claimed, WAIT, or an error. Sets *sealed if no restore is needed. Requires the
- * lock. */
+/* Checks whether this thread may restore the object. Returns 0 if so, WAIT if another thread is restoring it, or an
+ * error. Sets *sealed if no restore is needed. Requires the lock. */
 static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found, bool *sealed) {
 	int32_t r = pm_locate_sealed(client, slot, id, found);
-	/* Oversize objects are mapped from their files. */
+	/* An oversize object needs no restore, because it is mapped from its file. */
 	*sealed = r == 0 && (pm_state_of(pm_entry_at(client, *found)) == PLASMID_SEALED ||
 	                     pm_oversize(client, pm_entry_at(client, *found)));
 	if (r != 0)
@@ -62,7 +62,8 @@ static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_re
 	*reader = pm_payload_reader_of(client, slot, client->heap_writable + (uint64_t)extent->start * PM_GRANULE);
 }
 
-/* Tries to claim the object. Returns 0 (claimed, or *sealed is set), WAIT, or an error. */
+/* Tries to become the thread that restores the object. Returns WAIT if another thread is restoring it, or an error.
+ * Returns 0 on success, and also (with *sealed set) if no restore is needed. */
 static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4], pm_payload_reader *reader,
                           bool *sealed) {
 	uint32_t found, node = 0;
@@ -146,8 +147,8 @@ static int32_t release_claim(pm_client *client, const pm_payload_reader *reader,
 	} else if (ours) {
 		pm_disk_location_cancel_restore(client, reader->slot);
 		if (same && r == PLASMID_E_LOST) {
-			/* If the file table row is corrupt, we read the wrong file and the object is not lost. pm_file_of unwinds in that
-			 * case. */
+			/* Before declaring the object lost, rule out a corrupt file table row, which would have made us read the wrong
+			 * file. pm_file_of unwinds if the row is corrupt. */
 			pm_file_of(client, location->file_offset);
 			pm_quarantine(client, reader->slot);
 		} else {
@@ -176,7 +177,7 @@ static void wait_for_reader(pm_client *client, uint32_t hash) {
 	pm_add(blocked, UINT32_MAX);
 }
 
-/* Maps the result of a pass that evicted nothing to an error. */
+/* Returns the error to report when spilling other objects made no room for a restore. */
 static int32_t no_space(int32_t evicted, uint64_t bytes) {
 	if (evicted == PLASMID_E_SPILL)
 		return PLASMID_E_SPILL_LIMIT; /* callers that need space treat a failing disk as a full one */
