@@ -53,7 +53,7 @@ for (const [index, release] of RELEASES.entries()) {
 
 test("errors keep their names in a minified bundle", async () => {
   const built = await Bun.build({
-    entrypoints: [join(root, "src", "errors.ts"), join(root, "src", "codec", "wire", "errors.ts")],
+    entrypoints: [join(root, "src", "base", "errors.ts"), join(root, "src", "codec", "wire", "errors.ts")],
     minify: true,
     target: "bun",
   });
