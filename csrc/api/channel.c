@@ -14,7 +14,7 @@
 /* Arranges for this thread to be woken when it can send or receive. */
 static void await_change(plasmid_store *store, const pm_channel *channel) {
 	pm_listen(store, pm_session_key(store->client, store->session));
-	/* Another party may die, which frees its messages or rows. */
+	/* Also poll for dead processes, because the death of a sender or receiver frees its messages or rows. */
 	if (channel->header->used != 0)
 		pm_watch_owners(store->client);
 }
@@ -90,7 +90,7 @@ typedef struct bundle {
 } bundle;
 
 /* Bundles up to `max` messages, starting with the valid one at `at`. A bundle of several is encoded as a MessagePack
- * byte array, so that it is a valid value like any other object. That header overwrites unused bytes before the
+ * byte array, so that it is a valid value like any other object. The array's header overwrites unused bytes before the
  * first message. */
 static bundle bundle_at(plasmid_store *store, uint32_t at, uint32_t max) {
 	bundle found = {.count = 1, .from = at + (uint32_t)sizeof(plasmid_message), .to = end_of(store, at)};
@@ -165,7 +165,7 @@ PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structur
 			sent++;
 			r = YES;
 		} else if (r < 0 && locked && some > 1 && max > 1) {
-			max = 1; /* the store may still have space for single messages */
+			max = 1; /* the bundle did not fit in the store, but single messages may */
 			r = YES;
 		}
 	}

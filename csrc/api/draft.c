@@ -22,8 +22,8 @@
 #define COPY_LOCKED_BYTES 4096u /* up to this size, copying is faster than releasing and retaking the lock */
 #define FULFILLED_PER_LOCK 64u
 
-/* Copies all parts that have an address, and sets *view to the first buffer that has none. Aborts the draft on
- * failure. */
+/* Copies the item's in-band bytes and buffers into the draft. A buffer without a source address is left for the caller
+ * to fill; *view is set to the first such buffer. Aborts the draft on failure. */
 static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item, uint8_t **view) {
 	pm_token *at = pm_token_at(client, token);
 	if (item->reference_count > 0)
@@ -52,7 +52,8 @@ static int32_t write(pm_client *client, uint32_t token, const plasmid_item *item
 	return r;
 }
 
-/* The token is allocated first, so that nothing can fail once the object is CREATED. */
+/* Creates a draft and returns its token. The token is allocated first, so that running out of memory cannot leave a
+ * CREATED object behind. */
 static int32_t create(plasmid_store *store, plasmid_item *item) {
 	pm_client *client = store->client;
 	pm_object_layout layout;
@@ -103,7 +104,8 @@ static int32_t create(plasmid_store *store, plasmid_item *item) {
 
 PLASMID_API int32_t plasmid_create(plasmid_store *store, plasmid_item *item) {
 	int32_t r = create(store, item);
-	/* For an oversize object, free disk space by dropping the disk copies of objects that are also in memory. */
+	/* An object larger than the heap hit the disk limit. Drop the disk copies of objects that are also in memory, then
+	 * retry. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = create(store, item);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)
@@ -141,7 +143,8 @@ static void retire(pm_client *client, uint32_t draft, pm_token *at) {
 		pm_token_recycle(client, draft);
 }
 
-/* Another process can free a promised object before its seal. */
+/* Returns FREED or LOST if the draft is for a promised object that another process has removed in the meantime, else
+ * 0. */
 static int32_t check_promised(const pm_client *client, const pm_token *at) {
 	const pm_entry *entry = pm_entry_at(client, at->slot);
 	if (at->promised == 0 || pm_load(&entry->word) == at->promised)
@@ -167,8 +170,8 @@ static int32_t close_oversize(plasmid_store *store, uint32_t draft, pm_token **a
 	return draft_of(store, draft, at);
 }
 
-/* Makes the draft's pages read-only before other processes can read them, and computes its checksum if it is about
- * to be `sealed`. Needs no lock, because only the owning store uses a draft. */
+/* Makes the draft's pages read-only before other processes can read them. If `sealed` is set, a seal follows, so this
+ * also computes the checksum. Needs no lock, because only the owning store uses a draft. */
 static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) {
 	if (draft == 0 || draft >= pm_load_relaxed(&store->client->tokens.high) || pm_usable(store) != 0)
 		return 0; /* the caller reports the error */
@@ -180,7 +183,8 @@ static int32_t protect(const plasmid_store *store, uint32_t draft, bool sealed) 
 	return r;
 }
 
-/* Finishes a promised object's draft after its seal. */
+/* After a promised object is sealed, drops its draft's lease. A copy of a remote object joins the list of droppable
+ * copies. */
 static void end_promised(pm_client *client, uint32_t slot) {
 	if (pm_promise_is_copy(client, slot) && pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED)
 		pm_promise_list(client, slot, PM_PROMISE_COPIES);
@@ -188,7 +192,7 @@ static void end_promised(pm_client *client, uint32_t slot) {
 }
 
 PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
-	/* The condition applies to this call only, whatever its result. */
+	/* A condition set by plasmid_put_if applies to this call only, even if the call fails. */
 	const bool conditional = store->condition.given;
 	store->condition.given = false;
 	pm_client *client = store->client;

@@ -66,8 +66,8 @@ static uint32_t record_of(const pm_client *client, uint32_t target, uint32_t pin
 	return same && pm_pin_intact(record) && record->references == target ? pin : 0;
 }
 
-/* Returns true if the object has a pin that an export without options may have created; pm_unpin removes those
- * first. The name's pin, and pins identified by other exported refs, do not count. */
+/* Returns true if the object has a plain pin: one from plasmid_pin, or a shared export pin that is not weak. pm_unpin
+ * removes plain pins first. The pin held by a name and the pins of individual exported refs do not count. */
 static bool has_plain_pin(const pm_client *client, uint32_t target) {
 	return pm_entry_at(client, target)->pins != 0 || pm_pin_shared(client, target, false) != 0 ||
 	       pm_pin_shared(client, target, true) != 0;

@@ -5,9 +5,10 @@
 #include "segment/entry.h"
 #include "segment/lock.h"
 
-#define MAP_STEP 512u /* slots per call, and so per critical section */
+#define MAP_STEP 512u /* slots scanned per call, which bounds the time under the lock */
 
-/* Adds an extent to the parts that it overlaps. Each part has `size` granules, except the last. */
+/* Adds an extent's bytes to each part of the heap map that it overlaps. Each part covers `size` granules, except the
+ * last. */
 static void add_extent(const pm_extent *extent, uint32_t size, bool is_evictable, plasmid_heap_part *parts) {
 	uint64_t at = extent->start, end = at + extent->size;
 	while (at < end) {

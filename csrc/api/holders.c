@@ -19,13 +19,14 @@ static void add(plasmid_hold_sum *sum, const pm_entry *entry, uint64_t extent_by
 		sum->oldest_s = entry->made_s;
 }
 
-/* Returns one word of lease bits, or 0 for a draft, whose lease belongs to its own view. */
+/* Returns one 64-bit word of the bitmap of clients that lease the object. Returns 0 for a draft, whose only lease is
+ * that of its writer. */
 static uint64_t lease_bits(const pm_client *client, uint32_t slot, uint32_t word) {
 	bool is_draft = pm_state_of(pm_entry_at(client, slot)) == PLASMID_CREATED;
 	return is_draft ? 0 : pm_leases_at(client, slot)[word];
 }
 
-/* Adds one slot to the sums of its holders. rows[i + 1] is the client in record i at this point. */
+/* Adds the object in `slot` to the totals of each of its holders. rows[i + 1] is for the client in record i. */
 static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_row *rows) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry);
@@ -50,7 +51,8 @@ static void add_holders(const pm_client *client, uint32_t slot, plasmid_holder_r
 	}
 }
 
-/* Assigns each row to the current owner of its record, resetting the sums if the client has changed. */
+/* Sets each row's pid and epoch from its client record. A row's totals are reset if another client has taken over the
+ * record. */
 static void assign_rows(const pm_client *client, plasmid_holder_row *rows) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
@@ -103,7 +105,8 @@ static void list_hold(hold_list *list, uint32_t pid, uint32_t kind, uint32_t tim
 		list->rows[list->count++] = (plasmid_hold_row){.pid = pid, .kind = kind, .count = times};
 }
 
-/* Lists the clients in one word of holder bits. Other clients' counts are private to them, so each is reported as 1. */
+/* Adds a row for each client whose bit is set in `bits`. This client's count is `own`. Other clients' counts are
+ * private to them, so each is reported as 1. */
 static void list_bits(const pm_client *client, uint64_t bits, uint32_t word, uint32_t kind, uint32_t own,
                       hold_list *list) {
 	for (; bits != 0; bits &= bits - 1) {

@@ -44,7 +44,8 @@ static uint32_t clients_of(const pm_client *client) {
 	return count;
 }
 
-/* Returns the size of the largest available extent in granules: a free one, or the top grown to the heap's end. */
+/* Returns the size in granules of the largest possible allocation. That is either the largest free extent, or the free
+ * space at the end of the heap once the heap has grown fully. */
 static uint32_t largest(const pm_client *client) {
 	const pm_superblock *super = client->super;
 	uint32_t free = pm_heap_largest(&super->heap, client->nodes);

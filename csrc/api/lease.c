@@ -25,14 +25,14 @@
 
 #define MIN_PREFAULT_BYTES (32u << 20) /* objects of at least this size are prefaulted for their reader */
 #define MIN_GROUPS 16u                 /* with up to this many refs, each gets its own handle token */
-#define MAX_GROUP_REFS 64u             /* refs */
+#define MAX_GROUP_REFS 64u             /* maximum number of refs that share one handle token */
 #define GROUP_BYTES (64u << 10)        /* larger objects get their own token, because a group retains all its objects */
-#define PREFETCH_AHEAD 32u             /* refs */
-#define REFS_PER_SECTION 8192u         /* the lock is yielded after this many */
+#define PREFETCH_AHEAD 32u             /* prefetch distance, in refs */
+#define REFS_PER_SECTION 8192u         /* the lock is yielded after this many refs */
 
 /* Where an object's views point, if not into the heap. */
 typedef struct view_source {
-	uint32_t mapping; /* of an oversize object */
+	uint32_t mapping; /* the file mapping of an oversize object, or 0 */
 	pm_private_copy *copy;
 } view_source;
 
@@ -55,7 +55,7 @@ static int32_t grow_rows(void **rows, uint64_t *have, uint64_t bytes) {
 	return 0;
 }
 
-/* Returns the payload address for one more view, or NULL if out of memory or mappings. */
+/* Registers one more view of the object and returns its payload address, or NULL if out of memory or mappings. */
 static const uint8_t *add_view(pm_client *client, uint32_t slot, const view_source *source, pm_token *at) {
 	if (source->copy != NULL) {
 		at->copy = pm_private_copy_share(source->copy);
@@ -68,8 +68,8 @@ static const uint8_t *add_view(pm_client *client, uint32_t slot, const view_sour
 	return payload;
 }
 
-/* Leases the object, or shares the private copy, for one view. Returns the token, and the address of the object's
- * first byte. */
+/* Leases the object, or shares the private copy, for one view. Sets *token, and sets *payload to the address of the
+ * object's first byte. */
 static int32_t lease_view(plasmid_store *store, uint32_t slot, const view_source *source, const uint8_t **payload,
                           uint32_t *token) {
 	pm_client *client = store->client;
@@ -110,8 +110,8 @@ static int32_t lease_buffers(plasmid_store *store, uint32_t slot, const view_sou
 	return 0;
 }
 
-/* Returns the number of groups to divide a value's refs into. Each group costs the caller a buffer, so the count is
- * kept low, but it never decreases as the number of refs grows. */
+/* Returns how many groups to divide a value's refs into; the refs of a group share one handle token. The caller must
+ * allocate a buffer per token, so the count is kept low. More refs never give fewer groups. */
 static uint32_t group_count(uint32_t references) {
 	uint32_t min = references < MIN_GROUPS ? references : MIN_GROUPS;
 	uint32_t count = (references + MAX_GROUP_REFS - 1) / MAX_GROUP_REFS;
@@ -138,8 +138,9 @@ static uint32_t retain_group(plasmid_store *store, const uint32_t *members, uint
 	return token;
 }
 
-/* Prefetches what later references' handles will touch, because the objects may be anywhere in the table. Only a few
- * cache lines can be in flight at once, so the holder bits are skipped if this process already has a handle. */
+/* Prefetches the memory needed to take handles on upcoming refs, whose objects may be anywhere in the table. The CPU
+ * can load only a few cache lines at once, so this skips an object's holder bits if this process already has a handle
+ * on it. */
 static inline void prefetch_handles(const pm_client *client, const pm_reference *references, uint32_t i, uint32_t count,
                                     uint32_t used) {
 	if (i + PREFETCH_AHEAD < count) {
@@ -154,7 +155,8 @@ static inline void prefetch_handles(const pm_client *client, const pm_reference 
 	}
 }
 
-/* Removes a leased object from the eviction list. An object that got no lease is marked as recently used instead. */
+/* Updates the eviction list after a read. A leased object leaves the list. An object that was read without a lease
+ * becomes the most recently used. */
 static void update_recency(pm_client *client, uint32_t slot) {
 	if (!pm_evictable(pm_entry_at(client, slot)))
 		return;
@@ -396,8 +398,8 @@ static int32_t lease_heap_copy(plasmid_store *store, uint32_t slot, bool *locked
 	return r;
 }
 
-/* Leases a private copy because no mapping is available for a view. Looks the object up again, because the lock was
- * released if it is oversize. */
+/* Fallback for when no more views can be mapped: leases a private copy. The object is located again, because the failed
+ * attempt may have released the lock. */
 static int32_t lease_without_mapping(plasmid_store *store, uint32_t slot, const uint32_t id[4], bool *locked) {
 	uint32_t found;
 	int32_t r = pm_locate_sealed(store->client, slot, id, &found);

@@ -43,8 +43,9 @@
 #include "object/holders/token.h"
 
 #define STEPS_PER_SECTION 4096u        /* tokens and handles processed before yielding the lock */
-#define TOKENS_READ_PER_SECTION 65536u /* likewise, for a read-only scan of tokens */
-#define ATTEMPTS 16                    /* a store may be destroyed between opening its file and attaching */
+#define TOKENS_READ_PER_SECTION 65536u /* tokens read before yielding the lock, in a read-only scan */
+/* Tries to open, because a store may be destroyed between opening its file and attaching. */
+#define ATTEMPTS 16
 
 static pm_once once = PM_ONCE_INIT;
 static pm_thread_key thread_key;
@@ -179,8 +180,8 @@ static plasmid_store *late_store(const pm_client *client) {
 	return store;
 }
 
-/* Claims a store that the application has dropped; the caller must close it. Sets *more if another dropped store has
- * to stay open for its views. */
+/* Returns a store that the application dropped without closing, or NULL. The caller must close it. Skips dropped stores
+ * that still have views, and sets *more if it skipped any. */
 static plasmid_store *dropped_store(const pm_client *client, bool *more) {
 	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		if (!store->dropped || store->claimed)
@@ -253,11 +254,12 @@ static int32_t attach_client(pm_client *client, const plasmid_options *options) 
 	return r;
 }
 
-/* Checks whether an already open store's file was unlinked, which its own thread would notice only later. */
+/* If this process already has the store open, checks whether its file was unlinked. The thread that opened it would
+ * notice only later. */
 static void check_file_of(const char *directory, const char *name) {
 	char *path = NULL;
 	if (pm_segment_path(directory, name, &path) != 0)
-		return; /* the open reports it */
+		return; /* pm_segment_open reports the error */
 	for (uint32_t i = 1; i <= pm_registry_last(); i++) {
 		pm_client *client = pm_registry_at(i);
 		if (client->registration.hidden == 0 && client->file.path != NULL && strcmp(client->file.path, path) == 0)
@@ -341,7 +343,8 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	return 0;
 }
 
-/* Enables checksums, and revokes reserved entries, which would be filled without one. */
+/* Enables payload checksums. Also revokes the entries preallocated for lock-free puts, because those puts would write
+ * no checksum. */
 static int32_t add_sums(pm_client *client) {
 	bool locked;
 	if (pm_sums_enabled(client))
@@ -371,7 +374,7 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 		r = new_store(client, store);
 	if (r == 0 && (options->flags & PLASMID_OPEN_TRAP) != 0)
 		pm_store(&client->write_faults.trap, 1);
-	/* The client was created for this store only, which failed to open. */
+	/* If the open failed, detach a client that was attached only for this store. */
 	if (r != 0 && client != NULL && client->stores.count == 0 && pm_load(&client->closing) == 0) {
 		stop_and_detach(client);
 	}
@@ -379,7 +382,7 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	if (copied)
 		client->copied_in_use = false;
 	if (r == 0 && pm_load(&client->late) != 0)
-		pm_notifier_wake(client); /* an application may open and drop stores in a loop */
+		pm_notifier_wake(client); /* close dropped stores now, or they pile up if opened in a loop */
 	pm_mutex_unlock(&pm_registry_mutex);
 	/* Best-effort removal of spill files left by dead processes. */
 	if (r == 0 && client->spill != NULL) {
@@ -458,7 +461,7 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	pm_receiver_leave(&store->receives); /* before the drafts are aborted, because the receiver writes to them */
 	pm_sender_leave(&store->sends);
 	int32_t r = end_tokens(store);
-	/* Remove the spill files that have just died, because the notifier thread may not run again. */
+	/* Remove the spill files that this close left unused, because the notifier thread may not run again. */
 	if (r == 0 && client->spill != NULL && pm_load(&client->refused) == 0 &&
 	    pm_load(&client->spill->needs_compaction) != 0)
 		pm_file_table_remove_dead(client);
@@ -515,7 +518,7 @@ PLASMID_API int32_t plasmid_destroy(const char *directory, const char *name) {
 		r = pm_segment_remove(client);
 	}
 	free(client->file.path);
-	pm_unwind_here.holder = NULL; /* it may point into the client */
+	pm_unwind_here.holder = NULL; /* it may point into the client, which is about to be freed */
 	free(client);
 	return r;
 }

@@ -14,7 +14,7 @@
 #include "spill/evict_to_disk.h"
 #include "spill/victims.h"
 
-#define MAX_OBJECTS 64u                /* per call */
+#define MAX_OBJECTS 64u                /* objects verified per call */
 #define MAX_SLOTS 4096u                /* scanned per critical section */
 #define MAX_BYTES (uint64_t)(64 << 20) /* a call stops adding objects once they reach this size */
 
@@ -58,9 +58,9 @@ static void discard(pm_client *client, uint32_t slot) {
 		pm_quarantine(client, slot);
 }
 
-/* Fills the row of a corrupt object and returns 1, or returns 0 if the object has changed, or an error. Sets
- * *on_disk if a spill file has its bytes and the in-memory copy is unused; such an object is discarded only if
- * `last` is set. */
+/* Reports an object whose checksum did not match, and discards it if `repairs` is set. Returns 1 after filling `row`, 0
+ * if the object has changed since it was listed, or an error. Sets *on_disk if the object could fall back to its copy
+ * in a spill file. In that case it is discarded only if `last` is set. */
 static int32_t report(plasmid_store *store, const subject *at, bool repairs, bool last, plasmid_object_row *row,
                       bool *on_disk) {
 	pm_client *client = store->client;
@@ -85,7 +85,7 @@ static int32_t handle_damaged(plasmid_store *store, const subject *at, bool repa
 	int32_t r = report(store, at, repairs, false, row, &on_disk);
 	if (r != 1 || !repairs || !on_disk)
 		return r;
-	/* This writes nothing, because the object is already in a spill file. */
+	/* Spilling drops the corrupt in-memory copy. It writes nothing, because the object is already in a spill file. */
 	if (pm_spill_object(store->client, row->ref.slot, row->ref.id) == 0) {
 		row->state = PLASMID_SPILLED;
 		return 1;

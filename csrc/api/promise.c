@@ -15,10 +15,10 @@
 #include "segment/entry.h"
 #include "segment/waiters.h"
 
-#define ROWS_PER_SECTION 128u /* each may search all tombstones */
+#define ROWS_PER_SECTION 128u /* rows per critical section; each may need a scan of all tombstones */
 #define SCAN 4096u            /* slots per critical section */
 #define FAILURE_MS 250u       /* waiters get the last failure for this long before a new request is made */
-#define UNTRIED 1             /* status of a row */
+#define UNTRIED 1             /* status of a row that has not been processed yet */
 
 /* ---- promise --------------------------------------------------------------------------------------- */
 
@@ -42,7 +42,7 @@ static int32_t create_entry(pm_client *client, const plasmid_remote *row, uint32
 		r = pm_space_take_slot(client, slot, locked);
 	if (r != 0)
 		return r;
-	/* Another process may have done the same while the lock was free. */
+	/* Another process may have promised the same id while the lock was released. */
 	uint32_t other = pm_promise_find(client, row->ref.id);
 	if (other != 0) {
 		pm_slot_return(client, *slot);
@@ -72,14 +72,14 @@ static int32_t take_handle(plasmid_store *store, uint32_t slot, plasmid_remote *
 	return 0;
 }
 
-/* Returns the status of the row. */
+/* Takes a handle on the row's object, promising the object first if it is not in the store. Returns 0 or an error. */
 static int32_t promise(plasmid_store *store, plasmid_remote *row, bool *locked) {
 	pm_client *client = store->client;
 	bool is_home = row->home.node == client->plan.generation;
 	int32_t r;
 	uint32_t slot = pm_locate(client, is_home ? row->home.slot : row->ref.slot, row->ref.id, &r);
-	/* An old ref can retain a lost object's entry in the same slot number that the object has at its home. Skip that
-	 * entry, because the home may be reachable again. */
+	/* The lookup may have found the leftover entry of a lost object, which an old ref still retains. Ignore that entry
+	 * and search by id instead, because the object's node may be reachable again. */
 	if (slot != 0 && !is_home && row->home.node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_GONE)
 		slot = pm_locate(client, 0, row->ref.id, &r);
 	if (slot != 0)
@@ -305,7 +305,8 @@ PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a
 		return r;
 	r = locate_promised(client, slot, id, &found);
 	bool sealed = r == 0 && pm_state_sealed(pm_state_of(pm_entry_at(client, found)));
-	/* A container stores only the id, so keep the entry to remember the home, which may become reachable again. */
+	/* A lost remote object stays promised while a local object contains it. The container stores only the id, so this
+	 * entry is the only record of which node to ask if that node comes back. */
 	bool stays = r == 0 && !sealed && pm_promise_is_copy(client, found) && pm_entry_at(client, found)->contained != 0;
 	if (r == 0 && code == PLASMID_E_FREED) {
 		pm_tombstone_add(client, id);

@@ -52,13 +52,15 @@ static int32_t put_locked(plasmid_store *store, const plasmid_item *item, const 
 	return (int32_t)token;
 }
 
-/* Puts the object into a reserved entry. Returns 0 if there is none. Does not need the lock. */
+/* Puts the object into a preallocated entry, without the lock. Returns its handle's token, or 0 if there is no such
+ * entry. */
 static uint32_t put_reserved(plasmid_store *store, uint32_t granules, uint32_t bytes) {
 	return pm_sums_enabled(store->client) ? pm_preallocation_put_summed(store, granules, bytes)
 	                                      : pm_preallocation_put(store, granules, bytes);
 }
 
-/* Kept out of line so that a put from a reservation needs no unwind point. */
+/* Puts a small object under the lock. Not inlined, so that the lock-free path avoids the cost of an unwind point
+ * (segment/lock.h). */
 static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, uint32_t bytes, bool preallocated) {
 	const plasmid_item item = {.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes};
 	pm_object_layout layout;
@@ -71,8 +73,8 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	preallocated = preallocated && !pm_subscribed(store->client);
 	if (preallocated)
 		r = pm_preallocation_fill(store, layout.granules, &locked);
-	/* Use the reserved slot before releasing the lock: afterwards another process may reclaim it. It may already have,
-	 * if filling had to wait. */
+	/* Use a preallocated entry while the lock is still held, because other processes can revoke it afterwards. If
+	 * preallocating had to release the lock, the entry may be gone already; put_locked is the fallback. */
 	if (preallocated && r == 0)
 		r = (int32_t)put_reserved(store, layout.granules, bytes);
 	if (r == 0)
@@ -82,13 +84,15 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	return r;
 }
 
-/* Kept out of line, because only a store with checksums finds a reserved entry here. That path is lock-free too. */
+/* Slow path of plasmid_put_small. A store with checksums can still put lock-free here, into a preallocated entry. Any
+ * other store takes the lock. */
 static __attribute__((noinline)) int32_t put_small_slow(plasmid_store *store, uint32_t bytes, bool preallocated) {
 	uint32_t token = preallocated ? put_reserved(store, pm_inband_granules(bytes), bytes) : 0;
 	return token != 0 ? (int32_t)token : put_small_locked(store, bytes, preallocated);
 }
 
-/* Kept out of line so that smaller objects need no item. */
+/* Puts exchange.data when it is too large to copy under the lock. Not inlined, so that smaller puts need no
+ * plasmid_item on the stack. */
 static __attribute__((noinline)) int32_t put_exchange(plasmid_store *store, uint32_t bytes) {
 	if (bytes > PLASMID_DATA_BYTES)
 		return pm_fail(PLASMID_E_INVALID, "%u bytes do not fit into the exchange", bytes);
@@ -119,7 +123,7 @@ static void abort_drafts(pm_client *client, const plasmid_item *items, uint32_t 
 		pm_token_drop(client, items[i].token, locked);
 }
 
-/* Returns NAME_TAKEN, with a specific detail if an earlier item in this call has the same name. */
+/* Returns NAME_TAKEN for items[last]. If an earlier item has the same name, the error message says so. */
 static int32_t name_taken(const plasmid_item *items, uint32_t last) {
 	const void *name = (const void *)(uintptr_t)items[last].name;
 	uint32_t bytes = items[last].name_bytes;
@@ -198,8 +202,8 @@ static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count)
 	return 0;
 }
 
-/* Retains the contained refs, possibly over several critical sections. The last one also runs every check that could
- * reject the objects, and leaves the last object's name claim in `claim`. */
+/* Prepares the drafts for sealing. Retains their contained refs, which may release the lock, then checks that each
+ * draft can be sealed under its name. Leaves the last draft's name claim in `claim`. */
 static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim, bool *locked) {
 	for (uint32_t i = 0; i < count; i++) {
 		int32_t r = pm_retain_children(client, items[i].ref.slot, locked);
@@ -222,7 +226,8 @@ static int32_t link_all(pm_client *client, plasmid_item *items, uint32_t count, 
 
 static void commit_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim) {
 	for (uint32_t i = 0; i < count; i++) {
-		/* The check above is still valid, but an earlier object of this call may have had the same name. */
+		/* Recompute the name claim, because an earlier object of this call may just have been sealed under the same name.
+		 * This cannot fail after link_all's check. */
 		if (count > 1)
 			pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
 		pm_token_at(client, items[i].token)->kind = PM_TOKEN_HANDLE;
@@ -233,7 +238,8 @@ static void commit_all(pm_client *client, plasmid_item *items, uint32_t count, p
 	}
 }
 
-/* Returns 0 if the structure's word is within the condition's limit. */
+/* Checks the part of a plasmid_put_if condition that compares a word of a shared structure. Returns 0 if the word is at
+ * most the condition's maximum. */
 static int32_t check_word(const plasmid_store *store) {
 	const pm_put_condition *condition = &store->condition;
 	int32_t r;
@@ -284,7 +290,7 @@ static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count,
 	return r;
 }
 
-/* Writes large objects without the lock. Kept out of line so that small ones need no second unwind point. */
+/* Writes large objects without the lock. Not inlined, so that small puts avoid the cost of a second unwind point. */
 static __attribute__((noinline)) int32_t write_unlocked(plasmid_store *store, plasmid_item *items, uint32_t count) {
 	pm_client *client = store->client;
 	int32_t written = write_all(client, items, count);
@@ -364,7 +370,8 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
 
 PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, uint32_t count) {
 	int32_t r = count == 1 && is_small(items) ? put_one(store, items) : put_many(store, items, count);
-	/* For an oversize object, free disk space by dropping the disk copies of objects that are also in memory. */
+	/* An object larger than the heap hit the disk limit. Drop the disk copies of objects that are also in memory, then
+	 * retry. */
 	if (r == PLASMID_E_SPILL_LIMIT && pm_spill_drop_copies(store->client) >= 0)
 		r = put_many(store, items, count);
 	for (uint32_t tried = 1; r == PLASMID_E_SPILL && pm_oversize_may_retry(store->client, tried); tried++)

@@ -33,8 +33,8 @@ static __attribute__((noinline, cold)) int32_t outside(const pm_client *client, 
 	               snapshot->slot);
 }
 
-/* Copies an object under the lock, through the core's own mapping, because the read-only one may show holes
- * (recovery/truncation.h). */
+/* Copies an object under the lock, through the writable mapping. Used once the read-only mapping may show zeros in
+ * place of the file's pages (recovery/truncation.h). */
 static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, const pm_snapshot *snapshot,
                                                            uint8_t *to) {
 	int32_t r = pm_lock(client);
@@ -51,7 +51,7 @@ static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, co
 }
 
 /* Copies the object of a snapshot. Returns its length, LARGE, CORRUPT or CHANGED. Inlined into each caller, like
- * `peek`, because a call would add a tenth to the copy of a small object. */
+ * `peek`, because a call would make reading a small object 10% slower. */
 static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client, const pm_snapshot *snapshot,
                                                               uint8_t *to) {
 	if (needs_lease(snapshot))
@@ -66,7 +66,8 @@ static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client,
 	return (int32_t)snapshot->bytes;
 }
 
-/* Returns the code for an object on disk, or CHANGED. LARGE: an oversize object is read in place. */
+/* Returns the result of peeking at an object on disk: LARGE if it is oversize and so is read in place, otherwise
+ * SPILLED. Returns CHANGED if the snapshot is stale. */
 static __attribute__((noinline, cold)) int32_t spilled_code(const pm_client *client, const pm_snapshot *snapshot) {
 	bool oversize = pm_oversize(client, pm_entry_at(client, snapshot->slot));
 	return !pm_snapshot_valid(client, snapshot) ? CHANGED : oversize ? PLASMID_E_LARGE : PLASMID_E_SPILLED;
@@ -79,7 +80,7 @@ static inline __attribute__((always_inline)) int32_t peek(plasmid_store *store, 
 	/* The loop repeats only if the object was removed, spilled or restored meanwhile. */
 	do {
 		r = pm_lookup_inline(client, slot, id, snapshot);
-		/* The copy uses the same length as this check: that of the snapshot. */
+		/* copy_out copies the snapshot's length too, so a concurrent change cannot overflow `to`. */
 		if (r == 0 && space < PLASMID_DATA_BYTES && !needs_lease(snapshot) && snapshot->bytes > space)
 			return NO_SPACE;
 		if (r == 0)

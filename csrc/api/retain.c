@@ -129,7 +129,7 @@ static void release(uint64_t number) {
 		return; /* the other buffer ends the token */
 	}
 	pm_token_push_released(client, (uint32_t)number, at);
-	/* No open store would drain the token, so the notifier thread does. The wake-up takes no lock. */
+	/* All of the client's stores are closed, so wake the notifier thread to process the token. This takes no lock. */
 	if (pm_load(&client->closing) != 0) {
 		pm_add(&client->notifier_wakes, 1);
 		pm_futex_wake(&client->notifier_wakes, 1);

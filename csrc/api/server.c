@@ -11,8 +11,8 @@
 #include "process/notifier.h"
 #include "segment/waiters.h"
 
-/* A successful liveness check is cached for this long, because it takes two system calls. Waiters learn of the
- * server's death when it is reaped. */
+/* How long a check that the server is alive stays cached; the check costs two system calls. If the server dies
+ * meanwhile, waiters are notified when it is reaped. */
 #define SEEN_NS 200000u
 
 PLASMID_API int32_t plasmid_tell_supervisor(const char *socket, const char *text) {

@@ -12,7 +12,7 @@
 #include "object/holders/token.h"
 
 #define REFS_PER_CALL 64u  /* refs of removed containers released per call */
-#define SLOTS_PER_CALL 16u /* debug builds: the full check runs about once per (slots in use / n) calls */
+#define SLOTS_PER_CALL 16u /* debug builds verify the store once every (slots in use / this) calls */
 
 #define TOUCH_WAIT_NS 5000000u
 
@@ -89,8 +89,8 @@ int32_t pm_enter_call_within(plasmid_store *store) {
 }
 
 #ifdef PLASMID_DEBUG_CHECK
-/* The check's cost is proportional to the table's size, so it runs after every call in a small store and less often
- * in a large one. */
+/* Verifies the whole store and aborts on an inconsistency. The cost grows with the table, so this runs after every call
+ * in a small store and less often in a large one. */
 void pm_verify_sometimes(pm_client *client) {
 	if (pm_load(&client->refused) != 0 || client->unchecked++ < client->super->entries_used / SLOTS_PER_CALL)
 		return;

@@ -24,10 +24,10 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 #define pm_store_lock(store) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store))
 int32_t pm_store_lock_within(plasmid_store *store);
 
-/* Records the use of an unmarked evictable object. Only an LRU store needs the lock for this. If the lock is busy,
- * the touch is deferred, and deferred touches are applied in order the next time the store holds the lock. Once
- * PM_DEFERRED_TOUCHES have accumulated, the reader waits a few milliseconds for the lock and then discards them,
- * because a lock held that long belongs to a stopped process. */
+/* Records a read of an evictable object for the eviction policy. Only an LRU store needs the lock for this. If the lock
+ * is busy, the touch is deferred until the store next holds the lock. Once PM_DEFERRED_TOUCHES have accumulated, the
+ * reader waits a few milliseconds for the lock. If that times out, the holder is probably stopped, and the touches are
+ * discarded. */
 void pm_touch_evictable(plasmid_store *store, uint32_t slot, uint64_t word);
 
 static inline void pm_touch(plasmid_store *store, uint32_t slot, uint64_t word) {

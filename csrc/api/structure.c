@@ -230,7 +230,8 @@ PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint
 		pm_watch_owners(store->client);
 	}
 	pm_exit_call(store);
-	/* Not to exchange.data: the application may take a lock while an encoder is writing a value there. */
+	/* Write the result to the start of the exchange rather than to exchange.data, which an encoder may be using when the
+	 * application takes a lock. */
 	memcpy(store->exchange, &claimed, sizeof claimed);
 	return r;
 }

@@ -1,8 +1,8 @@
 /* subscribe.c - subscriptions to events, optionally starting with the existing objects.
  *
- * Existing objects are reported in slot order, a few per critical section. Each section first reads all new records
- * in the ring, and drops those for slots that the walk has not reached, because their current state will be reported
- * later. So every object is reported exactly once, as sealed or as existing. */
+ * Each object is reported exactly once, either as existing or by its seal event. Existing objects are reported by a
+ * walk in slot order, a few per critical section. Each section first reads the new events in the ring. Events for slots
+ * that the walk has not reached are dropped, because the walk will report those slots' current state. */
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,7 +35,7 @@ static bool revoke(pm_client *client, uint32_t slot) {
 }
 
 /* Revokes all preallocated entries and waits until the claimed ones are sealed. From then on all puts take the lock,
- * because there is a subscriber. The clients' counts serve only to end the search early. Returns 0 with the lock
+ * because there is a subscriber. The scan stops early once no client has preallocated entries. Returns 0 with the lock
  * held, or LOCK_TIMEOUT. */
 static int32_t end_preallocations(pm_client *client) {
 	uint64_t deadline = pm_monotonic_ns() + client->lock_timeout_ns;

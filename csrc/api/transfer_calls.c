@@ -8,7 +8,8 @@
 #include "process/notifier.h"
 #include "segment/waiters.h"
 
-/* Returns false if the store's file was truncated, in which case the payload's memory is gone. */
+/* Wakes this process's event loops if `wake` is set. Returns false if the store's file was truncated, in which case the
+ * payload's memory is gone. */
 static bool notify(const plasmid_store *store, bool wake) {
 	if (wake)
 		pm_wake_own(store->client);

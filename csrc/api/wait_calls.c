@@ -32,7 +32,7 @@
 typedef struct target {
 	uint32_t slot;
 	uint32_t id[4];
-	const uint8_t *name; /* NULL: by ref */
+	const uint8_t *name; /* NULL when waiting for a ref */
 	uint32_t name_bytes;
 	uint32_t hash;
 } target;
@@ -43,9 +43,9 @@ static int32_t lookup_name(pm_client *client, const target *what, uint64_t timeo
 	return r == PLASMID_E_SPILLED ? 0 : r == PLASMID_E_NOT_FOUND ? 1 : r;
 }
 
-/* Protects an object whose name was bound before this client registered as a waiter, so that no sealer marked it as
- * awaited. Marks the name, then takes and releases the lock to wait out any eviction that missed the mark. The
- * second lookup is therefore reliable. */
+/* Protects an awaited object from eviction when it was sealed before this client registered as a waiter. Normally the
+ * sealing process marks the name as awaited; here the waiter does. Taking and releasing the lock then waits out any
+ * eviction that missed the mark. Returns the result of looking the name up again. */
 static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const target *what, uint64_t timeout_ns) {
 	pm_awaited_notify(client, client->slot, what->hash);
 	int32_t r = pm_lock_within(client, timeout_ns);
@@ -131,8 +131,8 @@ static bool collection_asked(const plasmid_store *store) {
 	return pm_load(&store->client->super->collect) != store->collected;
 }
 
-/* Returns 1 if no object arrived but a collection was requested. The request is checked after reading the wake word,
- * so that a later request interrupts the sleep. */
+/* Blocks until the target is ready (0), a garbage collection is requested (1), or the timeout expires. The request is
+ * checked after reading the wake word, so that a later request interrupts the sleep. */
 static int32_t block_counted(plasmid_store *store, const target *what, uint32_t timeout_ms) {
 	pm_client *client = store->client;
 	uint32_t *wake = &client->records[client->slot].wake;
@@ -275,8 +275,8 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 	r = wake_socket_of(store);
 	if (is_new)
 		pm_notify_sockets_changed(store->client);
-	/* Resend a pending wake-up. An event before this socket existed sent no datagram, or sent it to another store's
-	 * socket, and later events would assume that it had arrived. */
+	/* Resend a pending wake-up. An event from before this socket existed sent its datagram elsewhere or not at all. Later
+	 * events would then send none, assuming that one is already on its way. */
 	if (r >= 0 && (pm_load(&store->wake_sent) != 0 || (is_new && pm_load(&store->armed) != 0)))
 		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->notifier.wake_key);
 	pm_mutex_unlock(&pm_registry_mutex);
@@ -303,11 +303,12 @@ PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd) {
 
 PLASMID_API int32_t plasmid_events(plasmid_store *store) {
 	pm_awaited_lookup_begin(store);
-	/* In this order, so that an event after the exchange sends another datagram. */
+	/* Clear `wake_sent` before taking the events, so that any later event sends another datagram. */
 	pm_store(&store->wake_sent, 0);
 	pm_fence();
 	uint32_t events = pm_exchange(&store->events, 0);
-	/* A sealer that wakes this loop directly sets no event bit. */
+	/* A process that seals an object may wake this loop directly without setting an event bit, so report a wake-up
+	 * whenever the loop was armed. */
 	return (int32_t)(pm_exchange(&store->armed, 0) != 0 ? events | PLASMID_EVENT_WAKE : events);
 }
 
@@ -316,7 +317,8 @@ PLASMID_API int32_t plasmid_woken(plasmid_store *store) {
 	/* Woken groups are tracked per client, so they are usable only if it has a single store. */
 	if (!is_open(store) || pm_load_relaxed(&client->stores.count) != 1)
 		return -1;
-	/* Waiters in other groups will not recheck and so will not rearm the loop. Rearm it here. */
+	/* The caller rechecks only the waiters in the returned groups, so the remaining waiters would not rearm the event
+	 * loop. Rearm it for them. */
 	if (pm_load(&store->waits) != 0)
 		pm_notify_arm(store);
 	uint32_t groups = pm_exchange(&client->records[client->slot].woken_groups, 0);
@@ -329,8 +331,8 @@ PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes) 
 	return (int32_t)pm_name_group(pm_name_hash(store->client, store->exchange->name, name_bytes));
 }
 
-/* Starts the interval in which plasmid_wait_space notices freed space. All clients are notified, whether or not they
- * are blocked; see pm_space_released. */
+/* Starts watching for freed space: the next plasmid_wait_space returns at once if any is freed from now on. See
+ * pm_space_released. */
 static void watch_space(plasmid_store *store) {
 	pm_client *client = store->client;
 	store->space_seen = pm_load(&client->records[client->slot].wake);

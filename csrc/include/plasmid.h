@@ -126,7 +126,8 @@ enum plasmid_open_flag {
 	PLASMID_OPEN_WARN = 64       /* plasmid_open may return PLASMID_COPIED_IN_USE instead of 0 */
 };
 
-/* Returned by the first open of a file that was copied while in use. The store is open, but objects may be corrupt. */
+/* Returned by the first plasmid_open of a store file that was copied while in use. The store is open, but objects may
+ * be corrupt. */
 #define PLASMID_COPIED_IN_USE 1
 
 /* ---- opening ------------------------------------------------------------------------------------ */
@@ -155,9 +156,9 @@ PLASMID_API void plasmid_drop(void *bytes, void *context);
  * store is destroyed, but the file is left for the next process that opens this name to remove. */
 PLASMID_API int32_t plasmid_destroy(const char *directory, const char *name);
 
-/* Removes a LAST_CLOSE store whose clients are all dead. For a live store, removes orphaned directories from its
- * spill locations. Returns 1 if the store was removed, plus 2 per removed spill directory. plasmid_open also does
- * part of this work. */
+/* Cleans up after dead processes. Removes the store if it was created with PLASMID_OPEN_LAST_CLOSE and all its clients
+ * are dead. If the store is live, removes orphaned directories from its spill locations instead. Returns 1 if the store
+ * was removed, plus 2 per removed spill directory. plasmid_open also does part of this work. */
 PLASMID_API int32_t plasmid_sweep(const char *directory, const char *name);
 
 /* Removes the spill directories in `folder` that no longer belong to a store. Returns the number removed. */
@@ -176,37 +177,38 @@ PLASMID_API const char *plasmid_detail(void);
 #define PLASMID_NAME_BYTES 512u     /* maximum length of a name in UTF-8 */
 #define PLASMID_BUFFER_BYTES 32768u /* arrays of at least this size are stored out of band */
 
-/* Each comment gives the offset, the direction, and the calls that use the field. */
+/* Each comment gives the field's byte offset, its direction (in or out), and in parentheses the calls that use it. */
 typedef struct plasmid_exchange {
 	plasmid_ref ref;         /* 0: out: the object that the last call created or found */
-	uint32_t inband;         /*  20: out: peek, lease: bytes of the in-band part */
-	uint32_t buffers;        /*  24: out: peek, lease: number of buffers */
-	uint32_t references;     /*  28: out: peek, lease: number of contained refs */
-	uint32_t inband_token;   /* 32: out: lease: token of the lease on `inband_at`; 0: none */
-	uint32_t turned;         /* 36: out: lease: *plasmid_write_fault_count; views are unmodified until it changes */
-	uint64_t inband_at;      /* 40: out: lease: address of the in-band bytes if too large for `data`; else 0 */
-	uint64_t rows;           /* 48: out: lease: address of plasmid_buffer_row[buffers]; valid until the next call */
-	uint64_t reference_rows; /*  56: out: lease: address of plasmid_reference_row[references], likewise */
+	uint32_t inband;         /* 20: out (peek, lease): size of the in-band part in bytes */
+	uint32_t buffers;        /* 24: out (peek, lease): number of buffers */
+	uint32_t references;     /* 28: out (peek, lease): number of contained refs */
+	uint32_t inband_token;   /* 32: out (lease): token of the lease that keeps `inband_at` valid, or 0 */
+	uint32_t turned;         /* 36: out (lease): write fault count; the views are unmodified until it changes */
+	uint64_t inband_at;      /* 40: out (lease): address of the in-band bytes if too large for `data`, else 0 */
+	uint64_t rows;           /* 48: out (lease): address of plasmid_buffer_row[buffers]; valid until the next call */
+	uint64_t reference_rows; /* 56: out (lease): address of plasmid_reference_row[references]; valid like `rows` */
 	uint8_t name[PLASMID_NAME_BYTES]; /*  64: in: the name of an object */
-	uint8_t data[PLASMID_DATA_BYTES]; /* 576: in: put_small: the object; out: peek: the object */
+	uint8_t data[PLASMID_DATA_BYTES]; /* 576: the object's bytes: input of put_small, output of peek */
 } plasmid_exchange;
 
 typedef struct plasmid_buffer_row {
 	uint64_t address; /* read-only: a write goes to a copy that is private to this process */
 	uint64_t bytes;   /* may be 0 */
-	uint64_t context; /* argument of plasmid_release for the view; 0 if `bytes` is 0 */
+	uint64_t context; /* pass to plasmid_release to release this view; 0 if `bytes` is 0 */
 } plasmid_buffer_row;
 
 typedef struct plasmid_reference_row {
 	plasmid_ref ref;
 	uint32_t group;   /* rows in a group share one handle, whose context is in the group's first row */
-	uint64_t context; /* argument of plasmid_release; 0 if not the group's first row, or the object is gone */
+	uint64_t context; /* pass to plasmid_release; 0 except in a group's first row, or if the object is gone */
 } plasmid_reference_row;
 
 /* Returns the store's exchange. Its address is stable until the store is closed. */
 PLASMID_API plasmid_exchange *plasmid_exchange_of(plasmid_store *store);
 
-/* Transfers ownership of the exchange to the caller. Otherwise another store reuses it after this one is closed. */
+/* Transfers ownership of the exchange to the caller. Without this call, the exchange is reused by another store once
+ * this store is closed. */
 PLASMID_API int32_t plasmid_keep_exchange(plasmid_store *store);
 
 /* ---- creating objects --------------------------------------------------------------------------- */
@@ -221,8 +223,8 @@ enum plasmid_item_flag {
 	PLASMID_ITEM_PIN = 2,      /* seal the object with one pin */
 	PLASMID_ITEM_ZERO = 4,     /* zero the buffers that have no address */
 	PLASMID_ITEM_PIN_NAME = 8, /* pin the object for as long as its name is bound to it */
-	PLASMID_ITEM_REMOTE = 16,  /* create: the draft is for the promised object `ref`, which has no name */
-	PLASMID_ITEM_RAW = 32      /* create: the caller writes the payload, see plasmid_create */
+	PLASMID_ITEM_REMOTE = 16,  /* plasmid_create only: the draft fulfils the promised object `ref`; no name allowed */
+	PLASMID_ITEM_RAW = 32      /* plasmid_create only: the caller writes the payload itself */
 };
 
 /* Describes an object to create. Addresses are in this process. */
@@ -234,13 +236,13 @@ typedef struct plasmid_item {
 	uint32_t inband_bytes;    /* 32 */
 	uint32_t buffer_count;    /* 36 */
 	uint32_t reference_count; /* 40 */
-	uint32_t name_bytes;      /* 44: 0: the object has no name */
+	uint32_t name_bytes;      /* 44: length of the name, or 0 for an unnamed object */
 	uint32_t flags;           /* 48: enum plasmid_item_flag */
 	uint32_t token;           /* 52: out: token of the handle (put) or draft (create) */
-	plasmid_ref ref;          /* 56: out: the object; in: with PLASMID_ITEM_REMOTE */
+	plasmid_ref ref;          /* 56: out: the new object. With PLASMID_ITEM_REMOTE, in: the promised object */
 	int32_t status;           /* 76: out: 0 or an error */
-	uint64_t room;            /* 80: out: create: address of the first buffer to fill, or 0 */
-	uint64_t context;         /* 88: out: create: argument of plasmid_release for its view */
+	uint64_t room;            /* 80: set by plasmid_create to the address of the first buffer to fill, or 0 */
+	uint64_t context;         /* 88: set by plasmid_create; pass it to plasmid_release to release the draft's view */
 } plasmid_item;
 
 /* Creating an object larger than the heap fails with STORE_FULL, unless the store spills. It then writes the object
@@ -326,9 +328,9 @@ PLASMID_API int32_t plasmid_lease_nonblocking(plasmid_store *store, uint32_t slo
 PLASMID_API int32_t plasmid_lease_private(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
-/* Frees space for the last allocation that failed, by moving objects retained only by this process's views to
- * private memory. The views keep their addresses. Returns the number of objects moved; 0 if moving would not help.
- * Errors: NO_MEMORY: the copies would exceed `limit` bytes or cannot be allocated. */
+/* Frees heap space for the last allocation that failed. Objects that are retained only by this process's views are
+ * moved to private memory, and the views keep their addresses. Returns the number of objects moved; 0 if moving would
+ * not help. Errors: NO_MEMORY: the copies would exceed `limit` bytes or cannot be allocated. */
 PLASMID_API int32_t plasmid_privatize(plasmid_store *store, uint64_t limit);
 
 /* Returns the address of a counter that is incremented when a write through a view makes an object copy-on-write in
@@ -337,7 +339,7 @@ PLASMID_API const uint32_t *plasmid_write_fault_count(plasmid_store *store);
 
 typedef struct plasmid_write_fault {
 	uint32_t id[4];
-	uint32_t more; /* 16: if not 0, the row is only a count of further, unrecorded objects */
+	uint32_t more; /* 16: if not 0, the number of written objects that were not recorded; the row has no other data */
 	uint32_t name_bytes;
 	uint8_t name[PLASMID_NAME_BYTES]; /* 24 */
 } plasmid_write_fault;
@@ -390,7 +392,7 @@ PLASMID_API int32_t plasmid_unpin(plasmid_store *store, uint32_t slot, uint32_t 
 
 enum plasmid_export_flag {
 	PLASMID_EXPORT_OWNED = 1, /* the pin is released when this process exits or closes its last store on the segment */
-	PLASMID_EXPORT_SHARED = 2 /* a process's repeated exports of an object share one pin, which then becomes weak */
+	PLASMID_EXPORT_SHARED = 2 /* a process's exports of one object share a pin, which becomes weak when it exits */
 };
 
 /* Pins the object for a ref that is serialized and sent out of the process. The pin expires after `ttl_ms`; 0 means
@@ -405,13 +407,14 @@ enum plasmid_shortage {
 	PLASMID_SHORT_OF_SLOTS = 2
 };
 
-/* Releases the oldest weak pins that relieve `shortage`, up to about a sixteenth of the heap or the table. Call it
- * as a last resort when nothing can be evicted or spilled, then retry. Returns the number of pins released. */
+/* Frees space by releasing the oldest weak pins, which are shared export pins whose process has exited. `shortage` is
+ * an enum plasmid_shortage. One call frees up to about a sixteenth of the heap or the table. Call it as a last resort
+ * when nothing can be evicted or spilled, then retry. Returns the number of pins released. */
 PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage);
 
-/* Atomically replaces a pin with a handle of this process, and returns the handle's token. `pin` is the pin's slot,
- * and `first` and `second` are the first two words of its id. Slot 0 selects a plasmid_pin pin or a shared pin.
- * Errors: NOT_PINNED: the pin no longer exists; NOT_SEALED, FREED, LOST. */
+/* Atomically replaces a pin with a handle of this process, and returns the handle's token. `pin` is the pin's slot, and
+ * `first` and `second` are the first two words of its id. If `pin` is 0, it replaces a pin from plasmid_pin or a shared
+ * export pin. Errors: NOT_PINNED: the pin no longer exists; NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_adopt(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                   uint32_t pin, uint32_t first, uint32_t second);
 
@@ -438,9 +441,9 @@ PLASMID_API int32_t plasmid_drain(plasmid_store *store);
 
 /* ---- spilling ----------------------------------------------------------------------------------- */
 
-/* Moves one object out of memory. A retained object is spilled to disk (or stays there), or returns to PROMISED; any
- * other object is removed from the store. Errors: NOT_SEALED, FREED, LOST; INVALID: the object must stay in memory;
- * NO_MEMORY, SPILL, SPILL_LIMIT. */
+/* Moves one object out of memory. An unretained object is removed from the store. A retained copy of another node's
+ * object returns to PROMISED, and any other retained object is spilled to disk. Errors: NOT_SEALED, FREED, LOST;
+ * INVALID: the object must stay in memory; NO_MEMORY, SPILL, SPILL_LIMIT. */
 PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
 /* Spills retained objects that have no leases, least recently used first, until about `bytes` of the heap are free.
@@ -462,8 +465,9 @@ PLASMID_API int32_t plasmid_restore(plasmid_store *store, uint32_t slot, uint32_
 PLASMID_API int32_t plasmid_restore_begin(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
-/* Polls a restore. Returns 1 if it is pending; the event loop is woken once when that may have changed. Returns 0 if
- * the object is readable; a lease holds it in place until plasmid_restore_end. Errors: as for plasmid_restore. */
+/* Polls a restore. Returns 1 if it is pending; the event loop is then woken once when it may have completed. Returns 0
+ * if the object is readable; a lease keeps the object in place until plasmid_restore_end. Errors: as for
+ * plasmid_restore. */
 PLASMID_API int32_t plasmid_restore_poll(plasmid_store *store, uint32_t order);
 
 /* Closes an order, whether or not it has completed. Each order must be closed exactly once. */
@@ -558,13 +562,12 @@ typedef struct plasmid_send {
 } plasmid_send;
 
 /* Starts sending a payload on a background thread, in the format described at plasmid_receive_begin but without the
- * last chunk's checksum. The caller must already have sent the response head. It sends nothing else until the order
- * completes, and then sends that checksum, so the peer never has a complete response while the caller is still
- * waiting for the thread. The store's event loop is woken on completion.
+ * last chunk's checksum. The caller must already have sent the response head, and must send nothing else until the
+ * order completes. The caller then sends the last checksum itself. That way the peer never has a complete response
+ * while the caller is still waiting for the thread. The store's event loop is woken on completion.
  *
- * The core fills in `sums`. Both `sums` and the payload must stay valid until plasmid_send_end. At
- * PLASMID_LENT_BYTES and above, the kernel reads the payload only as the peer does, so it must stay valid until the
- * connection closes.
+ * The core fills in `sums`. Both `sums` and the payload must stay valid until plasmid_send_end. A payload of
+ * PLASMID_LENT_BYTES or more is sent zero-copy, so it must stay valid until the connection closes.
  *
  * Returns an order number (1 or more), or 0 if the caller must send the payload itself because there are too many
  * orders or the connection was not found. Errors: INVALID, NO_MEMORY, SYSTEM. */
@@ -602,8 +605,8 @@ PLASMID_API int32_t plasmid_watch_rebound(plasmid_store *store, uint32_t name_by
  * second. */
 PLASMID_API int32_t plasmid_unwatch(plasmid_store *store);
 
-/* Reports that this thread has read all awaited objects announced by plasmid_events or plasmid_block. Until then,
- * objects with an awaited name are protected from eviction, within the limits described in segment/awaited_names.h. */
+/* Call this after reading the objects that plasmid_events or plasmid_block announced. Until this call, an object whose
+ * name this thread waited for is protected from eviction, within the limits described in segment/awaited_names.h. */
 PLASMID_API int32_t plasmid_lookup_done(plasmid_store *store);
 
 /* Blocks until plasmid_watch would return 0, or fails with TIMED_OUT after `timeout_ms`. Returns 1 if a garbage
@@ -634,11 +637,13 @@ enum plasmid_event {
 /* Returns the events since the last call, as bits of enum plasmid_event. */
 PLASMID_API int32_t plasmid_events(plasmid_store *store);
 
-/* Returns a bit mask of the name and id groups that may have changed since the last call; all bits are set if that
- * is unknown. Call it after plasmid_events. */
+/* Lets the caller recheck only some of its waiters. Names and ids are hashed into 32 groups (see plasmid_group_of).
+ * Returns a bit mask of the groups that may have changed since the last call, with all bits set if that is unknown.
+ * Call it after plasmid_events. */
 PLASMID_API int32_t plasmid_woken(plasmid_store *store);
 
-/* Returns the group bit of exchange.name. The group bit of an id is 1 << id[0] % 32. */
+/* Returns the bit that represents exchange.name in the mask from plasmid_woken. For an id, the bit is 1 << id[0] %
+ * 32. */
 PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);
 
 /* Asks all processes, and all threads of this one, for a garbage collection, which may free space. */
@@ -660,8 +665,8 @@ PLASMID_API int32_t plasmid_tokens(plasmid_store *store);
  * 0, no space can be freed while this thread blocks. */
 PLASMID_API int32_t plasmid_others(plasmid_store *store);
 
-/* Returns 1, once per request, if this thread should collect garbage and then call plasmid_drain; else 0. For
- * threads that do not return to their event loop. Lock-free. */
+/* Polls for a garbage collection request, for threads that do not return to their event loop. Returns 1, once per
+ * request, if this thread should collect garbage and then call plasmid_drain; else 0. Lock-free. */
 PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store);
 
 /* Blocks until space may have been freed since the last call to this function or to plasmid_request_collection.
@@ -672,9 +677,9 @@ PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms
  * delay the waiter at the head. Returns the waiter's ticket (1 or more). */
 PLASMID_API int32_t plasmid_queue(plasmid_store *store);
 
-/* Attributes this thread's next puts to its oldest waiter, identified by `ticket`; 0 means no waiter. A waiting
- * thread must call this at least once a second, or it loses the head of the queue to the next waiter. Errors:
- * LOCK_TIMEOUT. */
+/* Makes this thread's next puts use the queue position of `ticket`, which should be the thread's oldest waiter. With
+ * ticket 0, they have no position. A waiting thread must call this at least once a second, or it loses the head of the
+ * queue to the next waiter. Errors: LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
 
 /* Removes all waiters of this thread from the queue. Errors: LOCK_TIMEOUT. */
@@ -702,19 +707,19 @@ typedef struct plasmid_event_row {
 	uint64_t at_ms;  /* 8: Unix time in ms; for an existing object, its creation time */
 	uint64_t bytes;  /* 16: payload size; for a gap, the number of missed events of any kind */
 	plasmid_ref ref; /* 24 */
-	uint32_t pid;    /* 44: the process that caused the event, created the existing object (0 if exited), or died */
+	uint32_t pid;    /* 44: the process that caused the event or died; for an existing object, its creator or 0 */
 	uint32_t kind;   /* 48 */
 	uint32_t name_bytes;
 	uint8_t name[PLASMID_NAME_BYTES]; /* 56 */
 } plasmid_event_row;
 
 /* Subscribes to the events whose bits (1 << kind) are set in `kinds`. If `existing` is not 0, all sealed objects are
- * reported first. Returns the subscription's number. While a store has subscribers, small puts take the lock.
- * Errors: LOCK_TIMEOUT, also if a process stalled in a put for that long; NO_SPACE: the event ring cannot be
- * allocated; SUBSCRIPTIONS_FULL. */
+ * reported first. Returns the subscription's number. While a store has subscribers, small puts take the lock. Errors:
+ * LOCK_TIMEOUT, also if a process stalls in a put for `lock_timeout_ms`; NO_SPACE: the event ring cannot be allocated;
+ * SUBSCRIPTIONS_FULL. */
 PLASMID_API int32_t plasmid_subscribe(plasmid_store *store, uint32_t kinds, uint32_t existing);
 
-/* Reads up to `limit` events and returns the count. After a return of 0, PLASMID_EVENT_WAKE signals the next event. */
+/* Reads up to `limit` events and returns the count. If it returns 0, the next event triggers a PLASMID_EVENT_WAKE. */
 PLASMID_API int32_t plasmid_next_events(plasmid_store *store, uint32_t subscription, plasmid_event_row *rows,
                                         uint32_t limit);
 
@@ -778,15 +783,15 @@ enum plasmid_object_state {
 typedef struct plasmid_object_row {
 	plasmid_ref ref;
 	uint32_t state;
-	uint64_t bytes;   /* 24: payload */
+	uint64_t bytes;   /* 24: payload size */
 	uint64_t extent;  /* 32: bytes used in the heap */
-	uint64_t made_ms; /* 40: Unix time */
+	uint64_t made_ms; /* 40: creation time, in Unix milliseconds */
 	uint32_t pins;
 	uint32_t contained;  /* number of sealed objects that contain it */
 	uint32_t references; /* number of refs that it contains */
 	uint32_t leases;     /* number of processes with leases */
 	uint32_t handles;    /* number of processes with handles */
-	uint32_t creator;    /* pid */
+	uint32_t creator;    /* pid of the process that created it */
 	uint32_t name_bytes;
 	uint32_t mine;                    /* bits of enum plasmid_mine */
 	uint8_t name[PLASMID_NAME_BYTES]; /* 80 */
@@ -827,8 +832,8 @@ typedef struct plasmid_hold_sum {
 } plasmid_hold_sum;
 
 typedef struct plasmid_holder_row {
-	uint32_t pid;             /* 0: row 0, for objects without a process */
-	uint32_t epoch;           /* 4: distinguishes successive clients of this row */
+	uint32_t pid;             /* 0: the process; 0 in row 0, which sums the objects that no process retains */
+	uint32_t epoch;           /* 4: changes when another client takes over this row */
 	plasmid_hold_sum leased;  /* 8: leased objects; in row 0: pinned objects */
 	plasmid_hold_sum handled; /* 24: objects with handles; in row 0: contained objects */
 	plasmid_hold_sum draft;   /* 40: drafts; in row 0: evictable objects */
@@ -855,7 +860,7 @@ enum plasmid_hold_kind {
 typedef struct plasmid_hold_row {
 	uint32_t pid;
 	uint32_t kind;  /* enum plasmid_hold_kind */
-	uint32_t count; /* number of this process's leases or handles, of pins, or of containers; 1 for other processes */
+	uint32_t count; /* number of holds of this kind; always 1 for another process's leases or handles */
 } plasmid_hold_row;
 
 /* Writes up to `limit` rows for the processes, pins and containers that retain an object in any state. Returns the
@@ -871,7 +876,7 @@ PLASMID_API int32_t plasmid_containers_of(plasmid_store *store, uint32_t a, uint
 enum plasmid_wait_kind {
 	PLASMID_WAITS_OBJECT = 1, /* for an object or a name */
 	PLASMID_WAITS_SPACE = 2,
-	PLASMID_WAITS_EVENT = 4 /* it has subscriptions */
+	PLASMID_WAITS_EVENT = 4 /* the process has subscriptions */
 };
 
 typedef struct plasmid_wait_row {
@@ -908,10 +913,10 @@ typedef struct plasmid_home {
 typedef struct plasmid_remote {
 	plasmid_ref ref;   /* 0: in: the id; out: the local slot too */
 	uint32_t state;    /* 20: out: enum plasmid_object_state */
-	plasmid_home home; /* 24: in: promise */
-	uint32_t token;    /* 40: out: promise: the token of a handle; 0: none */
-	int32_t status;    /* 44: out: promise: 0 or an error */
-	uint32_t priority; /* 48: out: request priority: 2: awaited, 1: prefetch, 0: not requested */
+	plasmid_home home; /* 24: in (plasmid_promise): the node that has the object */
+	uint32_t token;    /* 40: out (plasmid_promise): the token of a handle, or 0 */
+	int32_t status;    /* 44: out (plasmid_promise): 0 or an error */
+	uint32_t priority; /* 48: out: fetch priority; 2 = awaited, 1 = prefetch, 0 = not requested */
 	uint32_t kept;     /* 52: out: 1 if a local handle, lease, pin or container retains it */
 } plasmid_remote;
 
@@ -940,8 +945,8 @@ PLASMID_API int32_t plasmid_fulfil(plasmid_store *store, uint32_t slot, uint32_t
 PLASMID_API int32_t plasmid_fulfil_many(plasmid_store *store, const plasmid_ref *refs, const int32_t *lengths,
                                         const uint8_t *payload, uint32_t count, int32_t *codes);
 
-/* Finds the home of an object in any state. For a local object home.node is 0, and home.slot is also 0 if the
- * process responsible for creating it has exited. Errors: FREED, LOST. */
+/* Writes to *home the node and slot where an object was created, whatever its state. For a local object home.node is 0,
+ * and home.slot is also 0 if the process responsible for creating it has exited. Errors: FREED, LOST. */
 PLASMID_API int32_t plasmid_home_of(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                     plasmid_home *home);
 
@@ -960,15 +965,15 @@ PLASMID_API int32_t plasmid_requests(plasmid_store *store, plasmid_remote *rows,
  * request arrives. */
 PLASMID_API int32_t plasmid_watch_requests(plasmid_store *store);
 
-/* Reports that a promised object cannot be delivered. FREED and LOST are permanent, except that another node's
- * object stays promised while containers refer to it. In that case, and for all other codes, waiters receive `code`
- * for 250 ms, after which calls request the object again. Errors: INVALID: the object was not promised; FREED, LOST. */
+/* Reports that a promised object cannot be delivered. Its waiters receive `code` for 250 ms, after which calls request
+ * the object again. FREED is permanent instead. So is LOST, unless the object belongs to another node and a local
+ * object contains it. Errors: INVALID: the object was not promised; FREED, LOST. */
 PLASMID_API int32_t plasmid_fail(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                  int32_t code);
 
-/* Changes the home of an unfulfilled promise to the store that created the object for the caller. If home->node is
- * 0, the caller becomes responsible for creating it. Errors: INVALID: the object was not promised; ALREADY_SEALED:
- * it is already local or being received; FREED, LOST. */
+/* Points an unfulfilled promise at `home`, the node that created the object on the caller's behalf. If home->node is 0,
+ * the caller becomes responsible for creating it. Errors: INVALID: the object was not promised; ALREADY_SEALED: it is
+ * already local or being received; FREED, LOST. */
 PLASMID_API int32_t plasmid_redirect(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                      uint32_t d, const plasmid_home *home);
 
@@ -988,10 +993,10 @@ PLASMID_API int32_t plasmid_remote_changes(plasmid_store *store);
 typedef struct plasmid_structure {
 	uint64_t bytes;      /* 0: in: size, at most PLASMID_STRUCTURE_BYTES, or 0 to open only; out: actual size */
 	uint64_t at;         /*  8: out: address of its first byte, valid until the buffer of `context` is released */
-	uint64_t context;    /* 16: out: argument of plasmid_release for the buffer that represents it */
+	uint64_t context;    /* 16: out: pass to plasmid_release when the structure's buffer is released */
 	uint32_t references; /* 24: in: number of objects it can contain (see plasmid_contain); out: actual number */
 	uint32_t first;      /* 28: in: bytes of exchange.data that initialize a new structure; the rest is zeroed */
-	uint32_t flags;      /* 32: in: PLASMID_ITEM_PIN_NAME: persist while no process has it open */
+	uint32_t flags;      /* 32: in: 0, or PLASMID_ITEM_PIN_NAME to keep it while no process has it open */
 	uint32_t made;       /* 36: out: 1 if this call created it */
 	plasmid_ref ref;     /* 40: out */
 	uint32_t reserved;
@@ -1035,7 +1040,7 @@ typedef struct plasmid_claimed {
 } plasmid_claimed;
 
 enum plasmid_claim_flag {
-	PLASMID_CLAIM_WAIT = 1, /* queue if no permit is free; the event loop is woken once when one may be */
+	PLASMID_CLAIM_WAIT = 1, /* if no permit is free, queue the claim and wake the event loop when one may be */
 	PLASMID_CLAIM_ALL = 2,  /* on release, wake all of the key's claims instead of only the next */
 	PLASMID_CLAIM_JOIN = 4  /* add the permits to this thread's granted claim on the key, if any */
 };
@@ -1128,17 +1133,18 @@ typedef struct plasmid_channel {
 
 typedef struct plasmid_message {
 	int32_t bytes; /* 0: length of the message that follows; out: LARGE: read `ref` in place; SPILLED: restore it first */
-	uint32_t inband;   /* 4: out: as for plasmid_peek. LARGE, SPILLED: its length if it shares an object, else 0 */
-	uint32_t buffers;  /* 8: out: as for plasmid_peek. LARGE, SPILLED: its offset in the shared object */
-	uint32_t row;      /* 12: out: see plasmid_channel_settle */
+	uint32_t inband;   /* 4: out: in-band size. If LARGE or SPILLED, its length within a shared object, or 0 */
+	uint32_t buffers;  /* 8: out: buffer count. If LARGE or SPILLED, its offset within a shared object */
+	uint32_t row;      /* 12: out: the row to pass to plasmid_channel_settle */
 	uint32_t attempts; /* 16: out: number of deliveries */
 	uint32_t state_at; /* 20: out: offset of its state word in the structure; 0: already taken by this receiver */
 	uint32_t state;    /* 24: out: current value of the state word */
 	plasmid_ref ref;   /* 28: out */
 } plasmid_message;
 
-/* Before handing a message to the application, a receiver compare-and-swaps its state word from `state` to one of
- * these values. If that fails, another receiver has the message. So a crash loses only the message being processed. */
+/* A receiver claims each message just before handing it to the application, so that a crash loses only the message
+ * being processed. It does so by compare-and-swapping the message's state word from `state` to one of these values. If
+ * the swap fails, another receiver has the message. */
 #define PLASMID_MESSAGE_TAKEN(state) ((state) + 1)  /* consumed; its space is freed by the next call */
 #define PLASMID_MESSAGE_LEASED(state) ((state) + 2) /* redelivered unless plasmid_channel_settle acknowledges it */
 
