@@ -20,8 +20,8 @@ static inline void verify_evictable(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(pm_evictable(entry) && pm_state_of(entry) == PLASMID_SEALED && !pm_leased_or_handled(client, slot));
 }
 
-/* Returns the policy's next victim, skipping awaited objects, or 0. `candidate` returns a different object once the
- * previous one has been touched. If only awaited objects are left, one is evicted only if together they exceed half
+/* Returns the next object to evict, or 0. Objects that a thread is waiting for are skipped by touching them, which
+ * makes `candidate` return another one. If only such objects are left, one is evicted only if together they exceed half
  * the heap. */
 static uint32_t next_victim(pm_client *client, uint32_t (*candidate)(pm_client *client, bool *more), bool *more) {
 	uint32_t first = 0, slot;
@@ -60,7 +60,7 @@ uint32_t pm_evict_exactly(pm_client *client, uint32_t granules, uint32_t align) 
 	pm_own_node(client, slot, entry->node);
 	PM_VERIFY(client->nodes[entry->node].start == entry->start && client->nodes[entry->node].size >= granules);
 	client->super->evicted_total++;
-	if (entry->charged | entry->promised) /* one test for both */
+	if (entry->charged | entry->promised) /* bitwise or, so that the common case takes one branch */
 		end_special(client, slot);
 	pm_event_add(client, PLASMID_KIND_EVICT, slot);
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)) + 1, 0, PLASMID_ABSENT));

@@ -18,8 +18,8 @@ void pm_evict_object(pm_client *client, uint32_t slot);
  * the search was cut short; the next call resumes it. */
 bool pm_evict_own(pm_client *client, bool *more);
 
-/* Evicts the next object if its extent has exactly the requested size. The heap does not change: the
- * caller gets the slot (ABSENT, with a new version) and the extent. Returns 0 if the size differs. */
+/* Evicts the next victim if its extent has exactly the requested size, so that the caller can reuse its slot and extent
+ * without going through the heap. Returns the slot (ABSENT, with a new version), or 0 if the size differs. */
 uint32_t pm_evict_exactly(pm_client *client, uint32_t granules, uint32_t align);
 
 #endif

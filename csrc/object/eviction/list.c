@@ -3,7 +3,8 @@
 #include "base/failpoint.h"
 #include "platform/atomic.h"
 
-/* Makes the object its creator's `oldest` hint, if the creator had no objects in the list. */
+/* If this is its creator's only evictable object, records it as that client's `oldest`, where eviction for a quota
+ * starts searching (object/space/quota.h). */
 static void set_hint(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_client_record *record = pm_creator_of(client, pm_load(&entry->word));
@@ -27,7 +28,8 @@ void pm_list_append(pm_client *client, uint32_t slot) {
 	super->evictable++;
 }
 
-/* Moves the `oldest` hints from an object that is leaving the list to the next newer one. */
+/* For an object that is leaving the list: moves each client's `oldest` hint that points to it on to the next newer
+ * object. */
 static void move_hints(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	entry->marked = 0;

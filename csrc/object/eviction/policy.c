@@ -3,7 +3,8 @@
 #include "object/eviction/list.h"
 #include "platform/prefetch.h"
 
-/* Maximum number of marked objects that one search skips. Each may cost a cache miss under the lock. */
+/* Maximum number of recently used (marked) objects that one search for a victim skips. Each may cost a cache miss under
+ * the lock. */
 #define MAX_SPARED 1024u
 
 static void return_hand(pm_superblock *super) {
@@ -12,14 +13,14 @@ static void return_hand(pm_superblock *super) {
 	super->hand_returned = super->evicted_total;
 }
 
-/* Moves the hand from this object to the next newer one. */
+/* Moves the SIEVE hand (see policy.h) from this object to the next newer one. */
 static void advance(pm_superblock *super, const pm_entry *entry) {
 	super->hand = entry->list_prev;
 	if (super->hand == 0)
 		return_hand(super);
 }
 
-/* Returns true if another object has taken its name, making it unreachable. */
+/* Returns true if this object is unreachable because another object has taken its name. */
 static bool replaced(const pm_entry *entry) {
 	return entry->name_bytes == 0 && entry->name_capacity != 0;
 }
@@ -63,7 +64,8 @@ void pm_eviction_touch(pm_client *client, uint32_t slot) {
 	pm_list_push(client, slot);
 }
 
-/* Returns the oldest object if it is replaced or expired. Otherwise advances the hand to the next unmarked object. */
+/* Picks a victim with the SIEVE policy: the oldest object if it is replaced or expired, otherwise the next unmarked
+ * object from the hand onwards. */
 static uint32_t sieve(pm_client *client) {
 	pm_superblock *super = client->super;
 	if (replaced(pm_entry_linked(client, super->oldest)) || pm_expired(pm_entry_linked(client, super->oldest)))
@@ -85,7 +87,8 @@ static uint32_t sieve(pm_client *client) {
 }
 
 /* Prefetches the memory that the next evictions will use. A full store evicts one object per put, and its oldest
- * objects are in no CPU cache. There are two stages: the second reads only memory that the first has prefetched. */
+ * objects are in no CPU cache. One call prefetches an object's entry, and the next call reads that entry to prefetch
+ * the object's other data. */
 static void prefetch_next(const pm_client *client, uint32_t slot) {
 	uint32_t first = pm_entry_at(client, slot)->list_prev;
 	if (first == 0)

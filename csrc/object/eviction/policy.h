@@ -44,14 +44,14 @@ static inline void pm_eviction_prefer_expired(pm_client *client) {
 /* Records a use of an object, if it is evictable. */
 void pm_eviction_touch(pm_client *client, uint32_t slot);
 
-/* Records a use by a reader without the lock, in a store with SIEVE. A late mark on the slot's next object is
- * harmless. */
+/* Marks an object as recently used under the SIEVE policy. Lock-free: if the slot has been reused meanwhile, the wrong
+ * object is marked, which is harmless. */
 static inline void pm_eviction_mark(pm_entry *entry) {
 	uint8_t evictable = PM_EVICTABLE;
 	pm_cas(&entry->evictable, &evictable, PM_EVICTABLE_MARKED);
 }
 
-/* Removes an object that is no longer evictable. Does nothing if it was not. */
+/* Removes an object from the eviction list. No-op if it is not in the list. */
 void pm_eviction_remove(pm_client *client, uint32_t slot);
 
 /* Returns the next victim, or 0. The result is stable until the objects change. */
@@ -61,7 +61,7 @@ uint32_t pm_eviction_victim(pm_client *client);
  * the case under LRU. */
 bool pm_eviction_spare(pm_client *client, uint32_t slot);
 
-/* A rebuild starts with no objects, and then adds all in the order of their last use, the newest first. */
+/* For rebuilds: empty the eviction list, then append each evictable object, most recently used first. */
 void pm_eviction_clear(pm_client *client);
 void pm_eviction_append(pm_client *client, uint32_t slot);
 

@@ -5,7 +5,7 @@
 #include "object/holders/pin.h"
 #include "object/space/quota.h"
 
-#define BATCH_SHARE 16u /* each call walks the whole list, so it releases 1/n of the heap or the table */
+#define BATCH_SHARE 16u /* a call frees 1/16 of the heap or table at once, because it must walk all timed pins */
 
 /* Returns true if only weak pins, and possibly leases, retain the object. */
 static bool is_weakly_retained(const pm_client *client, uint32_t slot) {
@@ -17,7 +17,8 @@ static bool frees_memory(const pm_client *client, uint32_t slot) {
 	       is_weakly_retained(client, slot);
 }
 
-/* The views of such an object can move to private memory, or it is on disk with its name and refs in memory. */
+/* Returns true if releasing the object's weak pins may free heap space indirectly. Either its views can then move to
+ * private memory, or it is spilled and its name and refs still occupy the heap. */
 static bool may_free_memory(const pm_client *client, uint32_t slot) {
 	return pm_entry_at(client, slot)->node != 0 && is_weakly_retained(client, slot);
 }
@@ -33,7 +34,7 @@ static bool any(const pm_client *client, uint32_t slot) {
 }
 
 typedef struct batch {
-	uint64_t size; /* granules, or slots */
+	uint64_t size; /* amount to free: slots if `counts_slots`, else granules */
 	bool counts_slots;
 	bool own; /* only objects charged to this client's quota */
 } batch;

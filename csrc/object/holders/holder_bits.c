@@ -26,8 +26,8 @@ static uint32_t bits(const uint64_t *words, uint32_t count) {
 }
 
 void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
-	/* A put into a reserved entry adds its handle without the lock, so blocks stay marked while any reservation
-	 * exists. */
+	/* The scan also unmarks blocks of slots in which this process holds nothing. That is unsafe while it has preallocated
+	 * entries, because a put into one adds a handle without the lock. */
 	bool all_counted = pm_load(&client->records[client->slot].preallocated) == 0;
 	uint32_t used = pm_slots_used(client), shift = client->held.block_shift;
 	*leased = *handled = 0;
@@ -59,8 +59,7 @@ void pm_lease_add_fixed(pm_client *client, uint32_t slot) {
 
 void pm_handle_add(pm_client *client, uint32_t slot) {
 	uint32_t count = client->held.handles[slot];
-	pm_store_relaxed(&client->held.handles[slot],
-	                 count + 1); /* a reserved put has no lock, and other threads read the counts */
+	pm_store_relaxed(&client->held.handles[slot], count + 1); /* atomic, because lock-free puts race with readers */
 	if (count != 0)
 		return;
 	pm_held_block_use(client, slot);

@@ -17,7 +17,8 @@ void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count);
 void pm_lease_add_fixed(pm_client *client, uint32_t slot);
 void pm_handle_add(pm_client *client, uint32_t slot);
 
-/* Return true if this was the last one of this process. The caller then calls pm_update_retention. */
+/* Each drops one lease or handle, and returns true if it was this process's last on the object. The caller must then
+ * call pm_update_retention. */
 bool pm_lease_drop(pm_client *client, uint32_t slot);
 bool pm_handle_drop(pm_client *client, uint32_t slot);
 
@@ -36,8 +37,8 @@ bool pm_handled(const pm_client *client, uint32_t slot);
 uint32_t pm_lease_clients(const pm_client *client, uint32_t slot);
 uint32_t pm_handle_clients(const pm_client *client, uint32_t slot);
 
-/* Lease and handle words are adjacent, so one loop covers both. Inline because a put into a full store calls it
- * twice. */
+/* Returns true if any client has a lease or a handle on the object. The two bitmaps are adjacent, so one loop covers
+ * both. Inline because a put into a full store calls it twice. */
 static inline bool pm_leased_or_handled(const pm_client *client, uint32_t slot) {
 	const uint64_t *words = pm_leases_at(client, slot), *end = words + 2 * client->plan.holder_words;
 	uint64_t all = 0;

@@ -9,7 +9,7 @@
 #include "object/table/object_table.h"
 #include "object/lifecycle/promise.h"
 
-#define PINS_PER_MS 4096u /* the next scan is delayed by 1 ms per this many timed pins */
+#define PINS_PER_MS 4096u /* the next expiry scan is delayed by 1 ms for every 4,096 timed pins */
 #define WEAK_TTL_MS 1u
 
 /* Fields of an entry that have another meaning in a pin record. */
@@ -190,8 +190,8 @@ bool pm_pins_all_weak(const pm_client *client, uint32_t target) {
 }
 
 bool pm_pin_weaken(pm_entry *record) {
-	/* A crash between the next steps can leave a checksum that omits the TTL. The owner is cleared last, so a rebuild
-	 * repeats the steps. */
+	/* Also accept a checksum computed without the TTL, which a crash between the stores below leaves behind. The owner is
+	 * cleared last, so a rebuild repeats an interrupted call. */
 	if (KIND(record) != PM_PIN_SHARED || (!pm_pin_intact(record) && record->check != checksum_with(record, 0)))
 		return false;
 	pm_store(&TTL_MS(record), WEAK_TTL_MS);
@@ -203,7 +203,8 @@ bool pm_pin_weaken(pm_entry *record) {
 uint32_t pm_pin_disown(pm_client *client, uint32_t slot) {
 	pm_entry *record = pm_entry_linked(client, slot);
 	uint32_t target = TARGET(record);
-	/* A weak pin on a copy would also retain the object on its home node, which could not release it to free space. */
+	/* A pin on a copy of a remote object is removed rather than made weak. It would keep retaining the original on the
+	 * other node, which has no way to release it when short of space. */
 	if (KIND(record) != PM_PIN_SHARED || pm_promise_is_copy(client, target))
 		return pm_pin_end(client, slot);
 	uint32_t earlier = pm_pin_weak(client, target);
@@ -252,7 +253,7 @@ uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk) {
 			return pm_pin_end(client, slot);
 		walk->soonest_ms = end < walk->soonest_ms ? end : walk->soonest_ms;
 	}
-	/* Rate-limit long scans. */
+	/* Delay the next scan in proportion to the number of pins, so that long scans stay rare. */
 	uint64_t again = walk->now_ms + walk->count / PINS_PER_MS;
 	set_due(super, walk->soonest_ms > again ? walk->soonest_ms : again, walk->has_weak);
 	return 0;

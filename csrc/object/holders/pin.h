@@ -7,8 +7,8 @@
  *   super.timed_pins   -> record -> record ...   the pins with a deadline, linked by list_next and list_prev
  *
  * When its process exits, a shared pin becomes weak: it has no owner, and lasts until nothing else can be evicted or
- * spilled (object/eviction/weak_pins.h). It is stored as an expired shared pin, so release c123aaf0, which cannot
- * release pins under memory pressure, simply removes it.
+ * spilled (object/eviction/weak_pins.h). A weak pin is stored as an expired shared pin. The older release c123aaf0 has
+ * no weak pins, and so simply removes it.
  *
  * Both lists are derived. A pin is created or removed by a single store to the record's word, so a crash never
  * leaves a partial pin. All functions require the lock. After a change, call pm_update_retention
@@ -23,7 +23,7 @@
 
 /* How a pin is removed: by `unpin` (SHARED), or by adopting the exported string that identifies it (NAMED). */
 enum pm_pin_kind {
-	PM_PIN_SHARED = 1, /* one per process and object, which counts its exports */
+	PM_PIN_SHARED = 1, /* one pin per process and object, with a count of that process's exports */
 	PM_PIN_NAMED = 2
 };
 
@@ -93,7 +93,8 @@ typedef struct pm_pin_walk {
  * before the next step. */
 uint32_t pm_pin_end_due(pm_client *client, pm_pin_walk *walk);
 
-/* The value of superblock.pins_due_ms while weak pins may exist. Release c123aaf0 reads it as a time in the past. */
+/* The value of superblock.pins_due_ms while weak pins may exist; the real deadline is then in strong_pins_due_ms. The
+ * older release c123aaf0 reads this value as a time in the past. */
 #define PM_PINS_WEAK 1u
 
 /* Returns a lower bound for the next pin deadline. */

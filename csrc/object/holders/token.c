@@ -15,14 +15,15 @@
 #include "platform/prefetch.h"
 #include "segment/view_mapping.h"
 
-#define DRAIN_AHEAD 8u /* tokens */
+#define DRAIN_AHEAD 8u /* prefetch distance, in tokens */
 #define CHUNK_BYTES (PM_TOKEN_CHUNK * sizeof(pm_token))
 
 uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t store) {
 	uint32_t token = client->tokens.free;
 	if (token != 0) {
 		client->tokens.free = pm_token_at(client, token)->next;
-		/* The collector releases thousands of tokens at once, so the free ones have left the cache. */
+		/* Prefetch the next free token. The garbage collector releases thousands at once, so most are no longer in the CPU
+		 * cache. */
 		if (client->tokens.free != 0)
 			pm_prefetch_write(pm_token_at(client, client->tokens.free));
 	} else {
@@ -31,7 +32,8 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 		if (chunk >= PM_TOKEN_CHUNKS)
 			return 0;
 		if (client->tokens.chunks[chunk] == NULL) {
-			/* After the first free, calloc would memset a block of this size and make all of it resident. */
+			/* Not calloc: once a block of this size has been freed, calloc zeroes later ones by hand, which makes all their
+			 * pages resident. */
 			pm_token *fresh = pm_memory_alloc(CHUNK_BYTES, false);
 			if (fresh == NULL)
 				return 0;
@@ -97,7 +99,7 @@ static void end_view(pm_client *client, uint32_t token) {
 	at->viewed = 0;
 	if (at->slot == 0)
 		pm_store_relaxed(&client->tokens.live, client->tokens.live - 1);
-	if (is_protected) /* otherwise the view could write to the next object there, so the lease stays */
+	if (is_protected) /* a view that is still writable keeps its lease, or it could corrupt a later object */
 		drop_lease(client, slot, at->count);
 }
 
@@ -118,7 +120,8 @@ static void prefetch_drop(const pm_client *client, uint32_t slot) {
 	pm_prefetch_write(&client->held.handles[slot]);
 }
 
-/* Only dropping this process's last handle on an object touches more than the count, so prefetch only for those. */
+/* Drops one handle on each object of a group. An object's entry is prefetched only if this is the process's last handle
+ * on it, because other drops just decrement a count. */
 static void drop_group(pm_client *client, const uint32_t *slots, uint32_t count) {
 	for (uint32_t i = 0; i < count; i++)
 		pm_prefetch_write(&client->held.handles[slots[i]]);
@@ -185,7 +188,8 @@ void pm_token_drop(pm_client *client, uint32_t token, bool locked) {
 	pm_token_recycle(client, token);
 }
 
-/* The collector releases tokens in random order. */
+/* Prefetches the memory needed to end a token. The garbage collector releases tokens in random order, so it is rarely
+ * cached. */
 static void prefetch_end(const pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	if (at->kind == PM_TOKEN_GROUP)
@@ -194,8 +198,8 @@ static void prefetch_end(const pm_client *client, uint32_t token) {
 		prefetch_drop(client, at->slot);
 }
 
-/* Detaches the whole stack atomically and reverses it, so that the token released first becomes the least recently
- * used. */
+/* Takes all released tokens off their stack and returns them as a list in release order. That way, the object released
+ * first becomes the least recently used. */
 static uint32_t take_released(pm_client *client) {
 	uint32_t token = pm_exchange(&client->tokens.released, 0), reversed = 0;
 	while (token != 0) {
@@ -208,7 +212,7 @@ static uint32_t take_released(pm_client *client) {
 	return reversed;
 }
 
-/* Returns the number of handles, leases and drafts dropped, at least 1. */
+/* Ends and recycles a released token. Returns the number of handles, leases and drafts dropped, at least 1. */
 static uint32_t end_released(pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	uint32_t ended = at->kind == PM_TOKEN_GROUP && at->slot != 0 ? at->count : 1;
@@ -239,7 +243,7 @@ uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
 	return done;
 }
 
-/* Counted on demand, so that releasing a view needs no lock. */
+/* The count is computed on demand, because maintaining it would require the lock whenever a view is released. */
 uint32_t pm_detached_objects(pm_client *client) {
 	if (!pm_load_relaxed(&client->has_detached))
 		return 0;

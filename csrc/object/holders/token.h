@@ -14,8 +14,8 @@
 
 #include "segment/client.h"
 
-/* Maximum number of released handles and leases that one call processes. Larger than a reservation, but small enough
- * to keep the critical section short. */
+/* Maximum number of released handles and leases that one call processes. It exceeds one batch of preallocated entries,
+ * but is small enough to keep the critical section short. */
 #define PM_DRAIN_BATCH 64u
 /* Like PM_DRAIN_BATCH, for calls that report statistics or only release handles. */
 #define PM_DRAIN_MANY 1024u
@@ -58,8 +58,8 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
  * token may hold several handles). Returns the number dropped. */
 uint32_t pm_drain_released(pm_client *client, uint32_t budget);
 
-/* Returns the deallocator's argument for a token: the client's number in this process, and the token. From 1 to 2^53 -
- * 1. */
+/* Returns the `context` that plasmid_release receives for a token. It packs the client's index in this process with the
+ * token, and is between 1 and 2^53 - 1. */
 static inline uint64_t pm_context(const pm_client *client, uint32_t token) {
 	return (uint64_t)client->index << 32 | token;
 }

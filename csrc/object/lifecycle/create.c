@@ -70,7 +70,8 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	entry->reserves = reserves_name(item);
 	const pm_extent *extent = &client->nodes[node];
 	uint32_t end = extent->start + extent->size, touched = client->super->touched;
-	/* Every reader needs the cache line of `touched`, so it is written only when it changes. */
+	/* `touched` is the end of the part of the heap that has ever been used. Write it only when it changes, because every
+	 * reader needs its cache line. */
 	if (end > touched) {
 		entry->cold = end - (extent->start > touched ? extent->start : touched);
 		client->super->touched = end;
@@ -113,7 +114,8 @@ void pm_entry_fill_reserved(pm_client *client, uint32_t slot, uint32_t node) {
 	set_extent(client, slot, node);
 }
 
-/* The entry's extent is that of its trailer; the payload will be in a file. */
+/* Fills the entry of an object larger than the heap. Its payload goes to a file, so its extent holds only its refs and
+ * name. */
 static void fill_oversize(pm_client *client, uint32_t slot, uint32_t node, const plasmid_item *item,
                           const pm_object_layout *layout, uint64_t file_offset, bool promised) {
 	pm_entry *entry = pm_entry_at(client, slot);
@@ -128,7 +130,8 @@ static void fill_oversize(pm_client *client, uint32_t slot, uint32_t node, const
 
 pm_destination pm_destination_of(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
-	/* No checksum covers `cold`. A wrong value within the extent only costs time. */
+	/* `cold` counts the never-used granules at the end of the extent. No checksum covers it, so it is clamped; a wrong
+	 * value then only costs time. */
 	const uint32_t granules = entry->granules, cold = entry->cold;
 	return (pm_destination){
 			.to = pm_payload_writable(client, entry),
@@ -292,7 +295,8 @@ static int32_t may_begin(pm_client *client, const plasmid_ref *ref, uint32_t *sl
 	return pm_fail(r, "%s", plasmid_error_message(r));
 }
 
-/* Like may_begin, but releases the refs of the former copy. */
+/* Like may_begin, but instead of returning RELEASING, releases the refs of the object's previous copy and checks
+ * again. */
 static int32_t await_promised(pm_client *client, const plasmid_ref *ref, uint32_t *slot, bool *locked) {
 	int32_t r;
 	while ((r = may_begin(client, ref, slot)) == RELEASING) {
@@ -306,8 +310,8 @@ static int32_t await_promised(pm_client *client, const plasmid_ref *ref, uint32_
 	return r;
 }
 
-/* Allocates an extent for an object that already has a slot. Quotas and the space queue are enforced by
- * pm_space_take, so when either applies this takes a spare slot and returns it. */
+/* Allocates an extent for an object that already has a slot. Only pm_space_take enforces quotas and the queue for
+ * space, and it always allocates a slot too. So if either applies, the extra slot is freed again. */
 static int32_t take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked) {
 	uint32_t spare;
 	if (client->quota == 0 && !pm_queued(client))
@@ -358,7 +362,8 @@ int32_t pm_create_promised(pm_client *client, const plasmid_item *item, const pm
 
 /* ---- the seal -------------------------------------------------------------------------------------- */
 
-/* Returns 1 if all refs are counted, 0 if another call is needed, or an error. */
+/* Retains up to `budget` more of the draft's contained refs. Returns 1 if all are now retained, 0 if another call is
+ * needed, or an error. */
 static int32_t retain_some(pm_client *client, uint32_t slot, uint32_t budget) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_reference *references = (pm_reference *)pm_trailer(client, entry);
@@ -389,7 +394,7 @@ int32_t pm_retain_children(pm_client *client, uint32_t slot, bool *locked) {
 		*locked = r == 0;
 		if (r != 0)
 			return r;
-		/* Another process can free a promised object. */
+		/* Another process may have freed this promised object while the lock was released. */
 		if (pm_load(&pm_entry_at(client, slot)->word) != word)
 			return pm_fail(PLASMID_E_FREED, "the promised object was freed before it was sealed");
 	}
@@ -425,7 +430,8 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 		client->spill->spilled++;
 		client->spill->spilled_bytes += entry->bytes;
 	}
-	/* Two sealed objects now have the name. The greater order wins, also in a rebuild. */
+	/* Unbind the replaced object. Until then both objects have the name; after a crash, the rebuild picks the one with
+	 * the greater name_order. */
 	if (claim->replaces != 0) {
 		pm_entry *replaced = pm_entry_at(client, claim->replaces);
 		pm_index_remove_name(client, claim->replaces);

@@ -14,7 +14,8 @@
 #include "segment/client.h"
 #include "segment/object_layout.h"
 
-/* `file_offset`: the location of its payload on disk (object/table/spill_location.h); 0: in the heap. */
+/* Allocates a draft for `item` and sets *slot. `file_offset` is the payload's location on disk
+ * (object/table/spill_location.h), or 0 if the payload is in the heap. */
 int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                         uint64_t file_offset, uint32_t *slot, bool *locked);
 
@@ -32,13 +33,14 @@ void pm_entry_fill(pm_client *client, uint32_t slot, uint32_t node, const plasmi
  * no ref to the object exists yet. */
 void pm_entry_publish(pm_client *client, uint32_t slot, const void *inband);
 
-/* Like pm_entry_fill, for a reserved entry. Its put sets the number of bytes and the time. */
+/* Like pm_entry_fill, for a preallocated entry. The put that later uses the entry sets its size and creation time. */
 void pm_entry_fill_reserved(pm_client *client, uint32_t slot, uint32_t node);
 
 /* Returns the destination for the payload of a draft. */
 pm_destination pm_destination_of(pm_client *client, uint32_t slot);
 
-/* Maps the warm pages of a destination: see segment/map_for_write.h. */
+/* Maps the destination's already resident pages in advance, to avoid page faults while writing; see
+ * segment/map_for_write.h. */
 void pm_destination_map(pm_client *client, const pm_destination *destination);
 
 /* Writes a draft's references; call it before pm_retain_children. Like the payload, they need no lock. */

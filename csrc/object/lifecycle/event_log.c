@@ -22,7 +22,8 @@ uint64_t pm_event_first(const pm_client *client) {
 	return super->event_tail == super->event_head ? super->event_next : pm_event_at(client, super->event_tail)->number;
 }
 
-/* A name may wrap around the end of the ring. */
+/* Returns the cell that holds piece `part` of a record's name. Names are accessed cell by cell, because they may wrap
+ * around the end of the ring. */
 static void *name_part(const pm_client *client, uint64_t cell, uint32_t part) {
 	return &client->events[(cell + 1 + part) % PM_EVENT_CELLS];
 }
@@ -184,7 +185,7 @@ void pm_events_recover(pm_client *client, const uint8_t *living) {
 		/* At least one event was missed, but the number is unknown. */
 		super->event_next++;
 		if (super->event_head > UINT64_MAX / 2)
-			super->event_head = 0; /* the value is corrupt; slow readers resynchronize */
+			super->event_head = 0; /* the head itself is corrupt; readers will see a gap */
 		super->event_tail = super->event_head;
 	} else if (last != UINT64_MAX) {
 		const pm_event *event = pm_event_at(client, last);

@@ -7,9 +7,10 @@
  *   event_tail <= event_head <= event_tail + PM_EVENT_CELLS     in cells, counted since the store was created
  *   the records are in [event_tail, event_head), with consecutive numbers; the last is event_next - 1
  *
- * A record is added just BEFORE the store that commits the operation. If the writer dies in between, only the last
+ * A record is added just BEFORE the write that commits the operation. If the writer dies in between, only the last
  * record can be wrong. No process has read it, because readers take the lock, and the rebuild removes it. A slow reader
- * finds that its position was overwritten. It continues at the tail, and the numbers tell how many events it missed.
+ * finds that its position was overwritten. It continues at the tail, and the sequence numbers show how many events it
+ * missed.
  *
  * Puts without the lock (object/space/reservation.h) cannot add records, so there are no reservations while there are
  * subscribers. */
@@ -27,8 +28,8 @@ static inline bool pm_subscribed(const pm_client *client) {
  * pm_event_add. */
 void pm_event_append(pm_client *client, uint32_t kind, uint32_t slot);
 
-/* Records an event that is about to happen to the object in the slot. Called under the lock, directly before the store
- * that commits it. */
+/* Records an event that is about to happen to the object in the slot. Called under the lock, directly before the write
+ * that commits the change. */
 static inline void pm_event_add(pm_client *client, uint32_t kind, uint32_t slot) {
 	if (pm_subscribed(client))
 		pm_event_append(client, kind, slot);
@@ -40,7 +41,7 @@ void pm_event_quarantined(pm_client *client, uint32_t slot);
 /* Records the death of the client at index `record`. Call it before the record is freed. */
 void pm_event_death(pm_client *client, uint32_t record);
 
-/* Return the record at a cell, and the number of the oldest record. */
+/* These return the record at a cell, the sequence number of the oldest record, and the number of cells in a record. */
 const pm_event *pm_event_at(const pm_client *client, uint64_t cell);
 uint64_t pm_event_first(const pm_client *client);
 uint32_t pm_event_cells(const pm_event *event);

@@ -44,7 +44,8 @@ void pm_release_extent(pm_client *client, uint32_t slot) {
 	release_extent(client, entry);
 }
 
-/* A PROMISED object keeps its bytes only while an aborted draft's view exists or its refs are being released. */
+/* pm_update_retention for a PROMISED object. Frees the bytes left by an aborted draft or a dropped copy, once they have
+ * no views and their refs are released. Removes the object if nothing retains it. */
 static __attribute__((noinline)) void update_promised(pm_client *client, uint32_t slot) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	bool leased = pm_leased(client, slot), oversize = pm_oversize(client, entry);
@@ -84,8 +85,8 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 		return;
 	}
 	if (state == PLASMID_SPILLED) {
-		/* Unreferenced objects are never kept on disk. Of the spilled objects, only oversize ones have leases. An awaited
-		 * object is removed when the waiter's lease is released, or by the next spill pass. */
+		/* Remove a spilled object as soon as nothing retains it. An object that a thread is waiting for stays until that
+		 * thread releases its lease, or until the next spill pass. */
 		if (!pm_name_awaited(client, slot) && !pm_entry_pinned(entry) && entry->contained == 0 &&
 		    !pm_leased_or_handled(client, slot))
 			pm_retire(client, slot, PLASMID_GONE);
@@ -152,7 +153,8 @@ static inline void drop_children(pm_client *client, uint32_t slot) {
 		pm_release_children(client, CHILDREN_AT_ONCE);
 }
 
-/* The row of a freed object stays as long as its slot. A lost object may be promised again at once. */
+/* Updates the promise table when a promised object is removed. A freed object keeps its row until its slot is released.
+ * A lost object's row is removed now, so that the id can be promised again. */
 static __attribute__((noinline)) void retire_promised(pm_client *client, uint32_t slot, uint32_t state) {
 	if (state != PLASMID_FREED) {
 		pm_promise_end(client, slot);
@@ -299,7 +301,8 @@ bool pm_preallocation_revoke(pm_client *client, uint32_t slot) {
 
 bool pm_preallocations_revoke_all(pm_client *client) {
 	uint32_t preallocated = pm_slots_preallocated(client), taken = 0;
-	/* A claimed entry still counts for a moment, but cannot be revoked. */
+	/* The count may include entries that a put has just claimed. Those cannot be revoked, so the scan may run to the
+	 * end. */
 	for (uint32_t slot = 1; slot <= pm_slots_used(client) && taken < preallocated; slot++)
 		taken += pm_preallocation_revoke(client, slot);
 	return taken > 0;

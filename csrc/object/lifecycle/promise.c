@@ -13,7 +13,8 @@
 
 /* ---- the index by id ------------------------------------------------------------------------------- */
 
-/* The hash is keyed with the store's random generation, to prevent crafted collisions. */
+/* Returns the hash bucket for an id. The hash is keyed with the store's random generation, to prevent crafted
+ * collisions. */
 static uint32_t *head_of(const pm_client *client, const uint32_t id[4]) {
 	uint64_t hash = pm_mix(((uint64_t)id[0] << 32 | id[1]) ^ client->plan.generation,
 	                       ((uint64_t)id[2] << 32 | id[3]) ^ 0xa0761d6478bd642full);
@@ -102,7 +103,8 @@ void pm_promise_list(pm_client *client, uint32_t slot, enum pm_promise_list list
 static uint32_t checksum_of(const pm_entry *entry, const pm_promise *promise) {
 	uint64_t sum = pm_mix((uint64_t)entry->id[0] << 32 | entry->id[1], 0x9e3779b97f4a7c15ull);
 	sum ^= pm_mix((uint64_t)entry->id[2] << 32 | entry->id[3], 0xa0761d6478bd642full);
-	/* Without a home, `slot` identifies the responsible client, which can change, so it is left out. */
+	/* For a local promise, `slot` identifies the client that will create the object. That can change, so the checksum
+	 * omits it. */
 	uint32_t slot = promise->node == 0 ? 0 : promise->slot;
 	sum ^= pm_mix(promise->node ^ 0xe7037ed1a0b428dbull, slot ^ 0xd6e8feb86659fd93ull);
 	return (uint32_t)(sum ^ sum >> 32) | 1;
@@ -199,7 +201,8 @@ void pm_promise_end(pm_client *client, uint32_t slot) {
 	pm_entry_at(client, slot)->promised = 0;
 }
 
-/* Returns true if this slot's free row still describes a lost object. */
+/* Returns true if the slot holds a lost promised object whose removed row is still readable. pm_promise_end leaves the
+ * row's checksum in `failed_ms` for this test. */
 static bool is_lost(const pm_client *client, uint32_t slot) {
 	const pm_promise *promise = &client->promises[slot];
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -231,8 +234,8 @@ void pm_promise_redirect(pm_client *client, uint32_t slot, const plasmid_home *h
 	pm_promise_list(client, slot, PM_PROMISE_UNLISTED);
 	promise->priority = 0;
 	promise->failure = 0;
-	/* A crash between these steps leaves a bad checksum, which loses the object. That is acceptable: an object that the
-	 * caller was or becomes responsible for would be lost with it anyway. */
+	/* A crash between these stores leaves a bad checksum, which loses the object. That is acceptable: the caller is
+	 * responsible for the object before or after this call, so its death would lose the object anyway. */
 	promise->node = home->node;
 	promise->slot = home->slot;
 	PM_FAILPOINT("promise:redirected");

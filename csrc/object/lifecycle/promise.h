@@ -41,11 +41,11 @@ bool pm_promise_intact(const pm_client *client, uint32_t slot);
 /* Returns the row of a promised object. */
 pm_promise *pm_promise_at(const pm_client *client, uint32_t slot);
 
-/* Returns true if the object's home is another store. */
+/* Returns true if the object belongs to another node, so that this store has at most a copy. */
 bool pm_promise_is_copy(const pm_client *client, uint32_t slot);
 
-/* Returns an object's home, even for a promised object that is lost. For a local object the node is 0, and the slot
- * is also 0 if the process responsible for creating it has exited. */
+/* Returns the node and slot where an object was created, even for a promised object that is lost. For a local object
+ * the node is 0, and the slot is also 0 if the process responsible for creating it has exited. */
 plasmid_home pm_promise_home(const pm_client *client, uint32_t slot);
 
 /* Creates a PROMISED entry in an allocated slot. */

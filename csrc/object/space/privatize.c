@@ -20,7 +20,8 @@
 #define CHILDREN_PER_STEP 1024u
 #define CHILDREN_STEPS 64u
 
-/* Returns true if only this process's views retain the object, and it owns its pages. */
+/* Returns true if the object can move to private memory: only this process's views retain it, and it shares no pages
+ * with other objects. */
 static bool is_movable(pm_client *client, uint32_t slot) {
 	if (slot == 0 || slot > client->plan.max_objects || client->held.leases[slot] == 0 ||
 	    client->held.fixed_leases[slot] != 0)
@@ -53,7 +54,8 @@ static uint64_t cost_of(const pm_client *client, uint32_t node) {
 	return (uint64_t)client->nodes[node].size * PM_GRANULE + (pm_entry_at(client, slot)->named ? NAMED_COST : 0);
 }
 
-/* Evaluates the shortest large-enough run of extents that starts at `node`, or at the free extent before it. */
+/* Finds the shortest run of adjacent extents that would free enough space, starting at `node` or at the free extent
+ * before it. Records the run in *best if it is the cheapest to move so far. */
 static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 	const pm_extent *nodes = client->nodes;
 	PM_VERIFY(nodes[node].prev < client->super->nodes_reserved);
@@ -72,7 +74,7 @@ static void evaluate_run(pm_client *client, uint32_t node, choice *best) {
 			best->limited = true;
 			return;
 		}
-		/* the last extent can grow */
+		/* The heap's last extent can grow up to the usable size of the heap. */
 		uint64_t end = nodes[at].next == 0 ? client->shortage.usable : (uint64_t)nodes[at].start + nodes[at].size;
 		if (end < from + best->wanted)
 			continue;
@@ -138,15 +140,16 @@ static void end_tokens(pm_client *client, const pm_privatizing *it, const uint32
 		pm_token_drop(client, tokens[i], locked);
 }
 
-/* Releases the references of the object before its extent, because they follow the payload. */
+/* Releases the object's contained refs, which are stored in its extent and so must go before the extent is freed.
+ * Returns false if some are left. */
 static bool release_references(pm_client *client, const pm_entry *entry) {
 	for (uint32_t step = 0; entry->in_drop && step < CHILDREN_STEPS; step++)
 		pm_release_children(client, CHILDREN_PER_STEP);
 	return !entry->in_drop;
 }
 
-/* Returns 1 if the object's extent is free, 0 if the object has changed or cannot move, NO_MEMORY, or an error of the
- * lock. */
+/* Moves one object's views to private memory. Returns 1 if that freed its extent, 0 if the object has changed or cannot
+ * move, NO_MEMORY, or a lock error. */
 static int32_t move(pm_client *client, uint32_t store, const victim *which, bool *locked) {
 	pm_privatizing it;
 	uint32_t slot = which->slot, tokens[PM_PRIVATE_PARTS] = {0};

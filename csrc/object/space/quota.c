@@ -43,7 +43,8 @@ uint32_t pm_quota_oldest(pm_client *client, bool *more) {
 		bool last = steps == STEPS_PER_SECTION;
 		const uint32_t newer = entry->list_prev;
 		if (own && !last && pm_eviction_spare(client, slot)) {
-			/* If there was no newer object, this one is still the newest, so examine it again. */
+			/* The object was recently used, and has just moved to the new end of the list. If it was there already, examine
+			 * it again. */
 			slot = newer != 0 ? newer : slot;
 			continue;
 		}

@@ -31,7 +31,7 @@ void pm_recharge(pm_client *client, pm_entry *entry);
 /* Removes an entry that is marked `charged` from its creator's count. */
 void pm_uncharge_marked(pm_client *client, pm_entry *entry);
 
-/* Called before the extent of the entry is released. */
+/* Removes the object's charge from its creator's quota, if any. Call it before releasing the extent. */
 static inline void pm_uncharge(pm_client *client, pm_entry *entry) {
 	if (entry->charged)
 		pm_uncharge_marked(client, entry);

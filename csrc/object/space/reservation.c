@@ -18,8 +18,8 @@
 #include "object/table/object_table.h"
 #include "object/holders/token.h"
 
-/* A reservation uses at most 1/n of the table and the heap, so that a search for the last free slot or byte finds it
- * quickly. */
+/* A batch of preallocated entries may use at most 1/MAX_SHARE of the table and of the heap, so that a nearly full store
+ * has little to reclaim from them. */
 #define MAX_SHARE 256u
 
 bool pm_preallocation_wanted(plasmid_store *store, uint32_t granules) {
@@ -51,7 +51,7 @@ static void publish(pm_client *client, uint32_t slot, uint32_t node, pm_token *a
 	PM_FAILPOINT("preallocate:published");
 }
 
-/* Returns true if there is room for optional further entries, possibly after an eviction. */
+/* Returns true if the store has room to preallocate one more entry of this size, possibly after an eviction. */
 static bool has_spare_space(const pm_client *client, uint32_t granules) {
 	const pm_superblock *super = client->super;
 	if (!pm_quota_allows(client, granules))
@@ -74,8 +74,8 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
 		r = pm_space_take(client, granules, 1, &slot, &node, locked);
 		if (r != 0)
 			break;
-		/* While the lock was released, a client may have subscribed, which rules out lock-free puts, or enabled checksums,
-		 * which revoked the other entries. */
+		/* pm_space_take may have released the lock. Stop if a client has subscribed meanwhile, which rules out lock-free
+		 * puts. Also stop if checksums were enabled, which revoked the entries reserved so far. */
 		if (pm_subscribed(client) || pm_sums_enabled(client) != summed) {
 			pm_space_return(client, slot, node);
 			break;
@@ -125,15 +125,15 @@ static inline __attribute__((always_inline)) uint32_t put(plasmid_store *store, 
 	uint32_t token = claim(store, preallocation, summed ? &preallocation->summed : &preallocation->count, &at);
 	if (token == 0)
 		return 0;
-	/* Read once: the compiler reads a field again after each atomic access. */
+	/* Copy these to locals; otherwise the compiler would reload them after each atomic access. */
 	const uint64_t extent = at->extent;
 	const uint32_t slot = at->slot;
 	plasmid_exchange *exchange = store->exchange;
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_FAILPOINT("preallocate:claimed");
 	pm_handle_add(client, slot);
-	/* Rewrite every field that the checksum covers, because the entry may have sat in shared memory for a long time.
-	 * Skip fields that are already correct, because a lock holder may be reading them. */
+	/* Rewrite every field that the checksum covers, because the entry may have been corrupted since it was reserved. Skip
+	 * fields that are already correct, because a lock holder may be reading them. */
 	if (__builtin_expect(pm_load_relaxed(&entry->extent) != extent, 0))
 		pm_store_relaxed(&entry->extent, extent);
 	pm_store_relaxed(&entry->bytes, bytes);

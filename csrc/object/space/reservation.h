@@ -29,7 +29,8 @@ int32_t pm_preallocation_fill(plasmid_store *store, uint32_t granules, bool *loc
  * handle's token, or 0 if no entry is reserved. Lock-free. */
 uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
-/* Like pm_preallocation_put, for stores with checksums, where that function finds no entry. */
+/* Like pm_preallocation_put, but also writes the payload's checksum. A store with checksums must use this function,
+ * because its entries are in a separate list. */
 uint32_t pm_preallocation_put_summed(plasmid_store *store, uint32_t granules, uint32_t bytes);
 
 /* Releases all reserved entries of a store that is being closed. Requires the lock. */

@@ -66,7 +66,8 @@ int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32
 	return 0;
 }
 
-/* Doubles the size, within bounds, so that there are few steps and none of them is long. */
+/* Returns the next size of a growing table or heap. The size doubles, but grows by at least `min` and at most `max`,
+ * and never exceeds `limit`. */
 static uint32_t step(uint32_t have, uint32_t min, uint32_t max, uint32_t limit) {
 	uint32_t by = have < min ? min : have > max ? max : have;
 	return limit - have < by ? limit : have + by;
@@ -84,8 +85,8 @@ static int32_t grow_entries(pm_client *client, bool *locked) {
 	*locked = taken == 0;
 	if (taken != 0 || r != 0)
 		return taken != 0 ? taken : r;
-	/* An optional table that was allocated in the meantime lacks these slots, so publish nothing and let the caller
-	 * retry. */
+	/* If the promise or checksum table was allocated while the lock was released, it has no rows for the new slots. In
+	 * that case publish nothing, and let the caller retry. */
 	if (super->entries_reserved < to && super->promises == promises && super->sums == sums)
 		pm_store(&super->entries_reserved, to);
 	return 0;
@@ -93,7 +94,7 @@ static int32_t grow_entries(pm_client *client, bool *locked) {
 
 /* A table that is allocated on first use. */
 typedef struct optional_table {
-	uint32_t *mark; /* in the superblock */
+	uint32_t *mark; /* the superblock field that records whether the table is allocated */
 	uint32_t set;   /* the value of *mark once the table is allocated */
 	uint64_t at, unit;
 	uint64_t heads_at, heads; /* offset and size of its fixed-size part */
@@ -166,7 +167,7 @@ int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to) {
 	return reserve_range(client, client->plan.heap_at, (uint64_t)from * PM_GRANULE, (uint64_t)to * PM_GRANULE);
 }
 
-/* `min` is the heap size needed, in granules. */
+/* Grows the committed part of the heap by one step. `min` is the heap size needed, in granules. */
 static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 	pm_superblock *super = client->super;
 	const uint32_t mib = (1u << 20) / PM_GRANULE;
@@ -175,7 +176,7 @@ static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 	uint32_t to = step(from, mib, PM_RESERVE_STEP / PM_GRANULE, pm_heap_granules(client));
 	pm_unlock(client);
 	int32_t r = pm_space_commit(client, from, to);
-	/* A nearly full file system may have less than a step, but enough for the object. */
+	/* If the file system is too full for a whole step, retry with smaller steps, down to what the object needs. */
 	while (r == PLASMID_E_NO_SPACE) {
 		uint32_t needed = min > from ? min - from : 0, half = (to - from) / 2;
 		uint32_t next = from + (uint32_t)pm_align(half > needed ? half : needed, mib);
@@ -188,11 +189,12 @@ static int32_t grow_heap(pm_client *client, uint32_t min, bool *locked) {
 	*locked = taken == 0;
 	if (taken != 0 || r != 0)
 		return taken != 0 ? taken : r;
-	/* A trim may have released pages below, so the caller tries again. */
+	/* If the heap was trimmed while the lock was released, some of these pages may be gone again. In that case publish
+	 * nothing, and let the caller retry. */
 	if (super->trims == trims && super->committed < to) {
 		pm_store(&super->committed, to);
-		/* A fault handler that still reads the old value maps zeros there, and this thread's next lease must see that; see
-		 * map_hole in recovery/truncation.c. */
+		/* A fault handler that still reads the old `committed` maps zeros over the new pages. The fence ensures that this
+		 * thread's next lease notices that; see map_hole in recovery/truncation.c. */
 		pm_fence();
 		pm_heap_grow(&super->heap, client->nodes, to);
 	}
@@ -217,8 +219,8 @@ static bool free_unused(pm_client *client) {
 	return pm_end_due_pins(client) || pm_evict(client) || pm_preallocations_revoke_all(client);
 }
 
-/* Evicts the oldest unreferenced object, and reuses its slot and its extent. Returns false if the size differs, or the
- * space is reserved. */
+/* Evicts the next victim, and reuses its slot and its extent. Returns false if its size differs, or if its space is
+ * reserved for a waiting put. */
 static inline bool reuse_evicted(pm_client *client, uint32_t granules, uint32_t align, uint32_t *slot, uint32_t *node) {
 	const pm_superblock *super = client->super;
 	pm_eviction_prefer_expired(client);
@@ -251,7 +253,8 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 	return 0;
 }
 
-/* `refused`: the error of the file system, if the heap could not grow. */
+/* Records the failed allocation and returns its error. That is `refused` if the file system kept the heap from growing,
+ * else STORE_FULL. */
 static int32_t does_not_fit(pm_client *client, uint32_t granules, int32_t refused) {
 	client->shortage.wanted = granules;
 	client->shortage.usable = refused != 0 ? client->super->committed : pm_heap_granules(client);
@@ -295,8 +298,9 @@ static int32_t over_quota(pm_client *client, uint32_t granules) {
 			(unsigned long long)charged * PM_GRANULE);
 }
 
-/* Frees objects of a client that would exceed its quota: references of removed containers, its oldest unreferenced
- * objects, reserved entries. Returns 0 if the quota allows the new object in this critical section. */
+/* Frees space until this client's quota allows `granules` more. In order, it releases the refs of removed containers,
+ * evicts the client's own objects, revokes preallocated entries and drops copies of remote objects. Returns 0 or an
+ * error. */
 static int32_t enforce_quota(pm_client *client, uint32_t granules, bool *locked) {
 	if (client->quota != 0 && granules > client->quota)
 		return over_quota(client, granules);
@@ -340,7 +344,8 @@ static int32_t take(pm_client *client, uint32_t granules, uint32_t align, uint32
 		}
 		if (!pm_quota_allows(client, granules))
 			continue; /* another thread used up quota while the table was growing */
-		/* Both are taken in one critical section, so others never see an extent without its slot. */
+		/* Allocate the extent and the slot in one critical section, so that other processes never see an extent without a
+		 * slot. */
 		*node = allocate(client, granules, align);
 		if (*node != 0 && *node != PM_HEAP_NEEDS_NODES) {
 			*slot = pm_slot_allocate(client);
@@ -402,7 +407,8 @@ void pm_space_return(pm_client *client, uint32_t slot, uint32_t node) {
 	pm_slot_return(client, slot);
 }
 
-/* Returns 1, 0 if the file system cannot release pages, or an error. */
+/* Returns a byte range of the store's file to the system. The result is 1 on success, 0 if the file system does not
+ * support this, or an error. */
 static int32_t punch(const pm_client *client, uint64_t from, uint64_t to) {
 	int file = pm_store_fd(client);
 	if (file < 0)
@@ -440,7 +446,8 @@ int32_t pm_space_punch(pm_client *client, uint64_t from, uint64_t to) {
 		return r;
 	uint64_t real = (uint64_t)super->committed * PM_GRANULE;
 	from = from > real ? from : real;
-	/* Another process may be growing the heap into this range without the lock. Counting a trim makes it start over. */
+	/* Another process may be growing the heap into this range without the lock. Incrementing `trims` makes that process
+	 * start over. */
 	if (from < to) {
 		pm_store_relaxed(&super->trims, super->trims + 1);
 		r = punch(client, client->plan.heap_at + from, client->plan.heap_at + pm_align(to, PM_PAGE));

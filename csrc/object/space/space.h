@@ -17,8 +17,8 @@ int32_t pm_space_take_slot(pm_client *client, uint32_t *slot, bool *locked);
 /* Allocates only an extent, for an object that already has a slot. That object may be gone by the time this returns. */
 int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t align, uint32_t *node, bool *locked);
 
-/* Reserves nodes until `spare` of them are available in this critical section, or the table has its maximum size.
- * NO_SPACE; LOCK_TIMEOUT, with *locked false. */
+/* Grows the table of heap nodes until `spare` nodes are unused, or the table has its maximum size. Errors: NO_SPACE;
+ * LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked);
 
 /* Allocates the promise tables if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
@@ -27,22 +27,22 @@ int32_t pm_space_reserve_promises(pm_client *client, bool *locked);
 /* Allocates the checksum table and enables checksums if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
 int32_t pm_space_reserve_sums(pm_client *client, bool *locked);
 
-/* Returns a slot and an extent that were taken but not used. */
+/* Frees a slot and an extent that were allocated but not used. */
 void pm_space_return(pm_client *client, uint32_t slot, uint32_t node);
 
 /* Returns free pages at the top of the heap to the system, at most PM_RESERVE_STEP per call. Returns the number of
  * bytes, or an error. */
 int64_t pm_space_trim(pm_client *client);
 
-/* Returns the pages of bytes [from, to) of the heap to the system, if they are beyond the committed ones. 0 or
+/* Releases the part of the heap's byte range [from, to) that lies beyond the committed size to the system. Errors:
  * LOCK_TIMEOUT, SYSTEM. */
 int32_t pm_space_punch(pm_client *client, uint64_t from, uint64_t to);
 
-/* Reserves space for ranges of entries and nodes in the tables. Without the lock. 0 or an error. */
+/* Allocates file space for the given ranges of table entries and heap nodes. Needs no lock. Returns 0 or an error. */
 int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32_t entries_to, uint32_t nodes_from,
                                 uint32_t nodes_to);
 
-/* Reserves space for the granules [from, to) of the heap. 0 or an error. */
+/* Allocates file space for the heap's granules [from, to). Returns 0 or an error. */
 int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to);
 
 #endif

@@ -6,7 +6,7 @@
 #include "platform/clock.h"
 
 #define ABANDONED_MS 60000u /* a waiter's row can be reused after this long without a retry */
-#define CHOOSE_MS 500u      /* minimum age of a zone before the search for a better one */
+#define CHOOSE_MS 500u      /* how long the head's reserved zone is kept before searching for a better one */
 #define CHOOSE_MAX 65536u   /* extents that one search checks */
 #define KEPT_MAX 256u       /* free extents of the zone that one allocation skips */
 #define TICKETS 0x3fffffffu
@@ -41,7 +41,7 @@ static pm_waiter *row_of(const pm_client *client, bool take) {
 void pm_queue_attempt(pm_client *client, uint32_t ticket) {
 	pm_waiter *row = row_of(client, ticket != 0);
 	if (row == NULL)
-		return; /* all rows are taken, so it waits without priority */
+		return; /* the queue is full, so this thread waits without priority */
 	if (ticket == 0) {
 		row->trying = 0;
 		return;
@@ -120,8 +120,8 @@ static zone zone_of(const pm_client *client, const pm_waiter *first) {
 	return queue->ticket == first->ticket ? (zone){queue->from, queue->to} : (zone){0, 0};
 }
 
-/* Allocates an extent without using the space of the first waiter. It temporarily allocates all extents that must stay
- * free, so that the heap returns others. */
+/* Allocates an extent without using the space reserved for the first waiter. Whenever the heap offers reserved space,
+ * that space is held temporarily, so that the next attempt gets a different extent. */
 static uint32_t allocate_around(pm_client *client, const pm_waiter *first, uint32_t granules, uint32_t align) {
 	pm_heap *heap = &client->super->heap;
 	pm_extent *nodes = client->nodes;
@@ -184,15 +184,16 @@ bool pm_queue_may_take_slot(pm_client *client) {
 	return first == NULL || first->needs_slot == 0 || pm_max_objects(client) - super->objects + super->evictable > 1;
 }
 
-/* The cost of waiting for this extent to be freed. A pinned object costs more, because it may never be. */
+/* The cost of waiting for this extent to be freed. A pinned object costs more, because it may never be freed. */
 static uint64_t cost_of(const pm_client *client, const pm_extent *extent) {
 	uint32_t owner = PM_EXTENT_OWNER(*extent);
 	bool pinned = owner != 0 && owner <= client->plan.max_objects && pm_entry_pinned(pm_entry_at(client, owner));
 	return pinned ? 64 * (uint64_t)extent->size : extent->size;
 }
 
-/* Selects the large-enough run of extents with the fewest granules in use. The zone starts or ends at an object if
- * possible, so that the rest of a free extent at its other end stays usable. */
+/* Chooses the zone to reserve for the first waiter: the run of extents that is large enough and has the fewest granules
+ * in use. The zone starts or ends at an object if possible, so that the rest of a free extent at its other end stays
+ * usable. */
 static zone choose(const pm_client *client, uint32_t granules, uint32_t align) {
 	const pm_extent *nodes = client->nodes;
 	zone best = {0, granules};
@@ -201,7 +202,7 @@ static zone choose(const pm_client *client, uint32_t granules, uint32_t align) {
 	for (uint32_t last = first; last != 0 && steps < CHOOSE_MAX; last = nodes[last].next, steps++) {
 		uint32_t end = nodes[last].start + nodes[last].size;
 		cost += pm_heap_is_used(nodes, last) ? cost_of(client, &nodes[last]) : 0;
-		/* Drops the first extent while the rest is large enough. */
+		/* Shrink the run from the front as long as it stays large enough. */
 		while (first != last && (uint64_t)align_up(nodes[nodes[first].next].start, align) + granules <= end) {
 			cost -= pm_heap_is_used(nodes, first) ? cost_of(client, &nodes[first]) : 0;
 			first = nodes[first].next;

@@ -20,7 +20,7 @@
 /* Returns the ticket of a new waiter; never 0. */
 uint32_t pm_queue_ticket(const pm_client *client);
 
-/* Assigns this thread's next allocations to its waiter with that ticket; 0 assigns them to no waiter. */
+/* Makes this thread's next allocations use the queue position of `ticket`. With ticket 0, they have no position. */
 void pm_queue_attempt(pm_client *client, uint32_t ticket);
 
 /* Removes this thread's waiter. */
@@ -33,7 +33,8 @@ void pm_queue_drop(pm_client *client, uint32_t record);
  * the head. */
 uint32_t pm_queue_allocate(pm_client *client, uint32_t granules, uint32_t align);
 
-/* Return true if the queue lets this thread reuse the space of the object in `slot`, or take a table slot. */
+/* These return false if the space of the object in `slot`, or the last free table slot, is reserved for the head of the
+ * queue. */
 bool pm_queue_may_replace(pm_client *client, uint32_t slot);
 bool pm_queue_may_take_slot(pm_client *client);
 

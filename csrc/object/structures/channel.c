@@ -17,7 +17,8 @@
 #define STOPPED_MS 100u /* a receiver that has not consumed its batch after this long is presumed stopped */
 #define CHECK_MS 50u    /* interval between checks for dead receivers while messages are flowing */
 #define AHEAD 2u        /* prefetch distance, in messages */
-/* from this capacity up, senders are woken only when few messages are left: wake-ups are slow */
+/* In channels of at least this capacity, senders are woken only once the channel is mostly empty, because wake-ups are
+ * slow. */
 #define BATCHED_WAKE_CAPACITY 64u
 
 int32_t pm_channel_of(const plasmid_store *store, uint32_t structure, pm_channel *channel) {
@@ -142,8 +143,8 @@ static void remove_receiver(pm_channel *channel, uint32_t index) {
 	pm_store(&receiver->party.session, 0);
 }
 
-/* Removes the parties whose threads have exited. Detecting a dead process that is not reaped yet costs a system
- * call, so unless `all` is set, only receivers that hold messages are checked for that. */
+/* Removes the senders and receivers whose threads have exited. Detecting a dead process that is not reaped yet costs a
+ * system call. So unless `all` is set, that check is made only for receivers that hold messages. */
 static void remove_exited(pm_channel *channel, bool all) {
 	const pm_client *client = channel->client;
 	for (uint32_t i = 1; i <= PLASMID_CHANNEL_PARTIES; i++) {
@@ -170,7 +171,7 @@ static void return_batch(pm_channel *channel, uint32_t receiver) {
 			pm_channel_return(channel, at->batch[i], false);
 }
 
-/* Requeues every other receiver's batch that is at least `min_age_ms` old. */
+/* Requeues the batches that other receivers fetched at least `min_age_ms` ago. */
 static void return_others(pm_channel *channel, uint32_t receiver, uint32_t min_age_ms) {
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	for (uint64_t left = channel->header->present; left != 0; left &= left - 1) {
@@ -200,7 +201,8 @@ int32_t pm_channel_join(const plasmid_store *store, pm_channel *channel, bool se
 			channel->header->shared.waiting_senders++;
 		else
 			channel->header->present |= 1ull << (index - 1);
-		/* Otherwise the new receiver could get messages out of order, ahead of those batches. */
+		/* Requeue the other receivers' unstarted messages, so that the new receiver does not get later messages ahead of
+		 * them. */
 		if (!sends && !channel->fans_out)
 			return_others(channel, index, 0);
 	}
@@ -428,8 +430,9 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 		return pm_fail(PLASMID_E_INVALID, "row %u is not a receiver of this store", index);
 	pm_channel_party *party = party_at(channel, index, false);
 	pm_channel_receiver *receiver = &channel->memory->receivers[index - 1];
-	/* Batch only for a lone queue receiver. With several, one could sit idle while another holds unstarted messages.
-	 * Fan-out messages count as taken once fetched, so batching would remove them too early. */
+	/* Fetch several messages at once only for the sole receiver of a queue. With several receivers, one could sit idle
+	 * while another holds unstarted messages. Fan-out messages count as taken once fetched, so batching would remove them
+	 * too early. */
 	if (channel->fans_out || (channel->header->present & (channel->header->present - 1)) != 0)
 		limit = 1;
 	limit = limit < PM_CHANNEL_BATCH ? limit : PM_CHANNEL_BATCH;

@@ -162,7 +162,7 @@ static void unlink_row(pm_channel *channel, uint32_t index) {
 		if (receiver->next != index)
 			continue;
 		receiver->next = row->next;
-		receiver->fetched = 0; /* it may be reading this message in place, and must not settle the row's next one instead */
+		receiver->fetched = 0; /* a late settle for this message must not affect the row's next message */
 	}
 	row->next = header->free;
 	header->free = index;

@@ -29,7 +29,7 @@ enum pm_message_state {
 typedef struct pm_channel_party {
 	uint64_t session; /* see object/structures/session.h; stored last; 0: the row is free */
 	uint64_t ticket;  /* position in the waiting line; 0: a receiver that is not waiting */
-	uint32_t slot;    /* of the session */
+	uint32_t slot;    /* slot of the session's draft */
 	uint32_t woken_ms;
 } pm_channel_party;
 
@@ -52,7 +52,7 @@ typedef struct pm_message_part {
 typedef struct pm_channel_row {
 	uint64_t order;
 	uint64_t pending;    /* one bit per receiver that has yet to take it */
-	uint32_t state;      /* enum pm_message_state, and the row of its receiver << 8 */
+	uint32_t state;      /* enum pm_message_state in the low byte; above it, the row of the receiver that holds it */
 	uint32_t attempts;   /* number of deliveries */
 	uint32_t next, prev; /* derived */
 	pm_message_part part;
@@ -60,7 +60,7 @@ typedef struct pm_channel_row {
 
 typedef struct pm_channel_header {
 	plasmid_channel shared;
-	uint64_t order; /* the last order or ticket */
+	uint64_t order; /* the last sequence number given to a message or a waiter */
 	uint64_t dropped;
 	/* derived */
 	uint64_t present; /* a bit for each receiver */
@@ -85,7 +85,7 @@ _Static_assert(sizeof(pm_channel_row) == PLASMID_CHANNEL_ROW_BYTES, "message");
 /* A resolved channel, valid for one critical section. */
 typedef struct pm_channel {
 	pm_client *client;
-	uint32_t slot; /* of the structure */
+	uint32_t slot; /* slot of the channel's structure */
 	uint32_t capacity;
 	bool fans_out;
 	pm_channel_memory *memory;
@@ -112,8 +112,8 @@ const pm_reference *pm_channel_reference(const pm_channel *channel, uint32_t ind
 /* Returns the slot of the message in a row, or 0. */
 uint32_t pm_channel_message(const pm_channel *channel, uint32_t index);
 
-/* Bracket every change to the lists. pm_channel_begin rebuilds the derived fields if an earlier change was
- * interrupted. */
+/* Call these before and after every change to the lists. pm_channel_begin rebuilds the derived fields if an earlier
+ * change was interrupted. */
 void pm_channel_begin(pm_channel *channel);
 void pm_channel_finish(pm_channel *channel);
 

@@ -9,7 +9,7 @@
 
 #define WAKE_MS 100u /* a woken waiter is skipped if it does not retry within this time */
 #define TURN_NS (PLASMID_CLAIM_TURN_MS * 1000000ull)
-#define TOKEN_SHIFT 8u /* tokens are times in units of 256 ns, so they stay below 2^53 for 70 years */
+#define TOKEN_SHIFT 8u /* fencing tokens are times in units of 256 ns, so they stay below 2^53 for 70 years */
 
 pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -52,7 +52,7 @@ static void wake(pm_client *client, pm_claim_record *claim, uint32_t now_ms) {
 
 /* Summary of a key's other claims. */
 typedef struct others {
-	uint32_t taken;         /* permits */
+	uint32_t taken;         /* number of permits that they hold */
 	pm_claim_record *first; /* the waiter that comes next, or NULL */
 	pm_claim_record *owner; /* the first owner, or NULL */
 	pm_claim_record *mine;  /* this thread's granted claim, or NULL */
@@ -102,9 +102,10 @@ static void begin_turn(plasmid_store *store, const pm_claim_table *table, uint64
 	store->turn_ns = now_ns;
 }
 
-/* Returns a ticket greater than all earlier ones of this structure, even if it was evicted and recreated in between. */
+/* Returns a ticket greater than all earlier ones of this structure. Tickets are based on the clock, so this holds even
+ * if the structure was evicted and recreated. */
 static uint64_t next_ticket(const pm_claim_table *table, uint64_t now_ns) {
-	uint64_t *last = (uint64_t *)table->rows - 1; /* the end of the header */
+	uint64_t *last = (uint64_t *)table->rows - 1; /* stored in the header's last 8 bytes */
 	uint64_t now = now_ns >> TOKEN_SHIFT;
 	*last = now > *last ? now : *last + 1;
 	return *last;
@@ -143,8 +144,8 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	bool joins = owns && request->joins && found.mine != NULL;
 	*claimed =
 			(plasmid_claimed){.row = request->row, .pid = pid_of(client, found.owner != NULL ? found.owner : found.first)};
-	/* The owner may have died without waking anyone. Waking the first waiter also starts its WAKE_MS timeout, in case
-	 * it is stopped. */
+	/* Permits are free but an earlier waiter comes first. Wake that waiter, because the last owner may have died without
+	 * doing so. This also starts its WAKE_MS timeout, in case it is stopped. */
 	if (!owns && fits(&found, request) && found.first->woken_ms == 0)
 		wake(client, found.first, now_ms);
 	if (!owns && !request->waits)

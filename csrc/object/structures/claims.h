@@ -19,7 +19,7 @@ typedef struct pm_claim_record {
 	uint64_t ticket;  /* a waiter's arrival time, or an owner's fencing token; 0: the row was never used */
 	uint64_t session; /* word of the owner's session; 0: the row is free */
 	uint64_t key;
-	uint32_t slot; /* of the session */
+	uint32_t slot; /* slot of the session's draft */
 	uint32_t permits;
 	uint32_t since_ms; /* monotonic time at which it started waiting or got the permits */
 	uint32_t woken_ms; /* time of a wake-up that the waiter has not responded to; 0: none */
@@ -29,7 +29,7 @@ typedef struct pm_claim_record {
 
 _Static_assert(sizeof(pm_claim_record) == PLASMID_CLAIM_BYTES, "claim");
 
-#define PM_CLAIMS_AT 64u /* after the header, whose first word is the format version minus 1 */
+#define PM_CLAIMS_AT 64u /* byte offset of the first row; the header before it starts with the format version minus 1 */
 
 /* A process polls frequently for dead owners for this long after one of its threads waited for a claim. A waiting
  * thread retries at least twice per interval. */
@@ -47,7 +47,7 @@ typedef struct pm_claim_request {
 typedef struct pm_claim_table {
 	pm_claim_record *rows;
 	uint32_t count;
-	uint32_t slot; /* of the structure */
+	uint32_t slot; /* slot of the structure */
 } pm_claim_table;
 
 /* Returns the rows of the structure in `slot`; the count is 0 if it is too small. All functions here require the

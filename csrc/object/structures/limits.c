@@ -9,12 +9,12 @@
 /* The current time, and the index of the current step in each row. */
 typedef struct instant {
 	uint32_t now_ms, window_ms;
-	uint32_t step_age_ms; /* since the step began */
+	uint32_t step_age_ms; /* time since the current step began */
 	uint32_t step;
 } instant;
 
 static instant instant_at(uint64_t now, uint32_t window_ms) {
-	/* An index is reused after PM_LIMIT_STEPS steps, by which time its old uses have expired. */
+	/* Size the steps so that a step's uses have expired by the time its index is reused, PM_LIMIT_STEPS steps later. */
 	uint64_t step_ms = window_ms / (PM_LIMIT_STEPS - 1) + 1;
 	return (instant){.now_ms = (uint32_t)now,
 	                 .window_ms = window_ms,
@@ -22,8 +22,8 @@ static instant instant_at(uint64_t now, uint32_t window_ms) {
 	                 .step = (uint32_t)(now / step_ms % PM_LIMIT_STEPS)};
 }
 
-/* Advances a fake time to the latest use that other threads recorded after it. Otherwise the age of those uses would
- * wrap around and they would appear expired. */
+/* Returns `fake_ms`, advanced to the latest use that other threads have recorded since. Without this, the age of those
+ * uses would be negative and wrap around, so they would appear expired. */
 static uint64_t catch_up(const pm_limit_group *group, uint64_t fake_ms, uint64_t real_ms) {
 	uint32_t lag = (uint32_t)(real_ms - fake_ms), latest = 0;
 	for (uint32_t row = 0; row <= PLASMID_LIMIT_GROUP_KEYS && lag < PM_LIMIT_MAX_WINDOW_MS; row++)
@@ -61,8 +61,9 @@ static void set_step(pm_limit_step *step, uint32_t last_ms, uint32_t uses) {
 	pm_store(&step->word, next.word);
 }
 
-/* Raises the counts in `max` so that, for any point in time, it has at least as many uses since then as `row`. Works
- * from the newest step backwards, so that it never undercounts midway. */
+/* Merges an evicted key's `row` into `max`, the row that new keys start from. Afterwards `max` has at least as many
+ * uses as `row` since any point in time. Works from the newest step backwards, so that a crash midway never
+ * undercounts. */
 static void raise(pm_limit_step *max, pm_limit_step *row, const instant *at) {
 	uint32_t max_uses = 0, row_uses = 0, kept = 0;
 	for (uint32_t back = 0; back < PM_LIMIT_STEPS; back++) {

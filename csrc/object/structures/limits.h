@@ -19,11 +19,11 @@ typedef union pm_limit_step {
 		uint32_t last_ms; /* monotonic time of the last use */
 		uint32_t uses;
 	};
-	uint64_t word; /* both, for one store */
+	uint64_t word; /* both fields, so that they can be written atomically */
 } pm_limit_step;
 
-/* The first group's unused first key holds the format version minus 1, and in its upper half the clock offset; see
- * plasmid_limit_at. */
+/* One bucket of the limiter's table. keys[0] is never a key. In the first group, its low half holds the format version
+ * minus 1, and its high half the clock offset (see plasmid_limit_at). */
 typedef struct pm_limit_group {
 	uint64_t keys[1 + PLASMID_LIMIT_GROUP_KEYS]; /* hashes; 0: the row is free; the first one is unused */
 	/* row 0 has the maximum use counts of evicted keys */

@@ -24,7 +24,7 @@ void pm_structure_refer(pm_client *client, uint32_t slot, uint32_t index, uint32
 	PM_VERIFY(index < entry->linked && entry->linked <= entry->references);
 	pm_reference *reference = (pm_reference *)pm_trailer(client, entry) + index;
 	uint32_t former = pm_reference_slot(client, reference);
-	/* Storing the slot commits the change, because a row with slot 0 is empty. */
+	/* Clear the slot first and set it last. A reference with slot 0 is empty, so a crash never leaves a partial one. */
 	pm_store(&reference->slot, 0);
 	if (target != 0) {
 		memcpy(reference->id, pm_entry_at(client, target)->id, sizeof reference->id);

@@ -35,7 +35,7 @@ static bool is_in_slot(const pm_client *client, uint32_t slot, const uint32_t id
 static __attribute__((noinline, cold)) int32_t handle_damage(pm_client *client, uint32_t slot) {
 	int32_t r = pm_lock(client);
 	if (r == PLASMID_E_CORRUPT)
-		r = pm_lock(client); /* the first call unwound; the next owner of the lock rebuilds the tables */
+		r = pm_lock(client); /* the first call detected corruption; locking again rebuilds the tables */
 	if (r != 0)
 		return r;
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -48,8 +48,8 @@ static int32_t missing_code(const pm_client *client, const uint32_t id[4]) {
 	return pm_tombstone_has(client, id) ? PLASMID_E_FREED : PLASMID_E_LOST;
 }
 
-/* Finds an object that is not in the ref's slot: a ref from another store has the slot of the object there. Returns 0
- * with the slot, or an error. */
+/* Finds a promised object by id. This is needed for a ref from another store, whose slot number is meaningless here.
+ * Returns 0 and sets *slot, or returns an error. */
 static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, const uint32_t id[4], uint32_t *slot) {
 	*slot = pm_promise_find_optimistic(client, id);
 	if (*slot != 0 && is_in_slot(client, *slot, id))
@@ -57,7 +57,8 @@ static __attribute__((noinline, cold)) int32_t find_promised(pm_client *client, 
 	int32_t r = missing_code(client, id);
 	if (r == PLASMID_E_FREED || pm_load_relaxed(&client->super->promises) != PM_PROMISES)
 		return r;
-	/* The index may have changed during the search. */
+	/* A lock-free miss is inconclusive, because the index may have changed during the search. Search again under the
+	 * lock. */
 	r = pm_lock(client);
 	if (r != 0)
 		return r;
@@ -94,7 +95,8 @@ int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, p
 	return pm_lookup_name_within(client, name, bytes, client->lock_timeout_ns, snapshot);
 }
 
-/* Slow path: the chain may have changed during the search. Kept out of line so that a hit needs no unwind point. */
+/* Looks a name up under the lock, after an inconclusive lock-free search. Not inlined, so that a lock-free hit avoids
+ * the cost of an unwind point. */
 static __attribute__((noinline)) int32_t lookup_name_locked(pm_client *client, const uint8_t *name, uint32_t bytes,
                                                             uint32_t hash, uint64_t timeout_ns, pm_snapshot *snapshot) {
 	int32_t r = pm_lock_within(client, timeout_ns);
@@ -127,7 +129,8 @@ int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t b
 	return lookup_name_locked(client, name, bytes, hash, timeout_ns, snapshot);
 }
 
-/* Kept out of line so that a hit needs no stack frame. */
+/* Slow path of pm_locate: searches the promised objects by id. Not inlined, so that the fast path needs no stack
+ * frame. */
 static __attribute__((noinline, cold)) uint32_t locate_promised(const pm_client *client, const uint32_t id[4],
                                                                 int32_t *code) {
 	uint32_t slot = pm_promise_find(client, id);

@@ -30,7 +30,8 @@ void pm_index_clear(pm_client *client) {
 		pm_store_relaxed(&client->names[head], 0);
 }
 
-/* Packs the last bytes, up to eight, into one word. Most names are not longer, so this avoids a call. */
+/* Packs the last bytes of a name, up to eight, into one word. Most names are at most that long, so this avoids a call
+ * to memcpy. */
 static inline uint64_t tail_of(const uint8_t *at, uint32_t bytes) {
 	uint32_t first, last;
 	if (bytes >= sizeof first) {
@@ -62,7 +63,7 @@ uint32_t pm_name_hash(const pm_client *client, const uint8_t *name, uint32_t byt
 	return (uint32_t)(hash ^ hash >> 32);
 }
 
-/* Returns the number of heads in use. Requires the lock. */
+/* Returns the number of hash buckets in use. Requires the lock. */
 static uint32_t buckets(const pm_client *client) {
 	uint32_t count = client->super->name_buckets;
 	PM_VERIFY(count > 0 && count <= client->super->entries_reserved);
@@ -117,7 +118,8 @@ void pm_index_remove_name(pm_client *client, uint32_t slot) {
 	client->super->names--;
 }
 
-/* Searches at most `max` entries of the chain. If `heap` is NULL, compares only hashes and lengths. */
+/* Returns the slot that has this name, or 0, searching at most `max` entries of its bucket. If `heap` is NULL, compares
+ * only hashes and lengths. */
 static inline __attribute__((always_inline)) uint32_t find_name(const pm_client *client, const uint8_t *heap,
                                                                 const uint8_t *name, uint32_t bytes, uint32_t hash,
                                                                 uint32_t max) {
@@ -133,8 +135,8 @@ static inline __attribute__((always_inline)) uint32_t find_name(const pm_client 
 		if (pm_load_relaxed(&entry->name_hash) == hash && pm_load_relaxed(&entry->name_bytes) == bytes) {
 			if (heap == NULL)
 				return slot;
-			/* Without the lock, the fields may belong to two objects. So the read must stay inside the mapping for any
-			 * values. */
+			/* Without the lock, these fields may come from two different objects, so check that the name lies inside the
+			 * mapping before reading it. */
 			uint64_t at = pm_trailer_at(client, entry) + pm_load_relaxed(&entry->references) * sizeof(pm_reference);
 			if (at <= client->size.heap_mapped && bytes <= client->size.heap_mapped - at &&
 			    pm_racy_equal(heap + at, name, bytes))

@@ -29,7 +29,7 @@ uint32_t pm_slot_allocate(pm_client *client) {
 		return 0;
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_VERIFY(pm_state_of(entry) == PLASMID_ABSENT && slot <= super->entries_reserved);
-	/* The new version invalidates the word that a reader may still have. */
+	/* Bump the version, so that a lock-free reader of the slot's previous object detects the change. */
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)) + 1, 0, PLASMID_ABSENT));
 	pm_fence_release();
 	super->objects++;

@@ -16,7 +16,7 @@ static inline bool pm_slot_available(const pm_client *client) {
  * caller stores its word. */
 uint32_t pm_slot_allocate(pm_client *client);
 
-/* Returns a slot that was allocated but never published. */
+/* Frees a slot that was allocated but never published. */
 void pm_slot_return(pm_client *client, uint32_t slot);
 
 /* Releases a removed object's slot, which becomes ABSENT. */

@@ -3,9 +3,9 @@
 #include "base/checksum.h"
 #include "segment/map_for_write.h"
 
-#define MAPPED_FROM PM_LARGE_BYTES /* smaller objects are mapped when they are written */
+#define MAPPED_FROM PM_LARGE_BYTES /* objects from this size up are prefaulted before they are checksummed */
 
-/* Never 0, so that an empty word belongs to no object. */
+/* Returns the tag that ties a stored checksum to its object. It is never 0, so an empty word matches no object. */
 static uint32_t tag_of(const pm_entry *entry) {
 	return pm_load_relaxed(&entry->id[3]) | 1u;
 }

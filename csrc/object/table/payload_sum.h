@@ -19,8 +19,8 @@ static inline bool pm_sums_enabled(const pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->sums) == PM_SUMS, 0);
 }
 
-/* Computes the checksum of the bytes of a draft, or of a claimed entry, and writes its word. With or without the
- * lock. */
+/* Computes and stores the payload checksum of a draft, or of a preallocated entry that a put has claimed. Does not need
+ * the lock. */
 void pm_sum_write(pm_client *client, uint32_t slot);
 
 /* Like pm_sum_write, if the store has checksums and the object is in memory. */
@@ -29,13 +29,13 @@ static inline void pm_sum_write_if_wanted(pm_client *client, uint32_t slot) {
 		pm_sum_write(client, slot);
 }
 
-/* Writes the word of an object whose checksum is known. */
+/* Stores an already computed payload checksum for the object. */
 void pm_sum_set(const pm_client *client, uint32_t slot, uint64_t sum);
 
-/* Removes the word of an object whose payload is about to change. */
+/* Removes the stored checksum of an object whose payload is about to change. */
 void pm_sum_clear(const pm_client *client, uint32_t slot);
 
-/* Returns the object's word, or 0 if it has none. */
+/* Returns the object's stored checksum word (tag and checksum), or 0 if it has none. */
 uint64_t pm_sum_of(const pm_client *client, uint32_t slot);
 
 /* Returns true if `sum` matches the word. A word of 0 matches anything. */

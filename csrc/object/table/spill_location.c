@@ -38,7 +38,7 @@ uint32_t pm_file_check(const pm_spill_file *file) {
 	return (uint32_t)(hash ^ hash >> 31);
 }
 
-/* Checks that the location is within a file that is in one of the two states. */
+/* Returns true if the object's disk location lies within a spill file whose state is `state` or `or_state`. */
 static bool is_in_file(const pm_client *client, uint32_t slot, uint32_t state, uint32_t or_state) {
 	uint64_t file_offset = client->locations[slot].file_offset;
 	uint32_t number = pm_file_offset_file(file_offset);
@@ -53,8 +53,8 @@ static bool is_in_file(const pm_client *client, uint32_t slot, uint32_t state, u
 bool pm_disk_location_intact(const pm_client *client, uint32_t slot) {
 	const pm_disk_location *location = &client->locations[slot];
 	const pm_entry *entry = pm_entry_at(client, slot);
-	/* The low half of the entry's checksum covers its extent, which a restore changes before it ends. The location's
-	 * checksum covers the rest. */
+	/* Compare only the high half of the entry's checksum. The low half covers the extent, which changes during a restore.
+	 * The location's own checksum covers the other fields. */
 	uint32_t changed = entry->check ^ pm_entry_checksum(entry);
 	return is_in_file(client, slot, PM_FILE_COMPLETE, PM_FILE_COMPLETE) &&
 	       location->check == pm_disk_location_checksum(entry, location) && changed >> 16 == 0;

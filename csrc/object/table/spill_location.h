@@ -31,7 +31,8 @@ uint32_t pm_trailer_granules(const pm_entry *entry);
 uint32_t pm_trailer_granules_for(uint64_t payload, uint64_t trailer);
 uint64_t pm_trailer_bytes(const pm_entry *entry);
 
-/* Returns the checksum of the payload's sum and of the immutable fields of the entry. */
+/* Returns the checksum that ties a disk location to its object. It covers the payload's checksum and the entry's
+ * immutable fields. */
 uint32_t pm_disk_location_checksum(const pm_entry *entry, const pm_disk_location *location);
 
 /* Checks that the location is in a complete file and belongs to this object, and that the entry is unchanged since
@@ -45,14 +46,14 @@ bool pm_trailer_in_heap(const pm_client *client, uint32_t slot);
  * bit. */
 uint32_t pm_file_check(const pm_spill_file *file);
 
-/* Asserts that a row is free or intact, because the core may remove or overwrite the file that it names. Under the
- * lock. */
+/* Asserts that a row of the spill file table is free or intact. A corrupt row could make the core remove or overwrite
+ * the wrong file. Requires the lock. */
 static inline void pm_file_verify(const pm_spill_file *file) {
 	PM_VERIFY(file->state == PM_FILE_FREE ||
 	          (file->check == pm_file_check(file) && (file->live == 0) == (file->live_bytes == 0)));
 }
 
-/* Returns the row of the file at that offset. Requires the lock. */
+/* Returns the table row of the spill file that `file_offset` points into. Requires the lock. */
 static inline pm_spill_file *pm_file_of(const pm_client *client, uint64_t file_offset) {
 	PM_VERIFY(pm_file_offset_file(file_offset) != 0 && pm_file_offset_file(file_offset) < PM_SPILL_FILES);
 	pm_spill_file *file = &client->spill_files[pm_file_offset_file(file_offset)];
